@@ -42,7 +42,7 @@ from rules.guards import (
 from rules.meta import conditions, deadlines, object_metadata
 from rules.pod import fixed_pod_responders, no_scheduling_group, readable_annotation
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
-from rules.policy import selectors
+from rules.policy import selectors, wait
 from rules.request import Judged
 from rules.rule import Check, Rule
 
@@ -101,7 +101,7 @@ POD: Final[tuple[Rule[Any], ...]] = (
     response_budget.RULE,
 )
 
-POLICY: Final[tuple[Rule[Any], ...]] = (object_metadata.RULE, selectors.RULE)
+POLICY: Final[tuple[Rule[Any], ...]] = (object_metadata.RULE, selectors.RULE, wait.RULE)
 """For both kinds of policies."""
 
 RULES: Final[dict[str, Rule[Any]]] = {

@@ -11,12 +11,28 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Annotated, Final, TypeAlias
 
-from rules.api import ApiType, Int32, ObjectMeta, ObservedGeneration, PodResponders
-from rules.constraints import Minimum, OneOf, Required
+from msgspec import field
+
+from rules.api import (
+    MAX_PRIORITY,
+    ApiType,
+    EvictionResponder,
+    Int32,
+    ObjectMeta,
+    ObservedGeneration,
+    PodResponders,
+)
+from rules.constraints import MaxItems, Minimum, OneOf, Required
 
 POLICY_GROUP: Final = "usher.dev"
 POLICY_VERSION: Final = "v1alpha1"
 POLICY_API_VERSION: Final = f"{POLICY_GROUP}/{POLICY_VERSION}"
+
+WAIT_RESPONDER: Final = "wait.usher.dev/policy"
+"""The built-in responder that a policy's ``wait`` registers."""
+WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+"""Day names in the order of ``date.weekday``."""
+MAX_WINDOWS: Final = 20
 
 
 class Operator(StrEnum):
@@ -47,7 +63,31 @@ class LabelSelector(ApiType):
     match_expressions: tuple[LabelRequirement, ...] = ()
 
 
-class ResponderPolicySpec(ApiType):
+class MaintenanceWindow(ApiType):
+    """A recurring period in which pods may be evicted."""
+
+    days: Annotated[tuple[str, ...], MaxItems(len(WEEKDAYS))] = ()
+    start: Annotated[str, Required()] = field(name="from", default="")
+    duration: Annotated[str, Required()] = field(name="for", default="")
+    time_zone: str = ""
+
+
+class WaitSpec(ApiType):
+    """The conditions under which the wait responder delays a pod's eviction."""
+
+    at_most: Annotated[str, Required()] = ""
+    while_: LabelSelector | None = field(name="while", default=None)
+    min_age: str = ""
+    windows: Annotated[tuple[MaintenanceWindow, ...], MaxItems(MAX_WINDOWS)] = ()
+
+
+class _WithWait(ApiType, kw_only=True):
+    """Makes ``wait`` keyword-only, so that both specs keep their positional arguments."""
+
+    wait: WaitSpec | None = None
+
+
+class ResponderPolicySpec(_WithWait):
     """Which pods get which responders."""
 
     pod_selector: Annotated[LabelSelector | None, Required()] = None
@@ -88,6 +128,27 @@ class ClusterResponderPolicy(ApiType):
 
 
 AnyPolicy: TypeAlias = ResponderPolicy | ClusterResponderPolicy
+
+
+def applies_to(
+    policy: AnyPolicy, pod_labels: Mapping[str, str], namespace_labels: Mapping[str, str]
+) -> bool:
+    """Whether the policy's selectors match a pod and its namespace."""
+    if not selects(policy.spec.pod_selector, pod_labels):
+        return False
+    if isinstance(policy, ClusterResponderPolicy):
+        return selects(policy.spec.namespace_selector, namespace_labels)
+    return True
+
+
+def registered_responders(spec: ResponderPolicySpec) -> tuple[EvictionResponder, ...]:
+    """The responders that a policy adds to a pod.
+
+    The wait responder has the highest priority: the others may take the pod out of service.
+    """
+    if spec.wait is None:
+        return spec.responders
+    return (EvictionResponder(WAIT_RESPONDER, MAX_PRIORITY), *spec.responders)
 
 
 def selects(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:

@@ -37,9 +37,11 @@ from rules.policies import (
     ClusterResponderPolicySpec,
     LabelRequirement,
     LabelSelector,
+    MaintenanceWindow,
     PolicyStatus,
     ResponderPolicy,
     ResponderPolicySpec,
+    WaitSpec,
 )
 
 _API_VERSION: Final = f"The version of the API: {GROUP}/{VERSION}."
@@ -62,6 +64,7 @@ _POLICY_SPEC: Final = {
     "responders": "What is registered for these pods when they are created, within the "
     f"{MAX_POD_RESPONDERS} places that a pod has. A responder that the pod names itself, or a "
     "policy before this one, stays as it is.",
+    "wait": "Delays the eviction of the selected pods with Usher's built-in wait responder.",
 }
 _KEY_FORM: Final = "of the form <domain>/<name>, such as db.acme.io/failover"
 
@@ -169,6 +172,23 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         **_POLICY_SPEC,
         "namespaceSelector": "Labels of the namespaces in which pods are meant; all namespaces "
         "where it is missing.",
+    },
+    WaitSpec: {
+        "": "A pod is held while any of while, minAge and windows holds it. If none of them is "
+        "set, it is held until it ends.",
+        "atMost": "Longest wait, such as 4h, counted from the start of the responder's turn. The "
+        "cluster's administrator can set a lower limit. Required.",
+        "while": "Hold the pod while its current labels match; {} holds it until it ends.",
+        "minAge": "Hold the pod until it is this old, such as 30m.",
+        "windows": "Hold the pod until one of these maintenance windows is open.",
+    },
+    MaintenanceWindow: {
+        "": "A recurring period in which pods may be evicted.",
+        "days": "Days on which the window opens: Mon, Tue, Wed, Thu, Fri, Sat or Sun. Defaults "
+        "to every day.",
+        "from": "Local time at which the window opens, such as 02:00. Required.",
+        "for": "Elapsed time for which the window stays open, such as 3h; at most 168h. Required.",
+        "timeZone": "IANA time zone, such as Europe/Berlin. Defaults to UTC.",
     },
     PolicyStatus: {
         "": "What has become of the policy. Written by the controller.",

@@ -13,7 +13,7 @@ Before: a pod with the label app: db
 After: the same with spec.evictionResponders: [{name: db.acme.io/failover, priority: 10000}]
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -24,7 +24,7 @@ from rules.field import Path
 from rules.mutation import Change, Mode, Mutation, Setting
 from rules.patch import Document, as_text
 from rules.pod.declaration import declarations
-from rules.policies import AnyPolicy, ClusterResponderPolicy, selects
+from rules.policies import applies_to, registered_responders
 from rules.request import Operation
 
 _FIELD: Final = ("spec", "evictionResponders")
@@ -92,25 +92,16 @@ def _read_own(pod: Pod, document: Document) -> _Own | None:
 def _wanted(pod: Pod, own: _Own, setting: Setting) -> Iterator[tuple[str, dict[str, Any]]]:
     """The entries to add, each with the policy that names it."""
     facts, taken = setting.facts, set(own.names)
-    surroundings = facts.labels(NamespaceLabels(setting.namespace))
+    namespace_labels = facts.labels(NamespaceLabels(setting.namespace))
     policies = (*facts.policies(Policies(setting.namespace)), *facts.policies(CLUSTER_POLICIES))
     for policy in policies:
-        if not _applies(policy, pod, surroundings):
+        if not applies_to(policy, pod.metadata.labels, namespace_labels):
             continue
         source = f"{type(policy).__name__} {policy.metadata.name}"
-        for responder in policy.spec.responders:
+        for responder in registered_responders(policy.spec):
             if responder.name not in taken:
                 taken.add(responder.name)
                 yield source, {"name": responder.name, "priority": responder.priority}
-
-
-def _applies(policy: AnyPolicy, pod: Pod, surroundings: Mapping[str, str]) -> bool:
-    """Whether ``policy`` is about the pod, in a namespace with the labels ``surroundings``."""
-    if not selects(policy.spec.pod_selector, pod.metadata.labels):
-        return False
-    if isinstance(policy, ClusterResponderPolicy):
-        return selects(policy.spec.namespace_selector, surroundings)
-    return True
 
 
 def _is_native(setting: Setting) -> bool:

@@ -156,7 +156,7 @@ def rules_named(schema: Schema, name: str) -> list[Schema]:
 def test_schemas_are_structural_and_described(path: str, schema: Schema) -> None:
     assert set(schema) <= KEYWORDS
     assert schema["type"] in {"object", "array", "string", "integer"}
-    assert schema.get("description") or path == "metadata" or path.endswith("values[]")
+    assert schema.get("description") or path == "metadata" or path.endswith(("values[]", "days[]"))
     assert set(schema.get("required", ())) <= set(schema.get("properties", ()))
 
 

@@ -388,3 +388,12 @@ def test_only_new_pods_are_registered(kind: str, document: Json, old: Json | Non
     draft = Draft(request(kind, document, old), read(document), MutationPolicy(mode=Mode.CRD))
     assert draft.questions() == {}
     assert draft.revision(facts(policy("a", FAILOVER))).steps == ()
+
+
+def test_policy_with_wait_registers_the_wait_responder_first_and_once() -> None:
+    wait = {"atMost": "1h"}
+    known = facts(policy("a", FAILOVER, wait=wait), policy("b", wait=wait, namespaceSelector={}))
+    assert entries(revised_pod(POD, known)) == [
+        {"name": "wait.usher.dev/policy", "priority": 100000},
+        FAILOVER_ENTRY,
+    ]

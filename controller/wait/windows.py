@@ -1,0 +1,31 @@
+"""Calendar arithmetic for maintenance windows."""
+
+from collections.abc import Iterable, Iterator
+from datetime import UTC, datetime, time, timedelta
+from zoneinfo import ZoneInfo
+
+from rules.policies import WEEKDAYS, MaintenanceWindow
+from rules.times import parse_duration
+
+
+def next_open(windows: Iterable[MaintenanceWindow], now: datetime) -> datetime:
+    """The earliest time, ``now`` or later, at which a window is open; ``now`` without windows."""
+    return max(now, min((next(_openings(window, now)) for window in windows), default=now))
+
+
+def _openings(window: MaintenanceWindow, now: datetime) -> Iterator[datetime]:
+    """Yield the opening times of the occurrences that have not closed yet, in order.
+
+    A local time that daylight saving skips moves forward by the length of the gap. One that
+    occurs twice means its first occurrence. The duration is elapsed time.
+    """
+    zone = ZoneInfo(window.time_zone or "UTC")
+    start = time.fromisoformat(window.start)
+    cutoff = now - timedelta(seconds=parse_duration(window.duration))
+    day = cutoff.astimezone(zone).date() - timedelta(days=1)
+    while True:
+        if not window.days or WEEKDAYS[day.weekday()] in window.days:
+            opening = datetime.combine(day, start, zone).astimezone(UTC)
+            if opening > cutoff:
+                yield opening
+        day += timedelta(days=1)
