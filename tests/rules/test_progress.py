@@ -1,0 +1,55 @@
+"""The progress classifier."""
+
+import pytest
+
+from rules.api import EVICTOR, Condition, Eviction, EvictionStatus, ResponderStatus, TargetResponder
+from rules.progress import Stage, classify
+
+BLOCKED = "Attempt 3 to evict the pod was refused: no\nroom"
+DEFERRED = "Not yet, after attempt 12 to evict the pod: migrating"
+
+
+def active(name, message=None, conditions=()):
+    status = EvictionStatus(
+        conditions=conditions,
+        target_responders=(TargetResponder(name, 100, "Active"),),
+        responders=(ResponderStatus(name, message=message),),
+    )
+    return Eviction(status=status)
+
+
+def test_new_eviction_has_not_started():
+    assert classify(Eviction()).stage is Stage.NOT_STARTED
+
+
+@pytest.mark.parametrize(
+    ("name", "message", "expected"),
+    [
+        ("example.com/db", None, (Stage.RESPONDING, 0, "")),
+        ("example.com/db", BLOCKED, (Stage.RESPONDING, 0, "")),
+        (EVICTOR, None, (Stage.EVICTING, 0, "")),
+        (EVICTOR, BLOCKED, (Stage.BLOCKED, 3, "no\nroom")),
+        (EVICTOR, DEFERRED, (Stage.DEFERRED, 12, "migrating")),
+    ],
+)
+def test_active_responder_and_stored_message_decide(name, message, expected):
+    progress = classify(active(name, message))
+    assert (progress.stage, progress.attempts, progress.rejection) == expected
+    assert progress.turn.responder == name
+
+
+@pytest.mark.parametrize(
+    ("type_", "status", "reason", "stage"),
+    [
+        ("TargetEvicted", "True", "PodDeleted", Stage.SUCCEEDED),
+        ("Failed", "True", "CanceledDueToNoRequesters", Stage.CANCELED),
+        ("Failed", "True", "EvictionInvalid", Stage.INVALID),
+        ("Failed", "True", "DeadlineExceeded", Stage.FAILED),
+        ("Failed", "False", "AwaitingEviction", Stage.BLOCKED),
+    ],
+)
+def test_true_condition_overrides_the_turn(type_, status, reason, stage):
+    condition = Condition(type=type_, status=status, reason=reason)
+    progress = classify(active(EVICTOR, BLOCKED, (condition,)))
+    assert progress.stage is stage
+    assert (progress.failure == condition) == ((type_, status) == ("Failed", "True"))
