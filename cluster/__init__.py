@@ -1,1 +1,3 @@
 """The API server, as a client sees it: for everything that reads or writes a cluster."""
+
+from cluster import _compat  # noqa: F401

@@ -3,3 +3,5 @@
 Nothing in this package reads a clock, a file, a socket or the environment. Callers hand in the
 objects, the instant and the policy; :func:`rules.evaluate.evaluate` answers with every violation.
 """
+
+from rules import _compat  # noqa: F401

@@ -1,0 +1,7 @@
+"""Released names of this package that have moved. ``rules/_aliases.py`` describes the format."""
+
+from rules._aliases import install
+
+ALIASES: dict[str, str] = {}
+
+install(ALIASES)

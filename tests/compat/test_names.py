@@ -1,0 +1,20 @@
+"""Released Python names still resolve and still accept their arguments.
+
+If this fails after a move or a rename, add an alias to the package's `_compat.py`.
+"""
+
+from pathlib import Path
+
+from tests.compat.names import problems
+
+RELEASED = Path(__file__).parent / "released"
+
+
+def broken(release):
+    lines = (RELEASED / release / "names.txt").read_text().splitlines()
+    return {name: problem for line in lines for name, problem in problems(line)}
+
+
+def test_every_name_of_8649b1b_works():
+    found = broken("8649b1b")
+    assert not found, "\n".join(f"{name} {problem}" for name, problem in found.items())

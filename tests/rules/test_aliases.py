@@ -1,0 +1,59 @@
+"""The import hook behind the `_compat.py` tables."""
+
+import sys
+from importlib import import_module
+
+import pytest
+
+from rules import _aliases
+
+
+@pytest.fixture(autouse=True)
+def package(tmp_path, monkeypatch):
+    (tmp_path / "shop/new").mkdir(parents=True)
+    (tmp_path / "shop/old").mkdir()  # what git leaves behind when it holds a __pycache__
+    (tmp_path / "shop/__init__.py").touch()
+    (tmp_path / "shop/new/__init__.py").touch()
+    (tmp_path / "shop/new/prices.py").write_text("TAX = 19")
+    (tmp_path / "shop/cart.py").write_text("class Cart:\n size = 1\n def add(self): return 2")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "meta_path", list(sys.meta_path))
+    monkeypatch.setattr(_aliases, "_FINDER", _aliases._Finder())
+    _aliases.install({"shop.old": "shop.new", "shop.gone:Basket": "shop.cart:Cart"})
+    _aliases.install(
+        {
+            "shop.cart:VAT": "shop.new.prices:TAX",
+            "shop.cart:Cart.put": "add",
+            "shop.cart:Cart.count": "size",
+        }
+    )
+    yield
+    for name in [name for name in sys.modules if name.partition(".")[0] == "shop"]:
+        del sys.modules[name]
+
+
+def test_moved_name_is_imported_on_first_use():
+    cart = import_module("shop.cart")
+    assert "shop.new.prices" not in sys.modules
+    assert cart.VAT == 19
+    assert cart.__loader__.get_source("shop.cart").startswith("class Cart")
+
+
+def test_moved_package_takes_its_modules_along():
+    assert import_module("shop.old.prices").TAX == 19
+
+
+def test_names_of_a_deleted_module_resolve():
+    assert import_module("shop.gone").Basket is import_module("shop.cart").Cart
+
+
+def test_renamed_members_are_forwarded():
+    cart = import_module("shop.cart").Cart()
+    cart.count = 5
+    assert (cart.put(), type(cart).put(cart), cart.size) == (2, 2, 5)
+
+
+def test_unknown_names_and_modules_still_fail():
+    assert not hasattr(import_module("shop.cart"), "other")
+    with pytest.raises(ModuleNotFoundError):
+        import_module("shop.old.other")
