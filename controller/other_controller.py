@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 import structlog
+from prometheus_client import Gauge
 
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Denied, Missing
@@ -122,3 +123,42 @@ class OtherController:
                 await self._appeared.wait()
         except TimeoutError:
             pass
+
+
+class StandDown:
+    """Tracks whether Eviction reconciliation and the evictor yield to the upstream controller."""
+
+    def __init__(self, cluster: Cluster, gauge: Gauge, *, enabled: bool) -> None:
+        self._upstream = OtherController(cluster, cluster.time.now)
+        self._gauge = gauge
+        self._enabled = enabled
+        self.is_in_effect = False
+
+    def saw_eviction(self, eviction: Encoded) -> None:
+        """Stand down at once if the upstream controller has recently written this Eviction."""
+        if self._enabled:
+            self._upstream.saw(eviction)
+            self._begin_if_detected()
+
+    async def check(self) -> None:
+        """Stand down if the upstream controller's ClusterRole exists."""
+        if self._enabled:
+            await self._upstream.look()
+            self._begin_if_detected()
+
+    async def run(self, ended: Callable[[], None]) -> None:
+        """Repeat the check until cancelled. Call ``ended`` when the upstream controller is gone."""
+        while self._enabled:
+            await asyncio.sleep(jittered(LOOK_SECONDS))
+            await self.check()
+            if self.is_in_effect and self._upstream.reason() is None:
+                _log.info("the upstream controller is gone; reconciling Evictions again")
+                self.is_in_effect = False
+                self._gauge.set(0)
+                ended()
+
+    def _begin_if_detected(self) -> None:
+        if not self.is_in_effect and (reason := self._upstream.reason()):
+            _log.warning(reason)
+            self.is_in_effect = True
+            self._gauge.set(1)

@@ -18,6 +18,7 @@ from cluster.key import Key
 from cluster.pauses import jittered
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
 from cluster.store import Store
+from controller.add_on import AddOn
 from controller.eviction.ownership import MANAGER
 from controller.eviction.view import KnownPod
 from rules.decode import DecodeError, decode_model
@@ -34,7 +35,7 @@ Labels: TypeAlias = Mapping[str, str]
 _log = structlog.get_logger()
 
 
-class PolicyReconciler:
+class PolicyReconciler(AddOn):
     """Keeps the statuses of policies."""
 
     def __init__(self, cluster: Cluster, pods: Store[KnownPod]) -> None:

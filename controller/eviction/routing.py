@@ -73,7 +73,7 @@ class Item(NamedTuple):
 
         Before these goes what takes a wish back: each moment may cost a pod.
         """
-        return _PRIORITIES[self.work]
+        return _PRIORITIES.get(self.work, 0)
 
     @property
     def pool(self) -> str:

@@ -138,8 +138,12 @@ def own_request(entry: Entry[EvictionRequest], requester: str) -> OwnRequest | N
 
 def read_pod_on_node(document: Encoded, mode: Mode = Mode.AUTO) -> KnownPod:
     """What counts of a pod, its node included. Raises DecodeError."""
-    place = NodePod.of(decode(PodObject, document), mode)
-    return read_pod(document, mode)._replace(place=place)
+    return with_placement(read_pod(document, mode), document, mode)
+
+
+def with_placement(pod: KnownPod, document: Encoded, mode: Mode) -> KnownPod:
+    """Add the pod's node and tolerations to its cache entry. Raises DecodeError."""
+    return pod._replace(place=NodePod.of(decode(PodObject, document), mode))
 
 
 def read_node(document: Encoded) -> Node:

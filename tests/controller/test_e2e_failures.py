@@ -178,13 +178,10 @@ def test_stands_down_for_the_clusters_own_controller(cluster: Cluster, tmp_path:
         theirs = {"apiVersion": eviction["apiVersion"], "kind": "Eviction", "metadata": metadata}
         query = "?fieldManager=evictionrequest-controller&force=true"
         users.call("PATCH", path + query, theirs, content_type=APPLY)
-        eventually(lambda: "standing down" in program.ask("/readyz")[1], "it stands down")
+        eventually(lambda: program.metric("usher_controller_stood_down") == 1, "it stands down")
         lease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/other-controller"
-        eventually(
-            lambda: not cluster.api("GET", lease).body["spec"]["holderIdentity"],
-            "the lease is free",
-        )
-        eventually(lambda: program.metric("usher_controller_stood_down") == 1, "the metric")
+        assert cluster.api("GET", lease).body["spec"]["holderIdentity"], "add-ons need a leader"
+        assert program.ask("/readyz")[0] == 200
         users.delete("evictions", "pod-1-web-0")  # or the other tests' controllers would see it
     with running(cluster, tmp_path, "--lease-name", "other-controller") as program:
         program.wait_for_lead()

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Iterator
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 from uuid import UUID
@@ -32,6 +31,8 @@ from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
 
 pytestmark = pytest.mark.e2e
+
+EVICTION_WRITES = 'usher_controller_writes_total{resource="evictions"'
 
 FLAGS: Final = ("--node-health", "--node-eviction-rate", "2")
 NODES: Final = 2
@@ -162,8 +163,8 @@ def test_the_api_server_restarts(bed: Bed, program: Program) -> None:
     assert bed.pods("a-01") == {pod["metadata"]["name"]}
 
 
-def test_stands_down_with_the_rest(bed: Bed, tmp_path: Path) -> None:
-    """Where the cluster has a controller of its own nothing is written, about nodes neither."""
+def test_keeps_running_beside_the_upstream_controller(bed: Bed, tmp_path: Path) -> None:
+    """Node health creates its requests, and leaves the Evictions to the upstream controller."""
     if not bed.cluster.is_native:
         pytest.skip("the role alone says nothing where the API comes from definitions")
     name = "system:controller:evictionrequest-controller"
@@ -172,11 +173,14 @@ def test_stands_down_with_the_rest(bed: Bed, tmp_path: Path) -> None:
     bed.create_pod("b-01-pod-0", [PATIENT])
     bed.turn(Health.UNREACHABLE, "b-01")
     with running(bed.cluster, tmp_path, *FLAGS, identity=CONTROLLER) as program:
-        eventually(lambda: "standing down" in program.ask("/readyz")[1], "it stands down")
-        gone = datetime.now(UTC)
+        eventually(bed.asked, "node health requests the eviction")
+        assert program.metric("usher_controller_stood_down") == 1
+        assert EVICTION_WRITES not in program.ask("/metrics")[1]
         assert bed.cluster.api("DELETE", f"{path}/{name}").ok
-        eventually(bed.asked, "it goes back to work")
-        assert bed.asked()[0].time > gone
+        eventually(
+            lambda: EVICTION_WRITES in program.ask("/metrics")[1],
+            "Usher reconciles Evictions again",
+        )
         bed.turn(Health.READY, "b-01")
         bed.wait_until_gone()
         end(program)

@@ -1,0 +1,89 @@
+"""The interface between the controller's core and an optional feature.
+
+To add a feature, subclass :class:`AddOn` in a package of its own, give its settings a field in
+:class:`controller.settings.Settings`, and list it in :func:`controller.settings.add_ons`.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import Any
+
+from cluster.client import Cluster
+from cluster.informer import Informer
+from cluster.leader_election import Lead
+from cluster.recorder import Record
+from cluster.store import Change
+from controller.eviction.loop import Handler
+from controller.eviction.routing import Item
+from controller.eviction.view import KnownPod, View
+from controller.eviction.writer import Writer
+from controller.metrics import Metrics
+from rules.api import Eviction, EvictionRequest
+from rules.decode import Encoded
+from rules.mutation import Mode
+
+
+@dataclass(frozen=True)
+class Core:
+    """The parts of the controller that add-ons share."""
+
+    cluster: Cluster
+    mode: Mode
+    view: View
+    """The informer caches of pods, Evictions and EvictionRequests."""
+    learn: Mapping[str, Callable[[Encoded], None]]
+    """By resource name, the function that puts a freshly read object into its cache."""
+    writer: Writer
+    lead: Lead
+    record: Record
+    metrics: Metrics
+    enqueue: Callable[[Item, float], None]
+    """Queue an item after a delay in seconds. Does nothing on a standby or during a pause."""
+
+
+class AddOn:
+    """An optional feature of the controller. Subclasses override the hooks that they need.
+
+    Informers and change hooks run on every replica. :meth:`prepare`, :meth:`run` and the handlers
+    run only on the leader while it is not paused, also beside Kubernetes' own eviction controller.
+    """
+
+    informers: Sequence[Informer[Any]] = ()
+    """Further informers. The core runs them and reports their failures in /readyz, but does not
+    wait for them: call ``catch_up`` in :meth:`run`."""
+    handlers: Mapping[str, Handler] = MappingProxyType({})
+    """The handler for each kind of work queue item (``Item.work``) that this add-on enqueues."""
+
+    async def prepare(self) -> None:
+        """Do the work that must precede all evictions after a leader change or a resume.
+
+        The caches are current and no worker runs yet. The core retries after a ClusterFailure, and
+        starts its workers regardless after :data:`controller.app.PREPARE_SECONDS`.
+        """
+
+    async def run(self) -> None:
+        """Enqueue the initial items or work in the background; cancelled before :meth:`stop`."""
+
+    def stop(self) -> None:
+        """Drop the leader's state: this replica lost the Lease or was paused."""
+
+    def extend_pod(self, pod: KnownPod, _document: Encoded, /) -> KnownPod:
+        """Add the fields that this add-on needs to a pod's cache entry. May raise DecodeError."""
+        return pod
+
+    def saw_pod(self, document: Encoded) -> None:
+        """Receive every listed or watched version of a pod, even if its cache entry is the same."""
+
+    def pod_changed(self, change: Change[KnownPod]) -> None:
+        """React to a change in the pod cache."""
+
+    def eviction_changed(self, change: Change[Eviction]) -> None:
+        """React to a change in the Eviction cache."""
+
+    def request_changed(self, change: Change[EvictionRequest]) -> None:
+        """React to a change in the EvictionRequest cache."""
+
+    def lease_annotations(self) -> Mapping[str, str]:
+        """Return state for the next leader, which is written with each renewal of the Lease."""
+        return {}

@@ -1,0 +1,76 @@
+"""The leadership lifecycle: stand by, lead, pause, resume, and release the Lease."""
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from time import monotonic
+from typing import Any, Final
+
+import structlog
+from prometheus_client import Gauge
+
+from cluster.leader_election import Lead, Pause
+
+_RELEASE_SECONDS: Final = 5.0
+
+_log = structlog.get_logger()
+
+
+class LeaderLifecycle:
+    """Runs the controller's work while this replica is the leader and is not paused."""
+
+    def __init__(
+        self, lead: Lead, work: Callable[[], Coroutine[Any, Any, None]], paused: Gauge
+    ) -> None:
+        """``work`` starts afresh after each election won and each resume, and is cancelled."""
+        self._lead = lead
+        self._work = work
+        self._paused = paused
+        self.is_leading = False
+        self.resumed = float("-inf")
+        """When the last pause ended, on the monotonic clock."""
+
+    async def run(self) -> None:
+        """Compete for the Lease until cancelled."""
+        while True:
+            await self._lead.acquire()
+            self.is_leading = True
+            try:
+                await _race(self._work_unless_paused(), self._lead.hold())
+            finally:
+                self.is_leading = False
+
+    async def release(self) -> None:
+        """Release the Lease at shutdown, unless the API server is too slow."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_RELEASE_SECONDS):
+                await self._lead.release()
+
+    async def _work_unless_paused(self) -> None:
+        while True:
+            if self._lead.pause is not None:
+                await self._wait_for_resume(self._lead.pause)
+            await _race(self._work(), self._lead.until(paused=True))
+
+    async def _wait_for_resume(self, pause: Pause) -> None:
+        _log.warning("paused: reconciliation and evictions are stopped", reason=pause.reason)
+        self._paused.set(1)
+        try:
+            await self._lead.until(paused=False)
+        finally:
+            self._paused.set(0)
+        self.resumed = monotonic()
+        _log.info("resumed", reason=pause.reason)
+
+
+async def _race(*coroutines: Coroutine[Any, Any, None]) -> None:
+    """Run ``coroutines`` until the first one ends, then cancel the others."""
+    tasks = [asyncio.create_task(each) for each in coroutines]
+    try:
+        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+    for task in done:
+        task.result()  # a bug in the workers must not look like a lost Lease

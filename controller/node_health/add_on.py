@@ -1,0 +1,56 @@
+"""Attaches node health evictions to the controller."""
+
+from collections.abc import Mapping
+
+from cluster.leader_election import BUDGETS
+from cluster.store import Change
+from controller.add_on import AddOn, Core
+from controller.eviction.view import KnownPod
+from controller.node_health.reconciler import NodeHealth, NodeReconciler
+from controller.node_health.view import with_placement
+from rules.api import EvictionRequest
+from rules.decode import Encoded
+
+
+class NodeHealthAddOn(AddOn):
+    """Requests the eviction of pods on failed nodes."""
+
+    def __init__(self, settings: NodeHealth, core: Core) -> None:
+        self._mode = core.mode
+        self._reconciler = NodeReconciler(
+            settings,
+            core.cluster,
+            core.view,
+            core.writer,
+            core.lead,
+            core.record,
+            core.metrics,
+            core.enqueue,
+        )
+        self.informers = (self._reconciler.informer,)
+        self.handlers = self._reconciler.handlers
+
+    async def run(self) -> None:
+        """Start planning once the node cache is current."""
+        await self._reconciler.begin()
+
+    def stop(self) -> None:
+        """Stop planning."""
+        self._reconciler.end()
+
+    def extend_pod(self, pod: KnownPod, document: Encoded, /) -> KnownPod:
+        """Also cache the pod's node and tolerations."""
+        return with_placement(pod, document, self._mode)
+
+    def pod_changed(self, change: Change[KnownPod]) -> None:
+        """Update the index of pods by node."""
+        self._reconciler.pod_changed(change)
+
+    def request_changed(self, change: Change[EvictionRequest]) -> None:
+        """Update the index of this add-on's requests."""
+        self._reconciler.request_changed(change)
+
+    def lease_annotations(self) -> Mapping[str, str]:
+        """Store the zones' rate limit budgets."""
+        budgets = self._reconciler.stored_budgets()
+        return {} if budgets is None else {BUDGETS: budgets}

@@ -1,0 +1,60 @@
+"""The controller's settings, and the add-ons that they enable."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import timedelta
+
+from cluster.event import Level
+from cluster.key import Key
+from cluster.kubeconfig import Kubeconfig
+from cluster.leader_election import Terms
+from controller.add_on import AddOn, Core
+from controller.eviction.planning.extras import Extras
+from controller.gate.add_on import GateAddOn
+from controller.gate.planning import PATIENCE
+from controller.node_health.add_on import NodeHealthAddOn
+from controller.node_health.reconciler import NodeHealth
+from controller.policies import PolicyReconciler
+from controller.surge.add_on import SurgeAddOn
+from controller.surge.reconciler import Surges
+from rules.mutation import Mode
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The settings of the controller's core, with one field for each add-on."""
+
+    kubeconfig: Kubeconfig | None
+    """None uses the pod's service account."""
+    identity: str
+    """This replica's holder identity in the Lease."""
+    lease: Key | None
+    """None disables leader election."""
+    terms: Terms = field(default_factory=Terms)
+    mode: Mode = Mode.AUTO
+    """Where pods list their responders. Auto reads the spec field, then the annotation."""
+    workers: int = 10
+    evictor: bool = True
+    events: Level = Level.NOTABLE
+    stand_down: bool = True
+    """Whether to leave Evictions to Kubernetes' own controller if the cluster runs it."""
+    extras: Extras = field(default_factory=Extras)
+    gate_patience: timedelta = PATIENCE
+    """How long a gate request outlives its caller's last retry. Zero means forever."""
+    node_health: NodeHealth | None = None
+    """None disables node health evictions."""
+    surges: Surges | None = None
+    """None disables the surge responder and its cleanup."""
+    health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - for the kubelet's probes
+    health_port: int = 8080
+
+
+def add_ons(settings: Settings, core: Core) -> Iterator[AddOn]:
+    """Create the add-ons that ``settings`` enable."""
+    yield PolicyReconciler(core.cluster, core.view.pods)
+    if settings.gate_patience:
+        yield GateAddOn(settings.gate_patience, core)
+    if settings.node_health:
+        yield NodeHealthAddOn(settings.node_health, core)
+    if settings.surges:
+        yield SurgeAddOn(settings.surges, core)

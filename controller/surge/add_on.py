@@ -1,0 +1,27 @@
+"""Attaches the surge responder to the controller."""
+
+from controller.add_on import AddOn, Core
+from controller.surge.reconciler import SurgeReconciler, Surges
+from rules.decode import Encoded
+
+
+class SurgeAddOn(AddOn):
+    """Replaces a Deployment's pods before they are evicted."""
+
+    def __init__(self, settings: Surges, core: Core) -> None:
+        self._reconciler = SurgeReconciler(
+            settings, core.cluster, core.lead, core.record, core.metrics.registry, core.enqueue
+        )
+        self.handlers = self._reconciler.handlers
+
+    async def run(self) -> None:
+        """Resume the stored surges and respond to Evictions."""
+        await self._reconciler.work()
+
+    def stop(self) -> None:
+        """Stop tracking Deployments."""
+        self._reconciler.end()
+
+    def saw_pod(self, document: Encoded) -> None:
+        """Requeue the pod's Deployment if it is surging."""
+        self._reconciler.saw_pod(document)

@@ -1,0 +1,135 @@
+"""The add-on interface, with the whole controller on a simulated cluster in virtual time."""
+
+import asyncio
+import random
+from contextlib import suppress
+from functools import partial
+
+import pytest
+
+from cluster.event import Level
+from cluster.failures import Unreachable
+from cluster.key import Key
+from cluster.resources import CLUSTER_ROLES
+from cluster.work_queue import WorkQueue
+from controller import app
+from controller.add_on import AddOn
+from controller.eviction.routing import Item
+from controller.metrics import Metrics
+from tests.controller import virtual_time
+from tests.controller.api_world import Link, World
+from tests.controller.objects import target_of
+
+
+class UpstreamLink(Link):
+    has_upstream_controller = False
+
+    async def get(self, resource, key):
+        if resource == CLUSTER_ROLES and self.has_upstream_controller:
+            return {}
+        return await super().get(resource, key)
+
+    async def is_built_in(self, _):
+        return True
+
+
+class Probe(AddOn):
+    """Records its hooks, and queues an item for each new pod."""
+
+    def __init__(self):
+        self.world = World(random.Random(1))
+        self.link = UpstreamLink(self.world, 0.0)
+        self.handlers = {"probe": self.handle}
+        self.calls = []
+        self.is_broken = False
+
+    def attach(self, _, core):
+        self.core = core
+        return [self]
+
+    async def prepare(self):
+        if self.is_broken:
+            raise Unreachable("connection refused")
+        self.calls.append("prepare")
+
+    async def run(self):
+        self.calls.append("run")
+
+    def stop(self):
+        self.calls.append("stop")
+
+    def pod_changed(self, change):
+        if change.old is None:
+            self.core.enqueue(Item("probe", change.new.key, change.new.uid), 0)
+
+    async def handle(self, item):
+        self.calls.append(item.key.name)
+
+    def request_eviction(self, name):
+        with self.world.change() as store:
+            store.create_pod(name, [])
+            store.create_request(target_of(store.pods[name]), "acme.io/drain", "Eviction")
+
+
+def play(scenario):
+    async def main():
+        probe = Probe()
+        settings = app.Settings(None, "me", Key("usher", "lease"), events=Level.NONE)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(app, "WorkQueue", partial(WorkQueue, asyncio.get_running_loop().time))
+            patch.setattr(app, "add_ons", probe.attach)
+            task = asyncio.create_task(app.Controller(probe.link, settings, Metrics()).work())
+        await scenario(probe)
+        task.cancel()
+        with suppress(asyncio.CancelledError):
+            await task
+
+    virtual_time.run(main(), "controller", "cluster")
+
+
+@pytest.mark.parametrize("appears_after", [0, 100])
+def test_only_the_core_stops_beside_the_upstream_controller(appears_after):
+    async def scenario(probe):
+        await asyncio.sleep(appears_after)
+        probe.link.has_upstream_controller = True
+        await asyncio.sleep(60)
+        probe.request_eviction("web-0")
+        await asyncio.sleep(120)
+        assert probe.calls == ["prepare", "run", "web-0"]
+        assert not probe.world.store.evictions
+
+        probe.link.has_upstream_controller = False
+        await asyncio.sleep(120)
+        assert not probe.world.store.pods
+        assert probe.calls == ["prepare", "run", "web-0"]
+
+    play(scenario)
+
+
+def test_prepare_precedes_every_write_after_a_resume():
+    async def scenario(probe):
+        await asyncio.sleep(10)
+        probe.world.pause("maintenance")
+        await asyncio.sleep(10)
+        probe.request_eviction("web-0")
+        probe.world.called = lambda: probe.calls.append("write")
+        await asyncio.sleep(10)
+        probe.is_broken = True
+        probe.world.pause(None)
+        await asyncio.sleep(20)
+        probe.is_broken = False
+        await asyncio.sleep(20)
+        assert probe.calls[:6] == ["prepare", "run", "stop", "prepare", "run", "write"]
+        assert "web-0" not in probe.calls, "items are dropped during a pause"
+
+    play(scenario)
+
+
+def test_broken_add_on_does_not_stop_evictions():
+    async def scenario(probe):
+        probe.is_broken = True
+        probe.request_eviction("web-0")
+        await asyncio.sleep(app.PREPARE_SECONDS + 60)
+        assert not probe.world.store.pods
+
+    play(scenario)
