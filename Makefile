@@ -6,7 +6,7 @@ BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 LOCK := uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 	--no-strip-extras --no-emit-index-url --no-header
-CODE := rules cluster webhook controller certs cli sdk tests examples krew release
+CODE := rules cluster webhook controller certs cli sdk tests examples tools
 
 # Tests start hundreds of programs: what is compiled once is kept, whatever a container wants.
 unexport PYTHONDONTWRITEBYTECODE
@@ -85,39 +85,39 @@ soak: setup ## Live through 10,000 random schedules of failures, takeovers and c
 bench: bench-webhook bench-gate bench-controller bench-nodes bench-cli ## All figures; prints tables
 
 bench-webhook: setup ## The webhook beside one in Go (needs wrk); writes build/bench.json
-	$(BIN)/python -m tests.bench
+	$(BIN)/python -m tools.bench
 
 bench-gate: setup ## What the gate costs while ten nodes are drained; writes build/bench-gate.json
-	$(BIN)/python -m tests.bench.gate
+	$(BIN)/python -m tools.bench.gate
 
 SIZES ?= 250 1000 4000
 bench-controller: setup ## The controller beside the reference (SIZES=…); writes build/bench-controller.json
-	$(BIN)/python -m tests.controller.bench $(SIZES)
+	$(BIN)/python -m tools.bench.controller $(SIZES)
 
 NODES ?= 5000
 PODS ?= 150000
 bench-nodes: setup ## The planning of node health for large clusters (NODES=…, PODS=…)
-	$(BIN)/python -m tests.controller.node_bench --nodes $(NODES) --pods $(PODS)
+	$(BIN)/python -m tools.bench.nodes --nodes $(NODES) --pods $(PODS)
 
 bench-cli: setup ## How long the command line takes, beside what it should
-	$(BIN)/python -m tests.cli.bench
+	$(BIN)/python -m tools.bench.cli
 
-controlplane: setup ## Run a real API server for yourself (MODE=native|crd|crd-1.34)
+controlplane: setup ## Run a real API server for yourself (MODE=native|crd|crd-1.30)
 	$(BIN)/python -m tests.controlplane up --mode $(or $(MODE),native)
 
 rule: setup ## Start a rule: make rule NAME=my-rule
-	$(BIN)/python -m tests.rules.scaffold $(NAME)
+	$(BIN)/python -m tools.generate.rule $(NAME)
 
 docs: setup ## Generate the documents that come from code
 	$(BIN)/usher explain -o markdown > docs/rules.md
-	$(BIN)/python -m tests.docs.metrics > docs/metrics.md
-	$(BIN)/python -m tests.docs.pictures
+	$(BIN)/python -m tools.generate.metrics > docs/metrics.md
+	$(BIN)/python -m tools.generate.pictures
 
 chart: setup ## Generate what the chart has from elsewhere: definitions, README, descriptions
-	$(BIN)/python -m tests.chart.generate
+	$(BIN)/python -m tools.generate.chart
 
 kustomize: setup ## Generate the base and overlays of charts/kustomize from the chart
-	$(BIN)/python -m tests.chart.kustomize
+	$(BIN)/python -m tools.generate.kustomize
 
 site: setup ## Build the documentation into site/; broken links are errors
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --quiet --strict
@@ -146,7 +146,7 @@ image-python: ## Test TLS and the rest of the client on the image's Python, if i
 
 URL ?= https://example.com/releases
 krew: setup ## Build kubectl's plugin for krew, to be found at URL=…; writes build/krew
-	$(BIN)/python -m krew.build $(URL)
+	$(BIN)/python -m tools.krew.build $(URL)
 
 sbom: setup ## Write build/sbom.cdx.json: what is in the image beside its base (CycloneDX)
 	@mkdir -p build
@@ -155,7 +155,7 @@ sbom: setup ## Write build/sbom.cdx.json: what is in the image beside its base (
 
 VERSION ?= $(shell sed -n 's/^VERSION: Final = "\(.*\)"/\1/p' cluster/release.py)
 release: setup ## Build and check all that is published (VERSION=…); sign by KEY=…, publish to REGISTRY=… INDEX=…
-	@$(BIN)/python -m release $(VERSION) --engine "$(ENGINE)" --url "$(URL)" \
+	@$(BIN)/python -m tools.release $(VERSION) --engine "$(ENGINE)" --url "$(URL)" \
 		--key "$(KEY)" --registry "$(REGISTRY)" --index "$(INDEX)"
 
 lock: setup ## Pin the dependencies again, with hashes

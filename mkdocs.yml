@@ -80,7 +80,7 @@ plugins:
 extra_css:
   - site.css
 hooks:
-  - tests/docs/pages.py
+  - tools/generate/pages.py
 
 markdown_extensions:
   - admonition

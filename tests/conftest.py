@@ -49,7 +49,7 @@ _LONGEST_FIRST = (
 
 _APART: Final = ("chart/test_random_values.py", "controller/test_schedules.py")
 """Files whose tests share nothing."""
-_MODE: Final = re.compile(r"[\[-](native|crd-1\.34|crd)(?=[\]-])")
+_MODE: Final = re.compile(r"[\[-](native|crd-1\.30|crd)(?=[\]-])")
 """In a test's id: the API server that it is for."""
 
 

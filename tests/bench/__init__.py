@@ -1,1 +1,1 @@
-"""Figures, never assertions: `make bench`."""
+"""The Go webhook that the benchmarks compare with. It shares the Go module of the oracle."""

@@ -5,7 +5,7 @@ from typing import Final
 
 import promql_parser as promql
 
-from tests.docs.metrics import Family, certificates, controller, webhook
+from tools.generate.metrics import Family, certificates, controller, webhook
 
 _FOREIGN: Final = {
     "up": ("namespace", "job", "endpoint"),

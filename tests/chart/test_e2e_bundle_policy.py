@@ -53,7 +53,7 @@ _METADATA: Final[dict[str, Any]] = {
 }
 
 
-@pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_34], ids=str)
+@pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_30], ids=str)
 def plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
     try:
         with ControlPlane(request.param) as running:

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.e2e
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with running_cluster(Mode.CRD_1_34, tmp_path_factory.mktemp("oldest")) as cluster:
+    with running_cluster(Mode.CRD_1_30, tmp_path_factory.mktemp("oldest")) as cluster:
         yield cluster
 
 

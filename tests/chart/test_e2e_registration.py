@@ -38,7 +38,7 @@ _AWAY: Final = 'failed calling webhook "validate.usher.dev"'
 _READABLE: Final = {RESPONDERS_ANNOTATION: json.dumps([{"name": FIRST, "priority": 10_000}])}
 
 
-@pytest.fixture(scope="module", params=list(Mode), ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_30], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """With Kubernetes' own controllers and a node, but no webhook."""
     try:

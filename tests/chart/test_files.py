@@ -13,11 +13,11 @@ import pytest
 from cli.durations import Duration, parse_duration
 from rules.catalog import GUARDS, RULES
 from rules.mutate import MUTATIONS
-from tests.chart.generate import files
 from tests.chart.matrix import MATRIX
 from tests.chart.parameters import PARAMETERS
 from tests.chart.queries import exported, problems
 from tests.chart.values import CHART, DEFAULTS, VALUES, Values, leaves
+from tools.generate.chart import files
 
 SCHEMA: Final[dict[str, Any]] = json.loads(
     (CHART / "values.schema.json").read_text(encoding="utf-8")

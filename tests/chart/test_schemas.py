@@ -95,7 +95,7 @@ def test_what_is_not_in_a_definition_is_found() -> None:
 # --- API servers ----------------------------------------------------------------------------------
 
 
-@pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_34], ids=str)
+@pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_30], ids=str)
 def plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
     """A control plane of this module's own."""
     try:

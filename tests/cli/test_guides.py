@@ -14,8 +14,8 @@ import yaml
 from cli.main import usher as group
 from cli.reference import entries
 from rules.catalog import GUARDS, RULES
-from tests.docs.metrics import webhook
 from tests.examples.shell import blocks, page, run_shell
+from tools.generate.metrics import webhook
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from krew.build import build
+from tools.krew.build import build
 
 URL: Final = "https://example.com/releases/v1"
 

@@ -133,7 +133,7 @@ def test_events_that_are_none(event: dict[str, Any]) -> None:
         decode_model(Timeline, {"events": [{"state": "ready", **event}]})
 
 
-# --- a large cluster; its figures are those of tests/controller/node_bench.py ------------------
+# --- a large cluster; its figures are those of tools/bench/nodes.py ------------------
 
 
 def large(unhealthy: int, *, requested: bool) -> NodeHealthSnapshot:

@@ -6,17 +6,18 @@ import signal
 import sys
 from collections.abc import Sequence
 
-from tests.controlplane.binaries import BINARIES
+from tests.controlplane.binaries import BINARIES, PREBUILT
 from tests.controlplane.build import ASSETS_VARIABLE, CACHE_VARIABLE, BuildError, binary_path
 from tests.controlplane.identities import IDENTITIES
 from tests.controlplane.mode import Mode
 from tests.controlplane.plane import ControlPlane
 from tests.controlplane.process import ProcessError
 
+_NAMES = (*PREBUILT, *BINARIES)
 _DESCRIPTION = """\
-A real Kubernetes control plane from Go modules, no containers.
+A real Kubernetes control plane without containers.
 
-Programs are built once and kept in a cache. Needs Go, or a folder with ready-made programs.
+Kubernetes 1.30 is downloaded, and 1.37 is built with Go. Both are cached.
 """
 _EPILOG = f"""\
 environment:
@@ -32,7 +33,7 @@ _UP_EPILOG = """\
 modes:
   native     1.37.2 with the built-in lifecycle.k8s.io/v1alpha1 API
   crd        1.37.2 with the built-in API off, so that the group can be served by CRDs
-  crd-1.34   1.34.4, the oldest supported release
+  crd-1.30   1.30.3, the oldest supported release; prebuilt, needs no Go
 """
 
 
@@ -65,7 +66,7 @@ def _parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
 
     build = commands.add_parser("build", help="build what tests need, or what is named")
-    build.add_argument("names", nargs="*", metavar="NAME", help=f"one of: {', '.join(BINARIES)}")
+    build.add_argument("names", nargs="*", metavar="NAME", help=f"one of: {', '.join(_NAMES)}")
 
     up = commands.add_parser(
         "up", help="start a control plane and keep it until Ctrl-C", epilog=_UP_EPILOG
@@ -78,16 +79,16 @@ def _parser() -> argparse.ArgumentParser:
     )
 
     path = commands.add_parser("path", help="print the path of a program, building it if needed")
-    path.add_argument("name", choices=list(BINARIES), metavar="NAME", help=", ".join(BINARIES))
+    path.add_argument("name", choices=_NAMES, metavar="NAME", help=", ".join(_NAMES))
     return parser
 
 
 def _build(names: Sequence[str]) -> None:
-    unknown = [name for name in names if name not in BINARIES]
+    unknown = [name for name in names if name not in _NAMES]
     if unknown:
-        raise BuildError(f"no program {', '.join(unknown)}; there are {', '.join(BINARIES)}")
+        raise BuildError(f"no program {', '.join(unknown)}; there are {', '.join(_NAMES)}")
     usual = [name for name, binary in BINARIES.items() if binary.is_for_tests]
-    for name in names or usual:
+    for name in names or (*PREBUILT, *usual):
         print(f"{name}: {binary_path(name)}")
 
 

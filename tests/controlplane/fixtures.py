@@ -17,7 +17,7 @@ pytest_plugins = ("tests.controlplane.availability",)
 
 
 # Not for the session: an API server that nobody uses takes a tenth of a core.
-@pytest.fixture(scope="module", params=list(Mode), ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_30], ids=str)
 def controlplane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
     """A running plane with an audit log, in each mode in turn; shared by a module."""
     plane = ControlPlane(request.param, audit=True)
@@ -32,7 +32,7 @@ def controlplane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
 only_native = pytest.mark.parametrize("controlplane", [Mode.NATIVE], indirect=True, ids=str)
 """For a test of ``controlplane``: the built-in API alone."""
 only_crd = pytest.mark.parametrize(
-    "controlplane", [Mode.CRD, Mode.CRD_1_34], indirect=True, ids=str
+    "controlplane", [Mode.CRD, Mode.CRD_1_30], indirect=True, ids=str
 )
 """For a test of ``controlplane``: both modes without the built-in API."""
 

@@ -8,18 +8,22 @@ class Mode(StrEnum):
     """What serves ``lifecycle.k8s.io``, and in which release.
 
     ``NATIVE``: 1.37.2 with the built-in API. ``CRD``: 1.37.2 with the built-in API off.
-    ``CRD_1_34``: the oldest supported release, which has no built-in API. In the two CRD modes
+    ``CRD_1_30``: the oldest supported release, prebuilt, so it needs no Go. In the two CRD modes
     nothing serves the group until a test installs the CustomResourceDefinitions.
     """
 
     NATIVE = "native"
     CRD = "crd"
-    CRD_1_34 = "crd-1.34"
+    CRD_1_30 = "crd-1.30"
+
+    def binary(self, program: str) -> str:
+        """Return the name of this release's build of ``program``, for ``binary_path``."""
+        return f"{program}-1.30" if self is Mode.CRD_1_30 else program
 
     @property
     def apiserver(self) -> str:
         """Name of the kube-apiserver binary (see ``binaries``)."""
-        return "kube-apiserver-1.34" if self is Mode.CRD_1_34 else "kube-apiserver"
+        return self.binary("kube-apiserver")
 
     @property
     def feature_gates(self) -> Mapping[str, bool]:

@@ -94,8 +94,8 @@ class ControlPlane:
         Raises ``BuildError`` or ``ProcessError``; nothing is left running then.
         """
         # Built before anything runs: a build takes minutes and may fail.
-        for name in ("etcd", self.mode.apiserver, "kubectl"):
-            binary_path(name)
+        for name in ("etcd", "kube-apiserver", "kubectl"):
+            self.binary(name)
         self._folder = Path(tempfile.mkdtemp(prefix="usher-controlplane-"))
         atexit.register(self.stop)
         try:
@@ -215,6 +215,10 @@ class ControlPlane:
         """CA certificate that signed the API server's certificate (PEM)."""
         return Credentials.in_folder(self.folder).ca_certificate
 
+    def binary(self, program: str) -> Path:
+        """Return the executable of this plane's release, such as its ``kubectl``."""
+        return binary_path(self.mode.binary(program))
+
     def token(self, identity: str = "admin") -> str:
         """Bearer token of ``identity``, a user name in ``IDENTITIES``."""
         return IDENTITIES[identity].token
@@ -252,7 +256,7 @@ class ControlPlane:
             "KUBECONFIG": str(self.kubeconfig(identity)),
         }
         return subprocess.run(
-            [binary_path("kubectl"), *arguments],
+            [self.binary("kubectl"), *arguments],
             env=environment,
             input=stdin if stdin is not None else "",
             capture_output=True,
@@ -318,7 +322,7 @@ class ControlPlane:
             self.etcd_port = free_port()
             arguments = etcd_arguments(self.folder / "etcd", self.etcd_port, free_port())
             self._etcd = _log_of("etcd", self.folder)
-            self._etcd.start([str(binary_path("etcd")), *arguments], environment())
+            self._etcd.start([str(self.binary("etcd")), *arguments], environment())
             try:
                 wait_until(self._etcd_answers, self._etcd)
             except ProcessError as error:

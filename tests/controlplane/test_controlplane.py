@@ -58,7 +58,7 @@ def _all_end_soon(pids: Iterable[int]) -> bool:
 
 def test_every_mode_reports_its_release(controlplane: ControlPlane) -> None:
     status, version = controlplane.request("GET", "/version")
-    wanted = "v1.34.4" if controlplane.mode is Mode.CRD_1_34 else "v1.37.2"
+    wanted = "v1.30.3" if controlplane.mode is Mode.CRD_1_30 else "v1.37.2"
     assert (status, version["gitVersion"]) == (200, wanted)
 
 

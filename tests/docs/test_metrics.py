@@ -6,8 +6,8 @@ from typing import Final
 
 import pytest
 
-from tests.docs.metrics import certificates, controller, page, webhook
 from tests.examples.shell import ROOT
+from tools.generate.metrics import certificates, controller, page, webhook
 
 PAGES: Final = sorted((ROOT / "docs").glob("*.md"))
 _SUFFIXES: Final = ("_bucket", "_sum", "_count")

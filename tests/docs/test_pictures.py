@@ -5,8 +5,8 @@ from typing import Final
 
 import pytest
 
-from tests.docs.pictures import pictures
 from tests.examples.shell import ROOT
+from tools.generate.pictures import pictures
 
 DOCS: Final = ROOT / "docs"
 

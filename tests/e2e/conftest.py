@@ -12,7 +12,7 @@ from tests.e2e.usher import Registration, Usher, registered, running_usher
 
 # Not for the session: the next file begins with another mode, and an API server that nobody uses
 # takes a tenth of a core.
-@pytest.fixture(scope="module", params=list(Mode), ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_30], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """Each mode in turn; its audit log is kept. Shared: use namespaces of your own."""
     try:

@@ -36,7 +36,7 @@ RANDOM_CASES: Final = 2000
 Case = dict[str, Any]
 
 
-@pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_34], ids=str)
+@pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_30], ids=str)
 def bare(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """A cluster with the definitions and without a webhook."""
     try:

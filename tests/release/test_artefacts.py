@@ -14,10 +14,10 @@ import pytest
 import yaml
 
 from cluster.release import VERSION
-from release.artefacts import CHECKSUMS, PYTHON, build, files
-from release.checks import CheckError, check
-from release.publishing import Targets, publish, sign
 from tests.chart.rendering import helm_path
+from tools.release.artefacts import CHECKSUMS, PYTHON, build, files
+from tools.release.checks import CheckError, check
+from tools.release.publishing import Targets, publish, sign
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ from typing import Final
 
 import pytest
 
-from release.artefacts import image_command
-from release.sources import complaints, notes, versions
+from tools.release.artefacts import image_command
+from tools.release.sources import complaints, notes, versions
 
 _CHANGELOG: Final = """\
 # Changelog

@@ -1,0 +1,1 @@
+"""Development tools: benchmarks, generators, test binaries, the playground and releases."""

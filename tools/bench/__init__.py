@@ -1,0 +1,1 @@
+"""Benchmarks. They print figures and assert nothing; see ``make help``."""

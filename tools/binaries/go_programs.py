@@ -1,0 +1,147 @@
+"""The binaries that are not available prebuilt, and the Go module that pins each."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+_TOOLS = Path(__file__).resolve().parents[1]
+TESTS = _TOOLS.parent / "tests"
+"""The ``tests`` folder, root of the main Go module."""
+
+_STRIP = ("-s", "-w")
+_STAGES = (
+    "node/fast/node-initialize",
+    "node/heartbeat/node-heartbeat",
+    "pod/fast/pod-ready",
+    "pod/fast/pod-complete",
+    "pod/fast/pod-delete",
+)
+"""What kwok makes of nodes and pods: they are up at once, and pods go when they are deleted."""
+
+
+def _version_flags(version: str) -> tuple[str, ...]:
+    """Stamp a Kubernetes version; kubectl and helm can't parse the unstamped default."""
+    package = "k8s.io/component-base/version"
+    major, minor, _ = version.split(".")
+    stamps = {"gitVersion": f"v{version}", "gitMajor": major, "gitMinor": minor}
+    return tuple(f"-X {package}.{name}={value}" for name, value in stamps.items())
+
+
+@dataclass(frozen=True, slots=True)
+class Tool:
+    """A program of another Go module, in the version that ``go.mod`` pins."""
+
+    package: str
+    module: str
+    files: tuple[str, ...] = ()
+    """Files of that module, relative to its root, that belong beside the program."""
+
+
+@dataclass(frozen=True, slots=True)
+class Binary:
+    """One program. ``sources`` are its own folders, relative to ``module``."""
+
+    name: str
+    title: str
+    module: Path
+    sources: tuple[str, ...]
+    first_build_seconds: int
+    linker_flags: tuple[str, ...] = _STRIP
+    asset: str | None = None
+    """File name under ``KUBEBUILDER_ASSETS`` that may stand in for it."""
+    tool: Tool | None = None
+    """What to build if it is somebody else's program; there are no sources then."""
+    toolchain: str | None = None
+    """Release of Go to fetch and build with, where an installed one would be too old."""
+    is_for_tests: bool = True
+    """Whether tests need it; what only benchmarks need is built when they ask for it."""
+
+    @property
+    def package(self) -> str:
+        """Go package to build, relative to ``module`` if it is ours."""
+        return self.tool.package if self.tool else f"./{self.sources[0]}"
+
+
+_ALL = (
+    Binary(
+        name="kube-apiserver",
+        title="kube-apiserver 1.37.2",
+        module=TESTS,
+        sources=("controlplane/cmd/kube-apiserver",),
+        first_build_seconds=270,
+        linker_flags=(*_STRIP, *_version_flags("1.37.2")),
+        asset="kube-apiserver",
+    ),
+    Binary(
+        name="etcd",
+        title="etcd 3.7.3",
+        module=TESTS / "controlplane/etcd",
+        sources=(".",),
+        first_build_seconds=30,
+        asset="etcd",
+    ),
+    Binary(
+        name="kubectl",
+        title="kubectl 1.37.2",
+        module=TESTS,
+        sources=("controlplane/cmd/kubectl",),
+        first_build_seconds=60,
+        linker_flags=(*_STRIP, *_version_flags("1.37.2")),
+        asset="kubectl",
+    ),
+    Binary(
+        name="kube-controller-manager",
+        title="kube-controller-manager 1.37.2",
+        module=TESTS,
+        sources=("controlplane/cmd/kube-controller-manager",),
+        first_build_seconds=105,
+        linker_flags=(*_STRIP, *_version_flags("1.37.2")),
+    ),
+    Binary(
+        name="kwok",
+        title="kwok 0.8.0",
+        module=TESTS / "controlplane/kwok",
+        sources=(),
+        first_build_seconds=120,
+        tool=Tool(
+            package="sigs.k8s.io/kwok/cmd/kwok",
+            module="sigs.k8s.io/kwok",
+            files=tuple(f"kustomize/stage/{stage}.yaml" for stage in _STAGES),
+        ),
+    ),
+    Binary(
+        name="oracle",
+        title="verdict oracle for 1.37.2",
+        module=TESTS,
+        sources=("oracle", "oracle/reference"),
+        first_build_seconds=75,
+    ),
+    Binary(
+        name="gowebhook",
+        title="Go webhook for benchmarks",
+        module=TESTS,
+        sources=("bench/gowebhook", "oracle/reference"),
+        first_build_seconds=55,
+    ),
+    Binary(
+        name="reference-controllers",
+        title="the controllers of 1.38.0-beta.0",
+        module=_TOOLS / "bench/reference",
+        sources=(".",),
+        first_build_seconds=150,
+        toolchain="go1.27.3",
+        is_for_tests=False,
+    ),
+    Binary(
+        name="vegeta",
+        title="vegeta 12.13.0",
+        module=_TOOLS / "bench/vegeta",
+        sources=(),
+        first_build_seconds=20,
+        tool=Tool(package="github.com/tsenart/vegeta/v12", module="github.com/tsenart/vegeta/v12"),
+        is_for_tests=False,
+    ),
+)
+
+BINARIES: Mapping[str, Binary] = {binary.name: binary for binary in _ALL}
+"""Every binary by name."""

@@ -1,0 +1,1 @@
+"""Generators of documentation, chart files and new rules."""

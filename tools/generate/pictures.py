@@ -1,0 +1,136 @@
+"""Draws pictures of docs/ from what they show: python -m tools.generate.pictures
+
+They look as docs/architecture.svg does, whose style they take.
+"""
+
+import re
+from collections.abc import Iterator
+from html import escape
+from io import StringIO
+from typing import Final, NamedTuple
+
+from rich.console import Console
+
+from cli.status.table import render
+from rules.api import ResponderState
+from rules.states import TRANSITIONS
+from tests.cli.status_scene import overview
+from tests.examples.shell import ROOT
+
+_DOCS: Final = ROOT / "docs"
+_HEAD: Final = re.compile(r"<style>.*</defs>", re.DOTALL)
+
+
+_ATTRIBUTES: Final = (
+    'role="img" aria-labelledby="title description" font-size="15" '
+    "font-family=\"system-ui, -apple-system, 'Segoe UI', sans-serif\""
+)
+_LIFE: Final = "marker-end: none; stroke-dasharray: 3 5"
+
+
+class _Arrow(NamedTuple):
+    """Who says what to whom."""
+
+    source: str
+    target: str
+    text: str
+
+
+_PARTIES: Final = ("drain tool", "API server", "gate", "controller", "responder")
+_DRAIN: Final = (
+    _Arrow("drain tool", "API server", "evict db-0"),
+    _Arrow("API server", "gate", "may it go?"),
+    _Arrow("gate", "API server", "EvictionRequest"),
+    _Arrow("API server", "drain tool", "429: wait for failover"),
+    _Arrow("controller", "API server", "Eviction: failover is Active"),
+    _Arrow("API server", "responder", "it is your turn"),
+    _Arrow("responder", "API server", "heartbeats, completion"),
+    _Arrow("controller", "API server", "all are done: evict db-0"),
+    _Arrow("API server", "drain tool", "db-0 is gone, go on"),
+)
+_REASONS: Final = {
+    ResponderState.ACTIVE: "its turn has come",
+    ResponderState.COMPLETED: "it has reported so",
+    ResponderState.INTERRUPTED: "silent, or the pod is gone",
+    ResponderState.CANCELED: "nobody wants the eviction any more",
+}
+"""Why a responder comes to a state."""
+
+
+def pictures() -> dict[str, str]:
+    """File in docs/ → its content."""
+    return {"drain.svg": _drain(), "responder-states.svg": _states(), "status.svg": _status()}
+
+
+def _drain() -> str:
+    """Time goes down; each party has a line."""
+    height, first = 110 + 44 * len(_DRAIN), 100
+    places = {party: 95 + 192 * number for number, party in enumerate(_PARTIES)}
+    parts = [
+        f'<path class="line" style="{_LIFE}" d="M{x} 70 V{height - 20}"/>'
+        f'<rect class="box" x="{x - 75}" y="24" width="150" height="46" rx="8"/>'
+        f'<text class="head" x="{x}" y="53" text-anchor="middle">{party}</text>'
+        for party, x in places.items()
+    ]
+    for number, arrow in enumerate(_DRAIN):
+        y, source, target = first + 22 + 44 * number, places[arrow.source], places[arrow.target]
+        # Texts stand beside the API server, where there is room on the side of the other party.
+        other = source if arrow.target == "API server" else target
+        middle = places["API server"] + (96 if other > places["API server"] else -96)
+        parts.append(f'<path class="line" d="M{source} {y} H{target}"/>')
+        parts.append(_text(middle, y - 8, f"{number + 1} {arrow.text}"))
+    said = ". ".join(f"{arrow.source} to {arrow.target}: {arrow.text}" for arrow in _DRAIN)
+    return _picture(960, height, "The way of a drain", said, parts)
+
+
+def _states() -> str:
+    """From left to right, as responders go."""
+    ends = sorted(TRANSITIONS[ResponderState.ACTIVE] - {ResponderState.ACTIVE})
+    parts = [*_state(30, 130, ResponderState.INACTIVE), *_state(330, 130, ResponderState.ACTIVE)]
+    parts += ['<path class="line" d="M180 155 H324"/>']
+    parts += [_text(252, 145, _REASONS[ResponderState.ACTIVE])]
+    for number, state in enumerate(ends):
+        y = 30 + 100 * number
+        parts += _state(780, y, state)
+        parts += [f'<path class="line" d="M480 155 L520 {y + 25} H774"/>']
+        parts += [_text(647, y + 15, _REASONS[state])]
+    said = ". ".join(f"{state}: {reason}" for state, reason in _REASONS.items())
+    return _picture(960, 310, "The states of a responder", said, parts)
+
+
+def _state(x: int, y: int, name: str) -> Iterator[str]:
+    yield f'<rect class="part" x="{x}" y="{y}" width="150" height="50" rx="25"/>'
+    yield f'<text class="head" x="{x + 75}" y="{y + 31}" text-anchor="middle">{name}</text>'
+
+
+def _text(x: int, y: int, text: str) -> str:
+    return f'<text class="small" x="{x}" y="{y}" text-anchor="middle">{escape(text)}</text>'
+
+
+def _picture(width: int, height: int, title: str, description: str, parts: list[str]) -> str:
+    found = _HEAD.search((_DOCS / "architecture.svg").read_text(encoding="utf-8"))
+    if found is None:
+        raise ValueError("docs/architecture.svg: must have a style and definitions")
+    lines = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" {_ATTRIBUTES}>',
+        f'  <title id="title">{title}</title>',
+        f'  <desc id="description">{escape(description)}</desc>',
+        f"  {found[0]}",
+        f'  <rect class="paper" x="1" y="1" width="{width - 2}" height="{height - 2}" rx="12"/>',
+        *(f"  {part}" for part in parts),
+        "</svg>",
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def _status() -> str:
+    """A terminal with ``usher status``, in fonts of the reader's."""
+    console = Console(record=True, width=110, force_terminal=True, file=StringIO())
+    console.print(render(overview()))
+    text = console.export_svg(title="usher status", unique_id="status")
+    return re.sub(r"@font-face \{.*?\}\s*", "", text, flags=re.DOTALL)
+
+
+if __name__ == "__main__":
+    for name, content in pictures().items():
+        (_DOCS / name).write_text(content, encoding="utf-8")
