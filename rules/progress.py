@@ -16,6 +16,9 @@ from rules.turns import Turn, turn_of
 # restart or an upgrade. Do not reword them.
 BLOCKED_MESSAGE: Final = "Attempt {count} to evict the pod was refused: {words}"
 DEFERRED_MESSAGE: Final = "Not yet, after attempt {count} to evict the pod: {words}"
+AWAITING_RETRY_MESSAGE: Final = "Waiting for the caller to retry its eviction."
+RETRY_BLOCKED_PREFIX: Final = "The caller cannot evict the pod yet: "
+STUCK_TERMINATING_PREFIX: Final = "The pod is still terminating after its grace period: "
 
 
 class Stage(Enum):
@@ -28,7 +31,7 @@ class Stage(Enum):
     EVICTING = auto()
     """All responders have finished, and nothing is known to block the eviction."""
     BLOCKED = auto()
-    """The API server rejected the evictor's last call, usually because of a PDB."""
+    """The API server rejects the eviction, usually because of a PDB."""
     DEFERRED = auto()
     """Another admission webhook answered 429, as operators do that move the pod themselves."""
     SUCCEEDED = auto()
@@ -45,11 +48,13 @@ class EvictionProgress(NamedTuple):
     turn: Turn | None = None
     """The active responder's turn, which may be the evictor's."""
     attempts: int = 0
-    """BLOCKED and DEFERRED: how often the evictor has called ``pods/eviction``."""
+    """BLOCKED and DEFERRED: how often the evictor has called; 0 if the gate's caller evicts."""
     rejection: str = ""
     """BLOCKED and DEFERRED: the API server's last error message."""
     failure: Condition | None = None
     """CANCELED, INVALID and FAILED: the Failed condition."""
+    cause: str = ""
+    """EVICTING: what the eviction is stuck on (the caller, a finalizer, the node), if anything."""
 
 
 _FAILURES: Final = {CANCELED: Stage.CANCELED, EVICTION_INVALID: Stage.INVALID}
@@ -72,7 +77,15 @@ def classify(eviction: Eviction) -> EvictionProgress:
         return EvictionProgress(Stage.NOT_STARTED)
     if not turn.is_evictors:
         return EvictionProgress(Stage.RESPONDING, turn)
+    return _classify_evictor(turn)
+
+
+def _classify_evictor(turn: Turn) -> EvictionProgress:
+    message = turn.message
     for stage, pattern in _REJECTIONS.items():
-        if match := pattern.fullmatch(turn.message):
+        if match := pattern.fullmatch(message):
             return EvictionProgress(stage, turn, int(match[1]), match[2])
-    return EvictionProgress(Stage.EVICTING, turn)
+    if message.startswith(RETRY_BLOCKED_PREFIX):
+        return EvictionProgress(Stage.BLOCKED, turn, 0, message.removeprefix(RETRY_BLOCKED_PREFIX))
+    is_stuck = message.startswith((AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX))
+    return EvictionProgress(Stage.EVICTING, turn, cause=message if is_stuck else "")

@@ -1,44 +1,66 @@
-"""What Usher writes on EvictionRequests beside the fields of the API, and what it calls itself.
+"""Usher's requester names, and its labels and annotations on EvictionRequests.
 
-Those who ask (the gate, ``usher drain``), the controller that carries it out, and the commands that
-show it have these words in common. Source: Usher's own.
+These are storage formats, shared by the gate, the controller and the command line.
 """
 
 from collections.abc import Iterable
-from datetime import datetime
+from datetime import datetime, timedelta
 from hashlib import sha256
-from typing import Final
+from typing import Any, Final
 
 from rules.api import EvictionRequest, Intent
 from rules.formats import MAX_LABEL_BYTES
 from rules.times import parse_time
 
 GATE_REQUESTER: Final = "gate.usher.dev/eviction"
-"""Asks for pods whose eviction somebody has called for by ``pods/eviction``."""
+"""The requester for held ``pods/eviction`` calls."""
 DRAIN_REQUESTER: Final = "drain.usher.dev/node"
-"""Asks for the pods that ``usher drain`` and ``usher evict`` name."""
+"""The requester for ``usher drain`` and ``usher evict``."""
 
 GATE_LABEL: Final = "usher.dev/gate"
-"""Label of the gate's requests, by which it finds them; the value says nothing."""
+"""Selects the gate's requests. The value is ignored."""
 DRAIN_LABEL: Final = "usher.dev/drain"
-"""Label: which drain a request belongs to; see :func:`drain_label` for the value."""
+"""The drain that a request belongs to; see :func:`drain_label` for the value."""
 ANNOTATION_PREFIX: Final = "usher.dev/"
-"""Of the annotations that only the requester may change; see the guard ``requester-identity``."""
+"""Only the requester may change these annotations; see the guard ``requester-identity``."""
 DEADLINE_ANNOTATION: Final = "usher.dev/deadline"
-"""Until when the eviction may take, RFC 3339; of several for one pod the earliest counts."""
+"""The eviction's deadline, in RFC 3339. The earliest one among a pod's requests applies."""
+DELETE_OPTIONS_ANNOTATION: Final = "usher.dev/delete-options"
+"""The ``deleteOptions`` that the default evictor sends, as JSON."""
 
+# The gate's annotations. Timestamps are RFC 3339, by the API server's clock.
 CALLER_ANNOTATION: Final = "usher.dev/last-caller"
-"""Of the gate: the user who last called ``pods/eviction``."""
+"""The user who made the last recorded ``pods/eviction`` call."""
 CALL_TIME_ANNOTATION: Final = "usher.dev/last-call-time"
-"""Of the gate: when that was, RFC 3339 in the API server's time."""
+"""The time of that call."""
 CORDONED_NODE_ANNOTATION: Final = "usher.dev/cordoned-node"
-"""Of the gate: the pod's node, if it was cordoned then; absent if it was not."""
+"""The pod's node, if it was being drained. Uncordoning it withdraws the request."""
+AUTOSCALER_ANNOTATION: Final = "usher.dev/cluster-autoscaler"
+"""Present if cluster-autoscaler drained the node. It uncordons between its attempts."""
+BACKGROUND_ANNOTATION: Final = "usher.dev/background"
+"""Present if the descheduler asked for an eviction in the background, and will not retry."""
+QUEUED_ANNOTATION: Final = "usher.dev/queued-time"
+"""Since when the request has waited for a slot. Its intent is Withdrawn until it gets one."""
+BLOCKER_ANNOTATION: Final = "usher.dev/blocked-by"
+"""Why the queued request got no slot, as a message."""
+OFFER_ANNOTATION: Final = "usher.dev/slot-offer-time"
+"""When a slot became free for the blocked request. The caller's next retry claims it."""
+QUEUE_ANNOTATIONS: Final = (QUEUED_ANNOTATION, BLOCKER_ANNOTATION, OFFER_ANNOTATION)
+"""Removed when a request leaves the queue."""
 HEEDED_ANNOTATIONS: Final[tuple[str, ...]] = (
     DEADLINE_ANNOTATION,
+    DELETE_OPTIONS_ANNOTATION,
     CALL_TIME_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
+    AUTOSCALER_ANNOTATION,
+    BACKGROUND_ANNOTATION,
+    *QUEUE_ANNOTATIONS,
 )
-"""What the controller goes by."""
+"""The annotations that the controller caches."""
+
+RETRY_WINDOW: Final = timedelta(seconds=90)
+"""A caller counts as retrying for this long after a recorded call. The gate records retries every
+45 s at the latest, and the slowest drain tool, Cluster API, retries every 20 s."""
 
 _DIGEST: Final = 10
 """Hexadecimal digits that tell long names apart which begin alike."""
@@ -58,7 +80,7 @@ def drain_label(node: str) -> str:
 
 def deadline_of(request: EvictionRequest) -> datetime | None:
     """Until when the eviction may take; None without a deadline, or with one that is no instant."""
-    return _instant(request, DEADLINE_ANNOTATION)
+    return annotated_time(request, DEADLINE_ANNOTATION)
 
 
 def earliest_deadline(requests: Iterable[EvictionRequest]) -> datetime | None:
@@ -69,15 +91,53 @@ def earliest_deadline(requests: Iterable[EvictionRequest]) -> datetime | None:
 
 def call_time_of(request: EvictionRequest) -> datetime | None:
     """When the gate was last called for the pod; None where that is not known."""
-    return _instant(request, CALL_TIME_ANNOTATION)
+    return annotated_time(request, CALL_TIME_ANNOTATION)
 
 
 def wants_eviction(request: EvictionRequest) -> bool:
-    """Whether the request stands; one that is being deleted counts as withdrawn."""
+    """Whether the request is active; one that is being deleted counts as withdrawn."""
     return request.metadata.deletion_timestamp is None and request.spec.intent == Intent.EVICTION
 
 
-def _instant(request: EvictionRequest, annotation: str) -> datetime | None:
+def is_background(request: EvictionRequest) -> bool:
+    """Whether the gate made the request for the descheduler's background protocol."""
+    return BACKGROUND_ANNOTATION in request.metadata.annotations
+
+
+def wants_evictor(request: EvictionRequest) -> bool:
+    """Whether the default evictor may evict the pod for this request.
+
+    Clients read the gate's 429 as "nothing happened", so only their own retry may evict the pod.
+    """
+    is_held_call = request.spec.requester == GATE_REQUESTER and not is_background(request)
+    return wants_eviction(request) and not is_held_call
+
+
+def is_queued(request: EvictionRequest) -> bool:
+    """Whether this is a gate request that waits for a slot."""
+    return (
+        request.spec.requester == GATE_REQUESTER
+        and request.spec.intent == Intent.WITHDRAWN
+        and request.metadata.deletion_timestamp is None
+        and QUEUED_ANNOTATION in request.metadata.annotations
+    )
+
+
+def blocker_of(request: EvictionRequest) -> str:
+    """Return why a queued request got no slot, or "" if the controller has not decided yet."""
+    return request.metadata.annotations.get(BLOCKER_ANNOTATION, "")
+
+
+def withdrawal_patch() -> dict[str, Any]:
+    """Return the merge patch that withdraws a request, whether it is active or queued."""
+    return {
+        "metadata": {"annotations": dict.fromkeys(QUEUE_ANNOTATIONS)},
+        "spec": {"intent": str(Intent.WITHDRAWN)},
+    }
+
+
+def annotated_time(request: EvictionRequest, annotation: str) -> datetime | None:
+    """Return the timestamp in an annotation, or None if it is missing or malformed."""
     try:
         return parse_time(request.metadata.annotations.get(annotation, ""))
     except ValueError:

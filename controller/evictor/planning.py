@@ -27,9 +27,10 @@ from rules.api import (
     ResponderState,
     ResponderStatus,
 )
+from rules.progress import AWAITING_RETRY_MESSAGE
 from rules.relevance import has_ended
 from rules.request import STATUS, Operation, Request
-from rules.requests import wants_eviction
+from rules.requests import wants_eviction, wants_evictor
 from rules.states import CLOCK_SKEW, HEARTBEAT_SPACING
 from rules.times import format_time
 
@@ -153,8 +154,12 @@ def plan_evictor(
     end = target.pod.metadata.deletion_timestamp
     if end is not None:
         return _wait_for_end(stored, end, now)
-    if not any(map(wants_eviction, snapshot.requests_of(key.namespace, reference))):
-        return EvictorPlan()
+    requests = snapshot.requests_of(key.namespace, reference)
+    if not any(map(wants_evictor, requests)):
+        report = _report(stored, now, message=AWAITING_RETRY_MESSAGE)
+        return (
+            _when_due(stored, report, now) if any(map(wants_eviction, requests)) else EvictorPlan()
+        )
     attempts = attempts or remembered(eviction)
     left = attempts.left(now)
     if left <= timedelta():

@@ -22,6 +22,8 @@ from controller.evictor.planning import (
 from rules.api import EVICTOR, MAX_MESSAGE, Intent, ResponderStatus
 from rules.decode import decode_model
 from rules.evaluate import evaluate
+from rules.progress import AWAITING_RETRY_MESSAGE
+from rules.requests import BACKGROUND_ANNOTATION, GATE_REQUESTER
 from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
@@ -241,3 +243,22 @@ def test_it_shows_life_although_nobody_answers() -> None:
     assert plan.report is not None
     assert plan.report.heartbeat_time == now
     assert plan.report.message is None
+
+
+def test_gate_request_waits_for_the_caller_and_keeps_its_heartbeat() -> None:
+    scene = Scene()
+    scene.request["spec"]["requester"] = GATE_REQUESTER
+    for beat in range(10):
+        after = SWIFT + beat * HEARTBEAT_INTERVAL
+        plan = scene.plan(after)
+        assert plan.calls is None
+        scene.store(plan.report)
+        assert scene.report["message"] == AWAITING_RETRY_MESSAGE
+        assert scene.report["heartbeatTime"] == format_time(START + after)
+
+
+def test_background_gate_request_is_evicted() -> None:
+    scene = Scene()
+    scene.request["spec"]["requester"] = GATE_REQUESTER
+    scene.request["metadata"]["annotations"] = {BACKGROUND_ANNOTATION: "true"}
+    assert scene.plan(timedelta()).calls is not None
