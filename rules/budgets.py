@@ -16,7 +16,7 @@ READY: Final = "Ready"
 MOST_DISRUPTED: Final = 2000
 """Evictions under way, beyond which a budget allows none (``MaxDisruptedPodSize``)."""
 _ALWAYS_ALLOW: Final = "AlwaysAllow"
-_UNGUARDED_PHASES: Final = TERMINAL_PHASES | {"Pending"}
+UNGUARDED_PHASES: Final = TERMINAL_PHASES | {"Pending"}
 _COUNTED: Final = "DisruptionAllowed"
 _NOT_COUNTED: Final = "SyncFailed"
 """Reason of that condition where the figures beside it can't be trusted."""
@@ -83,9 +83,9 @@ class BudgetRefusal(NamedTuple):
 
 def guards_of(pod: GuardedPod, budgets: Iterable[DisruptionBudget]) -> tuple[DisruptionBudget, ...]:
     """Those of the ``budgets`` that an eviction of ``pod`` is up against, by name."""
-    if pod.is_deleted or pod.phase in _UNGUARDED_PHASES:
+    if pod.is_deleted or pod.phase in UNGUARDED_PHASES:
         return ()
-    found = (budget for budget in budgets if _selects(budget, pod))
+    found = (budget for budget in budgets if covers(budget, pod))
     return tuple(sorted(found, key=lambda budget: budget.metadata.name))
 
 
@@ -97,19 +97,21 @@ def refusal_of(pod: GuardedPod, guards: tuple[DisruptionBudget, ...]) -> BudgetR
     if len(guards) > 1:
         return BudgetRefusal(guards, "a pod with more than one budget is never evicted")
     for budget in guards:
-        if pod.is_ready or not _lets_unhealthy_go(budget):
+        if pod.is_ready or not lets_unhealthy_go(budget):
             reason = _spent(budget)
             return BudgetRefusal(guards, reason) if reason is not None else None
     return None
 
 
-def _selects(budget: DisruptionBudget, pod: GuardedPod) -> bool:
+def covers(budget: DisruptionBudget, pod: GuardedPod) -> bool:
+    """Whether the PDB selects the pod."""
     selector = budget.spec.selector
     is_there = budget.metadata.namespace == pod.namespace
     return is_there and selector is not None and selects(selector, pod.labels)
 
 
-def _lets_unhealthy_go(budget: DisruptionBudget) -> bool:
+def lets_unhealthy_go(budget: DisruptionBudget) -> bool:
+    """Whether an unready pod can be evicted without using up a disruption."""
     status = budget.status
     if budget.spec.unhealthy_pod_eviction_policy == _ALWAYS_ALLOW:
         return True

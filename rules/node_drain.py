@@ -1,0 +1,31 @@
+"""Tell from a Node whether it is being drained, and by whom."""
+
+from collections.abc import Mapping
+from enum import Enum, auto
+from typing import Any, Final
+
+_AUTOSCALER_TAINT: Final = "ToBeDeletedByClusterAutoscaler"
+_KARPENTER_TAINTS: Final = frozenset({"karpenter.sh/disrupted", "karpenter.sh/disruption"})
+"""Karpenter taints a node instead of cordoning it; the second key is from before version 1.0."""
+
+
+class NodeDrain(Enum):
+    """Whether a node is being drained."""
+
+    NONE = auto()
+    CORDONED = auto()
+    """It is cordoned, tainted by Karpenter, or being deleted."""
+    AUTOSCALER = auto()
+    """cluster-autoscaler is removing it."""
+
+
+def drain_of(node: Mapping[str, Any]) -> NodeDrain:
+    """Classify a Node, as the API serves it."""
+    spec = node.get("spec", {})
+    taints = {taint["key"] for taint in spec.get("taints", ())}
+    if _AUTOSCALER_TAINT in taints:
+        return NodeDrain.AUTOSCALER
+    is_deleted = "deletionTimestamp" in node.get("metadata", {})
+    if spec.get("unschedulable") or taints & _KARPENTER_TAINTS or is_deleted:
+        return NodeDrain.CORDONED
+    return NodeDrain.NONE

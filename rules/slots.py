@@ -1,0 +1,120 @@
+"""Decide whether a pod's responders may start.
+
+A responder may take its pod out of service, so a started pod counts as disrupted until it is gone
+or its eviction is withdrawn. It holds a *slot* for that time.
+
+============================================  ===================================================
+pod                                           slots
+============================================  ===================================================
+under a PDB that allows N > 0                 N
+under a PDB that allows 0, pods unhealthy     none, unless the API server would evict this pod
+under a PDB that allows 0, all pods healthy   one: only a responder can unblock the PDB
+no PDB, node being drained                    unlimited
+no PDB, any other node                        one per workload
+Pending, or responders that leave it serving  needs none
+============================================  ===================================================
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from rules.api import OwnerReference
+from rules.budgets import (
+    UNGUARDED_PHASES,
+    DisruptionBudget,
+    GuardedPod,
+    covers,
+    guards_of,
+    lets_unhealthy_go,
+)
+from rules.policies import WAIT_RESPONDER
+
+NON_DISRUPTIVE_RESPONDERS: Final = frozenset({"surge.usher.dev/replace", WAIT_RESPONDER})
+"""Responders that leave the pod serving."""
+_TEMPLATE_HASH: Final = "pod-template-hash"
+
+
+class SlotPod(NamedTuple):
+    """A pod that holds or wants a slot."""
+
+    name: str
+    pod: GuardedPod
+    responders: tuple[str, ...]
+    """The names of its responders, without the default evictor."""
+    workload: str = ""
+    """See :func:`workload_of`."""
+    is_node_draining: bool = False
+
+    @property
+    def needs_slot(self) -> bool:
+        """Whether starting its responders counts as a disruption."""
+        is_disruptive = not NON_DISRUPTIVE_RESPONDERS.issuperset(self.responders)
+        return is_disruptive and self.pod.phase not in UNGUARDED_PHASES
+
+
+class Blocker(NamedTuple):
+    """Why a pod gets no slot."""
+
+    message: str
+    """Names the PDB or the pod ahead."""
+    holders: tuple[str, ...] = ()
+    """The names of the started pods that it competes with."""
+
+
+def workload_of(owners: Iterable[OwnerReference], labels: Mapping[str, str]) -> str:
+    """Return a pod's workload as ``Kind/name``, or "" if it has no controller."""
+    owner = next((each for each in owners if each.controller), None)
+    if owner is None:
+        return ""
+    # During a rollout, one Deployment has pods in several ReplicaSets.
+    suffix = f"-{labels.get(_TEMPLATE_HASH, '')}"
+    if owner.kind == "ReplicaSet" and owner.name.endswith(suffix):
+        return f"Deployment/{owner.name.removesuffix(suffix)}"
+    return f"{owner.kind}/{owner.name}"
+
+
+def find_blocker(
+    candidate: SlotPod, started: Iterable[SlotPod], budgets: Iterable[DisruptionBudget]
+) -> Blocker | None:
+    """Return why the responders of ``candidate`` must wait, or None if they may start.
+
+    ``started`` are the other pods that still exist and have an active EvictionRequest.
+    """
+    if not candidate.needs_slot or candidate.pod.is_deleted:
+        return None
+    namespace = candidate.pod.namespace
+    holders = (each for each in started if each.pod.namespace == namespace and each.needs_slot)
+    if guards := guards_of(candidate.pod, budgets):
+        return _budget_blocker(candidate.pod, holders, guards)
+    if candidate.is_node_draining or not candidate.workload:
+        return None
+    ahead = tuple(sorted(each.name for each in holders if each.workload == candidate.workload))
+    if not ahead:
+        return None
+    return Blocker(f"pod {ahead[0]} of {candidate.workload} is being evicted first", ahead)
+
+
+def _budget_blocker(
+    pod: GuardedPod, holders: Iterable[SlotPod], guards: Sequence[DisruptionBudget]
+) -> Blocker | None:
+    names = ", ".join(each.metadata.name for each in guards)
+    if len(guards) > 1:
+        return Blocker(f"the API server evicts no pod with several PodDisruptionBudgets: {names}")
+    (budget,) = guards
+    if not pod.is_ready and lets_unhealthy_go(budget):
+        return None
+    ahead = tuple(each.name for each in holders if covers(budget, each.pod))
+    if len(ahead) < _slots(budget):
+        return None
+    # No counts in the message: it is stored, and each change would cost a write per queued pod.
+    return Blocker(f"PodDisruptionBudget {names} allows no further disruption", ahead)
+
+
+def _slots(budget: DisruptionBudget) -> int:
+    status = budget.status
+    if status.observed_generation < budget.metadata.generation:
+        return 0
+    if status.disruptions_allowed > 0:
+        return status.disruptions_allowed
+    are_all_healthy = status.current_healthy >= status.expected_pods and not status.disrupted_pods
+    return 1 if are_all_healthy and budget.wants_all else 0
