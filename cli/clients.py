@@ -12,7 +12,7 @@ A command opens its client so::
         return run(_work(kubeconfig, namespace), page="docs/drain.md")
 
     async def _work(kubeconfig: Kubeconfig | None, namespace: str) -> int:
-        async with Cluster(kubeconfig, "usher-drain") as cluster:
+        async with connect(kubeconfig, "usher-drain") as cluster:
             ...
 
 What is wrong with the configuration ends with exit code 2, a cluster that fails with 3.
@@ -22,7 +22,7 @@ import asyncio
 import os
 from collections.abc import Callable, Coroutine
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
@@ -39,6 +39,9 @@ from cluster.kubeconfig import (
 )
 from rules.api import API_VERSION
 from rules.texts import printable
+
+if TYPE_CHECKING:
+    from cluster.client import Cluster
 
 ResultT = TypeVar("ResultT")
 
@@ -97,6 +100,13 @@ def namespace_from(flags: dict[str, Any], kubeconfig: Kubeconfig | None) -> str:
         return ""
     own = kubeconfig.namespace if kubeconfig else own_namespace() or DEFAULT_NAMESPACE
     return namespace or own
+
+
+def connect(kubeconfig: Kubeconfig | None, agent: str) -> "Cluster":
+    """Create the client of a command. Like kubectl, it honors ``Retry-After`` up to ten times."""
+    from cluster.client import Cluster  # noqa: PLC0415 - offline commands skip importing aiohttp
+
+    return Cluster(kubeconfig, agent, retries=10)
 
 
 def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:

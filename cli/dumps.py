@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from cli.exits import InputError
-from cli.manifests.documents import Unreadable
 from cli.manifests.objects import Manifest, read_manifests
+from cluster.files.documents import Unreadable
 from controller.eviction.plan import EVICTOR, Sync
 from controller.eviction.planning.snapshot import Snapshot
 from rules.api import GROUP

@@ -10,7 +10,7 @@ from typing import Any, Final, Generic, TypeVar
 import structlog
 from prometheus_client import Counter
 
-from cluster.client import Cluster, WatchEvent
+from cluster.client import Cluster
 from cluster.failures import (
     Busy,
     ClusterFailure,
@@ -23,6 +23,7 @@ from cluster.failures import (
 from cluster.pauses import jittered
 from cluster.resources import Resource
 from cluster.store import Change, Entry, Metadata, Packed, Store, entry_of, metadata_of, version_of
+from cluster.watch import WatchEvent
 from rules.decode import DecodeError, Encoded
 
 ValueT = TypeVar("ValueT")

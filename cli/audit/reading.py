@@ -12,12 +12,12 @@ from cli.audit.claims import claimed_pod, untruths
 from cli.judgement.findings import DocumentReport, FileReport
 from cli.judgement.judging import Terms, judge
 from cli.judgement.placement import declared
-from cli.manifests.documents import Document
 from cli.manifests.objects import Manifest
-from cli.manifests.places import NOWHERE
 from cli.progress import Count
 from cluster.client import Cluster
 from cluster.failures import Missing
+from cluster.files.documents import Document
+from cluster.files.places import NOWHERE
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
 from rules.api import GROUP, TERMINAL_PHASES, ApiType, Pod

@@ -3,11 +3,11 @@
 from typing import Any, Final
 
 from cli.exits import InputError
-from cli.manifests.documents import Document, read_documents
-from cli.manifests.places import locate
 from cli.manifests.sources import Source
 from cli.patching import PatchType
 from cli.suggestions import nearest
+from cluster.files.documents import Document, read_documents
+from cluster.files.places import locate
 from rules.api import ApiType, Time
 from rules.catalog import RULES
 from rules.decode import DecodeError, decode_model, unknown_fields

@@ -13,14 +13,14 @@ from cli.judgement.findings import DocumentReport, Finding, Severity
 from cli.judgement.judging import Terms, judge, report_unsound
 from cli.judgement.reporting import report_unreadable
 from cli.judgement.unanswered import RBAC, USER, left_out
-from cli.manifests.documents import Document, Unreadable
 from cli.manifests.objects import Manifest, read_parts
-from cli.manifests.places import Place
 from cli.manifests.sources import find_sources
 from cli.manifests.stored import Stored, StoredObjects
 from cli.patching import PatchType
 from cli.rbac.authorizer import Authorizer, with_implied_groups
 from cli.rbac.reading import RbacManifests
+from cluster.files.documents import Document, Unreadable
+from cluster.files.places import Place
 from rules.decode import load
 from rules.evaluate import Policy
 from rules.request import User

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from cli.judgement import checks
 from cli.judgement.findings import DocumentReport, Finding, ObjectName, Severity
-from cli.manifests.documents import Unreadable
 from cli.manifests.objects import Manifest
+from cluster.files.documents import Unreadable
 from rules.field import Path
 from rules.texts import printable
 

@@ -5,11 +5,11 @@ from collections.abc import Iterable
 from cli.judgement.findings import FileReport, Report
 from cli.judgement.judging import Terms, judge, report_unsound
 from cli.judgement.reporting import report_unreadable
-from cli.manifests.documents import Unreadable
 from cli.manifests.objects import Manifest, read_parts
 from cli.manifests.sources import Source
 from cli.manifests.stored import Stored, StoredObjects
 from cli.patching import PatchType
+from cluster.files.documents import Unreadable
 
 
 def judge_file(source: Source, terms: Terms, *, is_only: bool) -> FileReport:

@@ -7,10 +7,10 @@ from functools import cached_property
 from typing import Any
 
 from cli.judgement.findings import ObjectName
-from cli.manifests.documents import Document, Unreadable, read_documents
-from cli.manifests.places import Place, locate
 from cli.manifests.sources import STANDARD_INPUT, Source
-from cli.manifests.yaml_values import Problem
+from cluster.files.documents import Document, Unreadable, read_documents
+from cluster.files.places import Place, locate
+from cluster.files.yaml_values import Problem
 from rules.decode import SHAPES, Shape
 
 

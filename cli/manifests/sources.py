@@ -12,12 +12,10 @@ from pathlib import Path
 from typing import IO, Final
 
 from cli.exits import InputError
-from cli.manifests.documents import MAX_BYTES
+from cluster.files.content import MAX_BYTES, read_stream
 from rules.texts import printable
 
 STANDARD_INPUT: Final = "-"
-_PAGE: Final = 64 * 1024
-"""More than nearly every manifest has, in bytes."""
 _SUFFIXES: Final = (".yaml", ".yml", ".json")
 _DEPENDENCIES: Final = "node_modules"
 """Where npm keeps what others have written."""
@@ -53,15 +51,10 @@ class Source:
         else:
             yield sys.stdin.buffer
 
-    def read(self) -> bytes:
-        """Its content, or one byte more than :data:`cli.manifests.documents.MAX_BYTES` of it.
-
-        Raises OSError.
-        """
+    def read(self, limit: int = MAX_BYTES) -> bytes:
+        """Read the whole file. Raises OSError if that fails or it exceeds ``limit`` bytes."""
         with self.open() as file:
-            # Python makes room for all that it is asked for, which takes longer than a manifest.
-            data = file.read(_PAGE)
-            return data if len(data) < _PAGE else data + file.read(MAX_BYTES + 1 - _PAGE)
+            return read_stream(file, limit)
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,12 +8,12 @@ from typing import Any, Final
 from msgspec import structs
 
 from cli.exits import InputError
-from cli.manifests.documents import Document, read_documents
 from cli.manifests.objects import Manifest, read_manifests
 from cli.manifests.sources import Source, find_sources
 from cli.nodes.budgets import GuardedObject, Refusal, refusals
 from cli.progress import track
 from cli.suggestions import nearest
+from cluster.files.documents import Document, read_documents
 from cluster.key import Key
 from controller.node_health.planning.budget import StoredBudgets, restored
 from controller.node_health.planning.plan import NodeHealthSnapshot, request_name

@@ -4,13 +4,13 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, Final
 
-from cli.manifests.documents import Document
 from cli.manifests.objects import Manifest
-from cli.manifests.places import Place
 from cli.manifests.stored import NoSingleMatch, StoredObjects
 from cli.patching import PatchError, PatchType
 from cli.patching.json_patch import follow, merge
 from cli.patching.server_side_apply import apply
+from cluster.files.documents import Document
+from cluster.files.places import Place
 from rules.crd import definitions
 from rules.crd.annotations import Schema
 

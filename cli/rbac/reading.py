@@ -9,7 +9,6 @@ from msgspec.structs import replace
 from cli.judgement import checks
 from cli.judgement.findings import DocumentReport, FileReport, Finding
 from cli.judgement.reporting import broken_at, json_problems, report_on, report_unreadable
-from cli.manifests.documents import Unreadable
 from cli.manifests.objects import Manifest, read_parts
 from cli.manifests.sources import Source
 from cli.rbac.authorizer import Authorizer
@@ -25,6 +24,7 @@ from cli.rbac.shapes import (
 )
 from cli.rbac.soundness import flaws
 from cli.suggestions import nearest
+from cluster.files.documents import Unreadable
 from rules.decode import DecodeError, decode_model
 from rules.field import Path
 from rules.request import User

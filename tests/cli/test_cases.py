@@ -106,7 +106,7 @@ def test_what_is_not_as_expected(
     [
         ("denied:", "denyed:", "cases.yaml:11: cases[1].denyed: no such field; did you mean 'den"),
         ("eviction-right]", "eviction-rite]", "no rule 'eviction-rite'; did you mean 'eviction-r"),
-        ("name: others may not", "user: x", "'user' stands here twice"),
+        ("name: others may not", "user: x", "'user' appears twice"),
         ("object: request.yaml", "object: other.yaml", "other.yaml: no such file or directory"),
         ("patch: apply", "patch: applied", "cases.yaml:16: cases[2].patch: "),
         ("- name: a drainer may ask\n  user", "- user", "cases[0]: must have a name"),

@@ -8,9 +8,9 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cli.manifests.documents import MAX_BYTES, MAX_UNREADABLE, Document, Unreadable, read_documents
-from cli.manifests.plain_yaml import read_values
-from cli.manifests.yaml_values import read_carefully
+from cluster.files.documents import MAX_BYTES, MAX_UNREADABLE, Document, Unreadable, read_documents
+from cluster.files.plain_yaml import read_values
+from cluster.files.yaml_values import read_carefully
 from rules.decode import load
 
 
@@ -147,19 +147,19 @@ def test_json_on_a_yaml_path_may_use_surrogate_pairs() -> None:
 @pytest.mark.parametrize(
     ("text", "message", "place"),
     [
-        ("a: 1\na: 2", "'a' stands here twice", (2, 1)),
-        ("a: {b: 1,\n  b: 2}", "'b' stands here twice", (2, 3)),
-        ("1: x", "the key 1 must be a text", (1, 1)),
-        ("a:\n  yes: x", "the key yes must be a text", (2, 3)),
-        ("~: x", "the key ~ must be a text", (1, 1)),
-        ("? [a]\n: x", "a key must be a text", (1, 3)),
+        ("a: 1\na: 2", "'a' appears twice", (2, 1)),
+        ("a: {b: 1,\n  b: 2}", "'b' appears twice", (2, 3)),
+        ("1: x", "the key 1 must be a string", (1, 1)),
+        ("a:\n  yes: x", "the key yes must be a string", (2, 3)),
+        ("~: x", "the key ~ must be a string", (1, 1)),
+        ("? [a]\n: x", "a key must be a string", (1, 3)),
         ("a: {{ .Values.b }}", "render templates", (1, 5)),
-        ("a: &x b\n*x : c", "a key must be a text", (2, 1)),
+        ("a: &x b\n*x : c", "a key must be a string", (2, 1)),
         ("a: !!binary aGk=", "without the tag !!binary", (1, 4)),
         ("a: !!set {b: c}", "without the tag !!set", (1, 4)),
         ("a: !!timestamp 2026-07-01", "without the tag !!timestamp", (1, 4)),
         ("a: !Ref b", "without the tag !Ref", (1, 4)),
-        ("a: .nan", "no JSON number", (1, 4)),
+        ("a: .nan", "not a JSON number", (1, 4)),
         ("a: &x [*x]", "must name an anchor before it", (1, 8)),
         ("a: *x", "must name an anchor before it", (1, 4)),
         ("a: {<<: 5}", "must merge an object", (1, 9)),
@@ -189,7 +189,7 @@ def test_deep_but_not_too_deep() -> None:
         ("spec:\n  target: {pod: {name: x\n", "flow mapping", 3),
         ("{{ if x }} a: b", "render it first", 1),
         ("a: \x07", "control character '\\x07'", 1),
-        ("a: " + "[" * 5000, "nesting depth", 1),
+        ("a: " + "[" * 5000, "100 levels", 1),
     ],
 )
 def test_what_is_no_yaml(text: str, message: str, line: int) -> None:
@@ -206,7 +206,7 @@ def test_what_is_no_yaml(text: str, message: str, line: int) -> None:
         (b"", "EOF", (1, 1)),
         (b'{"a": 1}\n{"b": 2}\n {"c": 3,}', "trailing comma", (3, 10)),
         (b'{"a": 1}\nb: 2', "trailing characters", (2, 1)),
-        (b"[" * 5000, "recursion", (1, 202)),
+        (b"[" * 5000, "100 levels", (1, 202)),
         (b"[" * 120 + b"]" * 120, "100 levels", (1, 1)),
     ],
 )

@@ -289,7 +289,7 @@ def test_bad_dumps(usher: Usher, text: str, message: str) -> None:
         ("", "must hold one timeline"),
         ("events: []\n---\nevents: []", "must hold one timeline"),
         ("events: [", "t.yaml:1: must be valid YAML"),
-        ("events: []\nevents: []", "t.yaml:2: the key 'events' stands here twice"),
+        ("events: []\nevents: []", "t.yaml:2: the key 'events' appears twice"),
         ("event: []", "t.yaml: event: no such field; did you mean 'events'?"),
         ("events: [{after: 1}]", "t.yaml: events[0].after: no such field"),
         ("events: 1", "t.yaml: events: must be a list"),

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli.manifests.scalars import resolve
+from cluster.files.scalars import resolve
 
 
 @pytest.mark.parametrize("word", ["y", "Y", "yes", "Yes", "YES", "true", "True", "on", "On", "ON"])
@@ -75,5 +75,5 @@ def test_everything_else_is_text(text: str) -> None:
 
 @pytest.mark.parametrize("text", [".nan", ".NaN", ".inf", "-.Inf", "+.INF"])
 def test_what_json_cannot_say_is_refused(text: str) -> None:
-    with pytest.raises(ValueError, match="no JSON number"):
+    with pytest.raises(ValueError, match="not a JSON number"):
         resolve(text)

@@ -13,8 +13,8 @@ import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from cluster import client as cluster_module
-from cluster import clock
+from cluster import clock, transport
+from cluster import watch as watch_module
 from cluster.client import Cluster
 from cluster.failures import Denied, Gone, ServerFailure, Silent, Unreachable
 from cluster.key import Key
@@ -287,9 +287,9 @@ async def watched(cluster: Cluster) -> list[str]:
 @pytest.fixture
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     """Patience of a moment."""
-    monkeypatch.setattr(cluster_module, "_PATIENCE_SECONDS", 0.2)
-    monkeypatch.setattr(cluster_module, "_WATCH_SILENCE_SECONDS", 0.2)
-    monkeypatch.setattr(cluster_module, "_WATCH_PATIENCE_SECONDS", 1.0)
+    monkeypatch.setattr(transport, "_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr(watch_module, "_WATCH_SILENCE_SECONDS", 0.2)
+    monkeypatch.setattr(watch_module, "_WATCH_TIMEOUT_SECONDS", 1.0)
 
 
 async def test_no_answer_in_time(hasty: None, server: Server, cluster: Cluster) -> None:
@@ -348,7 +348,7 @@ async def test_watches_do_not_end_together(server: Server, cluster: Cluster) -> 
     asked = {int(request.query["timeoutSeconds"]) for request in server.requests}
     assert len(asked) > 1
     assert min(asked) >= 300
-    assert max(asked) + 30 < cluster_module._WATCH_PATIENCE_SECONDS
+    assert max(asked) + 30 < watch_module._WATCH_TIMEOUT_SECONDS
 
 
 async def test_a_watch_that_ends_in_order(server: Server, cluster: Cluster) -> None:

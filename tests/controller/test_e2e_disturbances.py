@@ -10,7 +10,7 @@ from typing import Final
 import prometheus_client
 import pytest
 
-from cluster import client as client_module
+from cluster import watch as watch_module
 from cluster.client import Cluster as Client
 from cluster.informer import Informer
 from cluster.key import Key
@@ -269,7 +269,7 @@ async def test_a_watch_that_is_open_and_silent(
     users: Users, proxy: Proxy, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # An API server ends a watch after five minutes; nobody waits for that here.
-    monkeypatch.setattr(client_module, "_WATCH_PATIENCE_SECONDS", 2.0)
+    monkeypatch.setattr(watch_module, "_WATCH_TIMEOUT_SECONDS", 2.0)
     failed = prometheus_client.Counter(
         "failures", "", ("resource", "kind"), registry=prometheus_client.CollectorRegistry()
     )

@@ -8,7 +8,7 @@ import pytest
 from prometheus_client import CollectorRegistry, Counter
 
 from cluster import informer as informer_module
-from cluster.client import Page, WatchEvent, _Call, _failure
+from cluster.client import Page, WatchEvent
 from cluster.failures import (
     Busy,
     BusySource,
@@ -25,13 +25,14 @@ from cluster.failures import (
 )
 from cluster.informer import Informer
 from cluster.resources import EVICTIONS, PODS
+from cluster.responses import Call, failure_from_status
 from cluster.store import Change, Store
 from controller.eviction.loop import HOPELESS_SECONDS, PERMISSION_SECONDS, reaction_to
 from rules.decode import DecodeError
 from tests.patience import PATIENCE
 
 FORBIDDEN = 'evictions "a" is forbidden: User "u" cannot patch resource "evictions/status"'
-CALL = _Call("patch", EVICTIONS, "default", "status")
+CALL = Call("patch", EVICTIONS, "default", "status")
 
 
 @pytest.mark.parametrize(
@@ -51,17 +52,17 @@ CALL = _Call("patch", EVICTIONS, "default", "status")
     ],
 )
 def test_each_code_has_a_meaning(code: int, kind: type[ClusterFailure]) -> None:
-    failure = _failure(code, {"message": "so it is"}, None, CALL)
+    failure = failure_from_status(code, {"message": "so it is"}, None, CALL)
     assert type(failure) is kind
     assert str(failure) == "so it is"
 
 
 def test_an_answer_without_a_status_is_understood() -> None:
-    assert str(_failure(502, ["?"], None, CALL)) == "HTTP 502"
+    assert str(failure_from_status(502, ["?"], None, CALL)) == "HTTP 502"
 
 
 def test_a_missing_permission_is_named_as_a_role_grants_it() -> None:
-    failure = _failure(403, {"message": FORBIDDEN}, None, CALL)
+    failure = failure_from_status(403, {"message": FORBIDDEN}, None, CALL)
     assert isinstance(failure, Denied)
     wanted = 'patch evictions/status of API group "lifecycle.k8s.io" in namespace default'
     assert failure.permission == wanted
@@ -86,7 +87,7 @@ def test_a_missing_permission_is_named_as_a_role_grants_it() -> None:
     ],
 )
 def test_what_the_authorizer_refuses_is_a_missing_permission(message: str) -> None:
-    failure = _failure(403, {"message": message}, None, CALL)
+    failure = failure_from_status(403, {"message": message}, None, CALL)
     assert type(failure) is Denied
     assert "a Role has to grant it" in failure.explanation
 
@@ -109,11 +110,11 @@ def test_what_the_authorizer_refuses_is_a_missing_permission(message: str) -> No
     ],
 )
 def test_what_admission_refuses_is_no_missing_permission(message: str) -> None:
-    assert type(_failure(403, {"message": message}, None, CALL)) is Refused
+    assert type(failure_from_status(403, {"message": message}, None, CALL)) is Refused
 
 
 def test_who_is_not_known_lacks_no_permission() -> None:
-    failure = _failure(401, {"message": "Unauthorized"}, None, CALL)
+    failure = failure_from_status(401, {"message": "Unauthorized"}, None, CALL)
     reaction = reaction_to(failure)
     assert "does not accept the credentials (401)" in reaction.event
     assert "missing" not in reaction.event
@@ -122,16 +123,16 @@ def test_who_is_not_known_lacks_no_permission() -> None:
 
 def test_a_namespace_that_is_being_deleted_is_no_missing_permission() -> None:
     details = {"causes": [{"reason": "NamespaceTerminating"}]}
-    assert not reaction_to(_failure(403, {"details": details}, None, CALL)).retry
+    assert not reaction_to(failure_from_status(403, {"details": details}, None, CALL)).retry
 
 
 def test_the_server_says_when_to_come_back() -> None:
     details = {"retryAfterSeconds": 7, "causes": [{"message": "The disruption budget b needs 1"}]}
-    failure = _failure(429, {"details": details}, None, CALL)
+    failure = failure_from_status(429, {"details": details}, None, CALL)
     assert isinstance(failure, Busy)
     assert (failure.retry_after, failure.causes) == (7, ["The disruption budget b needs 1"])
     assert reaction_to(failure).at_least == 7
-    assert reaction_to(_failure(503, {}, 3.0, CALL)).at_least == 3
+    assert reaction_to(failure_from_status(503, {}, 3.0, CALL)).at_least == 3
 
 
 @pytest.mark.parametrize(
@@ -172,7 +173,7 @@ def test_the_server_says_when_to_come_back() -> None:
     ],
 )
 def test_who_is_busy_is_told_apart(status: dict[str, Any], source: BusySource) -> None:
-    failure = _failure(429, status, None, CALL)
+    failure = failure_from_status(429, status, None, CALL)
     assert isinstance(failure, Busy)
     assert failure.source is source
 

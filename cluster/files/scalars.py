@@ -49,7 +49,7 @@ def resolve(text: str) -> Scalar:
     if text in _WORDS:
         return _WORDS[text]
     if text in _NO_NUMBERS:
-        raise ValueError(f"{text} is no JSON number; put it in quotes if it is a text")
+        raise ValueError(f"{text} is not a JSON number; quote it if it is a string")
     if text[0] not in "+-.0123456789":
         return text
     plain = text.replace("_", "")

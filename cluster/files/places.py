@@ -1,43 +1,64 @@
-"""Where the fields of a document stand in its text.
+"""The positions of a document's fields in its text.
 
-A document has a tree of places beside its value: the same shape, with a line and a column where
-the value has a leaf. A member's place is that of its key, an item's that of its first character.
+Positions form a tree with the same shape as the value. A field is at its key, and a list item is at
+its first character.
 """
 
 import json
 import re
 from bisect import bisect_right
+from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
+
+Step = str | int
+"""A mapping key or a list index."""
 
 _STEP: Final = re.compile(r"\[([^\]]*)\]|([^.\[]+)")
-"""The key or position in brackets, or the member, with which a path goes on."""
+"""The next step of a field path: a key or index in brackets, or a field name."""
 _JSON_TOKEN: Final = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[{}\[\]]|[^\s{}\[\],:"]+', re.DOTALL)
-"""Commas and colons say nothing that the order of the rest does not."""
+"""A JSON token other than a comma or colon, which the order of the other tokens implies."""
 
 
 @dataclass(slots=True)
 class Place:
-    """Where one value stands, both counted from 1, and where its members or items do."""
+    """The line and column of a value, counted from 1, and the positions of its contents."""
 
     line: int
     column: int
     members: "dict[str, Place] | list[Place] | None" = None
     text: str | None = None
-    """The text of a block scalar that keeps its lines, None for all other values."""
+    """The content of a literal block scalar, or None for other values."""
     text_line: int = 0
     """The line where that text starts."""
 
 
 NOWHERE: Final = Place(0, 0)
-"""The place of what stands in no file, but in a cluster."""
+"""The position of an object that was read from a cluster, not a file."""
+
+
+def path_of(steps: Iterable[Step]) -> str:
+    """Format steps as a field path, such as ``spec.containers[0].name``."""
+    parts = (f"[{step}]" if isinstance(step, int) else f".{step}" for step in steps)
+    return "".join(parts).removeprefix(".")
+
+
+def follow(place: Place, steps: Iterable[Step]) -> Place:
+    """Return the position of the field at ``steps``, or of its nearest existing parent."""
+    for step in steps:
+        members: Any = place.members
+        try:
+            place = members[step]
+        except (LookupError, TypeError):
+            break
+    return place
 
 
 def locate(root: Place, path: str) -> Place:
-    """The place of the field ``path``, or of the nearest value around it that exists.
+    """Return the position of the field ``path``, or of its nearest existing parent.
 
-    ``path`` is a field path such as ``status.responders[0].startTime``. A path that leads into the
-    text of an annotation is followed there if that text is JSON over several lines.
+    ``path`` looks like ``status.responders[0].startTime``. It can lead into an annotation that
+    holds JSON in a block scalar.
     """
     place, rest = root, path
     while rest:
@@ -69,8 +90,8 @@ def _inside(place: Place) -> "dict[str, Place] | list[Place] | None":
     return json_places(place.text, place.text_line).members
 
 
-def json_places(text: str, first_line: int = 1) -> Place:
-    """The places in ``text``, which must be valid JSON and start at ``first_line``."""
+def json_places(text: str, first_line: int = 1, first_column: int = 1) -> Place:
+    """Compute the positions in valid JSON that starts at the given line and column."""
     breaks = [found.start() for found in re.finditer("\n", text)]
     root = Place(first_line, 1)
     open_places: list[Place] = []
@@ -82,7 +103,7 @@ def json_places(text: str, first_line: int = 1) -> Place:
             open_places.pop()
             continue
         line = bisect_right(breaks, offset - 1)
-        place = Place(first_line + line, offset - (breaks[line - 1] if line else -1))
+        place = Place(first_line + line, offset - (breaks[line - 1] if line else -first_column))
         parent = open_places[-1].members if open_places else None
         if isinstance(parent, dict) and key is None:
             name, key = json.loads(word), place

@@ -1,10 +1,8 @@
-"""From YAML to JSON values and their places, carefully: as kubectl reads it, or stricter.
+"""Convert YAML to JSON values with positions, at least as strictly as kubectl.
 
-:mod:`cli.manifests.plain_yaml` reads what needs no such care.
-
-Built from libyaml's events, because its nodes are composed recursively and without a bound.
-Aliases share what they name, so that nested ones cost nothing; what they would expand to is
-counted and bounded, as is the nesting.
+This works on libyaml's events, because composing its nodes recurses without a bound. An alias
+shares the value of its anchor; its expanded size and the nesting depth are counted and limited.
+:mod:`cluster.files.plain_yaml` is the fast path for documents that use no special features.
 """
 
 from collections.abc import Callable, Iterator
@@ -14,61 +12,66 @@ from typing import Any, Final
 
 import yaml
 
-from cli.manifests.places import Place
-from cli.manifests.scalars import resolve
+from cluster.files.places import Place, Step, path_of
+from cluster.files.scalars import resolve
 from rules.decode import MAX_DEPTH
 
 MAX_VALUES: Final = 1_000_000
-"""How many values the aliases of a document may expand to; a List of 10,000 pods has fewer."""
+"""How many values the aliases of a file may expand to. A List of 10,000 pods has fewer."""
+_CHARACTERS_PER_VALUE: Final = 32
+"""A long string counts as several values, so aliases cannot multiply it beyond about 32 MiB."""
+ALIAS_LIMIT: Final = (
+    f"aliases must not expand to more than {MAX_VALUES} values or {MAX_DEPTH} levels"
+)
+DEPTH_LIMIT: Final = f"must not nest deeper than {MAX_DEPTH} levels"
 
 _STRING_TAG: Final = "tag:yaml.org,2002:str"
 MERGE: Final = "<<"
 """Merges the keys of a mapping, or of several, into this one (YAML 1.1 type repository)."""
 
-Step = str | int
-
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """Why a document cannot be what it claims to be, and where."""
+    """An error in a document, with its position."""
 
     message: str
     line: int
     column: int
     steps: tuple[Step, ...] = ()
-    """The keys and positions that lead to the value which holds the problem."""
+    """The keys and indexes that lead to the value with the error."""
 
     @property
     def path(self) -> str:
-        """The field path that the steps make."""
-        parts = (f"[{step}]" if isinstance(step, int) else f".{step}" for step in self.steps)
-        return "".join(parts).removeprefix(".")
+        """The steps as a field path."""
+        return path_of(self.steps)
 
 
 @dataclass(frozen=True, slots=True)
 class Value:
-    """A JSON value without its nulls, unless they were wanted."""
+    """One parsed YAML document."""
 
     value: Any
     line: int
-    """Where it begins, counted from 1."""
+    """Its first line, counted from 1."""
     places: Callable[[], Place]
-    """Where it stands, and everything in it."""
+    """Returns the positions of the document and its fields."""
     problems: tuple[Problem, ...] = ()
+    expanded: int = 0
+    """The number of values that its aliases expand to."""
 
 
 @dataclass(slots=True)
 class _Frame:
-    """A mapping or a sequence that has begun and not yet ended."""
+    """A mapping or sequence that is still being parsed."""
 
     value: Any
     members: Any
-    """The places of what it holds, a dict beside a dict and a list beside a list."""
+    """The positions of its contents: a dict for a mapping, a list for a sequence."""
     place: Place
     anchor: str | None
     keys: set[str] = field(default_factory=set)
     key: str | None = None
-    """The key whose value comes next; None where a key does, and in sequences."""
+    """The key whose value comes next. None in sequences and when a key comes next."""
     key_place: Place = field(default_factory=lambda: Place(0, 0))
     merging: bool = False
     """Whether the value that comes next is to be merged."""
@@ -84,26 +87,33 @@ class _Anchored:
     height: int
 
 
-class _Refused(Exception):  # noqa: N818 - a signal, caught where the document begins
-    """Building this document would cost too much."""
+class _Abort(Exception):  # noqa: N818 - a signal, caught where the document begins
+    """The document exceeds a limit or cannot be represented as JSON."""
 
 
-def read_carefully(text: str, lines_before: int = 0, *, nulls: bool = False) -> Iterator[Value]:
-    """Every document of ``text`` that is not empty; it stands below so many other lines.
+def read_carefully(
+    text: str, lines_before: int = 0, *, nulls: bool = False, as_text: bool = False
+) -> Iterator[Value]:
+    """Yield each non-empty document, adding ``lines_before`` to its line numbers.
 
-    With ``nulls`` members that are null stay in their objects.
-
-    Raises yaml.YAMLError where the text is no YAML; documents before that have been yielded.
+    ``nulls`` keeps fields that are null, and ``as_text`` leaves scalars as strings. Raises
+    yaml.YAMLError at a syntax error, after yielding the documents before it.
     """
     builder: _Builder | None = None
     for event in yaml.parse(text, Loader=yaml.CSafeLoader):
         match event:
             case yaml.DocumentStartEvent():
-                builder = _Builder(lines_before, nulls=nulls)
+                builder = _Builder(lines_before, nulls=nulls, as_text=as_text)
             case yaml.DocumentEndEvent() if builder is not None:
                 if builder.value is not None or builder.problems:
                     place, problems = builder.place, tuple(builder.problems)
-                    yield Value(builder.value, place.line, partial(_known, place), problems)
+                    yield Value(
+                        builder.value,
+                        place.line,
+                        partial(_known, place),
+                        problems,
+                        builder.expanded,
+                    )
             case yaml.StreamStartEvent() | yaml.StreamEndEvent():
                 pass
             case _ if builder is not None:
@@ -117,7 +127,8 @@ def _known(place: Place) -> Place:
 class _Builder:
     """Builds the value of one document, event by event."""
 
-    def __init__(self, lines_before: int, *, nulls: bool) -> None:
+    def __init__(self, lines_before: int, *, nulls: bool, as_text: bool) -> None:
+        self._as_text = as_text
         self._lines_before = lines_before
         self._nulls = nulls
         self.value: Any = None
@@ -125,7 +136,7 @@ class _Builder:
         self.problems: list[Problem] = []
         self._frames: list[_Frame] = []
         self._anchors: dict[str, _Anchored] = {}
-        self._expanded = 0
+        self.expanded = 0
         self._abandoned = False
 
     def add(self, event: yaml.Event) -> None:
@@ -134,9 +145,9 @@ class _Builder:
             return
         try:
             self._add(event)
-        except _Refused:
+        except _Abort:
             self._abandoned = True
-            self.value = None
+            self.value, self.expanded = None, 0
 
     def _add(self, event: yaml.Event) -> None:
         match event:
@@ -155,13 +166,13 @@ class _Builder:
     def _open(self, value: Any, members: Any, event: yaml.CollectionStartEvent) -> None:
         place = self._place_of(event)
         if event.tag is not None:
-            self._complain_of_tag(event.tag, place)
+            self._report_tag(event.tag, place)
         if len(self._frames) >= MAX_DEPTH:
-            self._complain(f"must not nest deeper than {MAX_DEPTH} levels", place)
-            raise _Refused
+            self._report(DEPTH_LIMIT, place)
+            raise _Abort
         if self._wants_key:
-            self._complain("a key must be a text; render templates in '{{ }}' first", place)
-            raise _Refused
+            self._report("a key must be a string; render templates in '{{ }}' first", place)
+            raise _Abort
         place.members = members
         self._frames.append(_Frame(value, members, place, event.anchor))
 
@@ -179,57 +190,55 @@ class _Builder:
         place = self._place_of(event)
         plain = event.implicit[0]
         if event.tag not in (None, _STRING_TAG):
-            self._complain_of_tag(event.tag, place)
+            self._report_tag(event.tag, place)
         if self._wants_key and plain and event.value == MERGE:
             self._frames[-1].merging = True
             return
         value: Any = event.value
-        if plain:
+        size = 1 + len(value) // _CHARACTERS_PER_VALUE
+        if plain and not (self._as_text and self._frames):
             try:
                 value = resolve(event.value)
             except ValueError as error:
-                self._complain(str(error), place)
+                self._report(str(error), place)
         if self._wants_key:
             self._take_key(value, event.value, place)
             if event.anchor is not None:
-                self._anchors[event.anchor] = _Anchored(value, place, 1, 0)
+                self._anchors[event.anchor] = _Anchored(value, place, size, 0)
             return
         if event.style == "|":
             place.text, place.text_line = event.value, place.line + 1
-        self._put(value, place, event.anchor, 1, 0)
+        self._put(value, place, event.anchor, size, 0)
 
     def _take_key(self, value: Any, text: str, place: Place) -> None:
         frame = self._frames[-1]
         if not isinstance(value, str):
-            self._complain(f"the key {text or 'null'} must be a text; put it in quotes", place)
+            self._report(f"the key {text or 'null'} must be a string; put it in quotes", place)
         if text in frame.keys:
-            self._complain(f"the key '{text}' stands here twice; keep one of them", place)
+            self._report(f"the key '{text}' appears twice; remove one", place)
         frame.keys.add(text)
+        frame.size += len(text) // _CHARACTERS_PER_VALUE
         frame.key, frame.key_place = text, place
 
     def _add_alias(self, event: yaml.AliasEvent) -> None:
         place = self._place_of(event)
         anchored = self._anchors.get(event.anchor or "")
         if anchored is None:
-            self._complain(f"the alias '*{event.anchor}' must name an anchor before it", place)
-            raise _Refused
+            self._report(f"the alias '*{event.anchor}' must name an anchor before it", place)
+            raise _Abort
         if self._wants_key:
-            self._complain("a key must be a text, not an alias", place)
-            raise _Refused
-        self._expanded += anchored.size
-        if self._expanded > MAX_VALUES or len(self._frames) + anchored.height > MAX_DEPTH:
-            self._complain(
-                f"aliases must not expand to more than {MAX_VALUES} values or "
-                f"{MAX_DEPTH} levels; write out what you need",
-                place,
-            )
-            raise _Refused
+            self._report("a key must be a string, not an alias", place)
+            raise _Abort
+        self.expanded += anchored.size
+        if self.expanded > MAX_VALUES or len(self._frames) + anchored.height > MAX_DEPTH:
+            self._report(ALIAS_LIMIT, place)
+            raise _Abort
         place.members = anchored.place.members
         place.text, place.text_line = anchored.place.text, anchored.place.text_line
         self._put(anchored.value, place, None, anchored.size, anchored.height)
 
     def _put(self, value: Any, place: Place, anchor: str | None, size: int, height: int) -> None:
-        """Put a complete value where it belongs."""
+        """Add a complete value to its parent."""
         if anchor is not None:
             self._anchors[anchor] = _Anchored(value, place, size, height)
         if not self._frames:
@@ -257,7 +266,7 @@ class _Builder:
         if isinstance(value, list) and isinstance(place.members, list):
             sources = list(zip(value, place.members, strict=True))[::-1]
         if not sources or not all(isinstance(source, dict) for source, _ in sources):
-            self._complain("'<<' must merge an object or a list of objects", place)
+            self._report("'<<' must merge an object or a list of objects", place)
             return
         for source, source_place in sources:
             for key, item in source.items():
@@ -270,11 +279,11 @@ class _Builder:
         else:
             frame.value[key] = value
 
-    def _complain_of_tag(self, tag: str, place: Place) -> None:
+    def _report_tag(self, tag: str, place: Place) -> None:
         short = tag.replace("tag:yaml.org,2002:", "!!")
-        self._complain(f"must be plain JSON values, without the tag {short}", place)
+        self._report(f"must be plain JSON values, without the tag {short}", place)
 
-    def _complain(self, message: str, place: Place) -> None:
+    def _report(self, message: str, place: Place) -> None:
         keys = (
             frame.key if isinstance(frame.value, dict) else len(frame.value)
             for frame in self._frames

@@ -1,8 +1,7 @@
-"""YAML as nearly all manifests have it, read quickly: values first, places when somebody asks.
+"""The fast path for ordinary YAML: parse values now, and compute positions only on demand.
 
-What is not plain is left to :mod:`cli.manifests.yaml_values`, which takes several times as long and
-knows what to say of it: anchors, tags, merge keys, repeated keys, keys that are no text, NaN, and
-what nests too deeply.
+Documents with anchors, tags, merge keys, duplicate or non-string keys, NaN or deep nesting go to
+:mod:`cluster.files.yaml_values`, which is several times slower and reports their errors.
 """
 
 from collections.abc import Callable, Iterator
@@ -20,9 +19,9 @@ from yaml.events import (
     SequenceStartEvent,
 )
 
-from cli.manifests.places import Place
-from cli.manifests.scalars import resolve
-from cli.manifests.yaml_values import MERGE, Value, read_carefully
+from cluster.files.places import Place
+from cluster.files.scalars import resolve
+from cluster.files.yaml_values import MERGE, Value, read_carefully
 from rules.decode import MAX_DEPTH
 
 _STARTS: Final = (MappingStartEvent, SequenceStartEvent)
@@ -30,14 +29,14 @@ _ENDS: Final = (MappingEndEvent, SequenceEndEvent)
 
 
 class _NotPlain(Exception):  # noqa: N818 - a signal, caught where the document begins
-    """This document has to be read carefully."""
+    """The document needs the full reader."""
 
 
 def read_values(text: str, lines_before: int = 0, *, nulls: bool = False) -> Iterator[Value]:
-    """Every document of ``text`` that is not empty; it stands below so many other lines.
+    """Yield each non-empty document, adding ``lines_before`` to its line numbers.
 
-    With ``nulls`` members that are null stay in their objects. Raises yaml.YAMLError where the text
-    is no YAML; documents before that have been yielded.
+    ``nulls`` keeps fields that are null. Raises yaml.YAMLError at a syntax error, after yielding
+    the documents before it.
     """
     next_event = yaml.CSafeLoader(text).get_event
     while (event := next_event()) is not None:
@@ -72,7 +71,7 @@ def _places(again: Callable[[], Iterator[Value]]) -> Place:
 def _read_document(  # noqa: C901, PLR0912 - one loop: a call takes as long as an event
     next_event: Callable[[], Any], *, nulls: bool
 ) -> tuple[Any, int]:
-    """The value of the document that has begun, and its line. Raises _NotPlain."""
+    """Return the value and first line of the current document. Raises _NotPlain."""
     event = next_event()
     line = event.start_mark.line + 1
     parents: list[tuple[Any, str | None]] = []

@@ -1,0 +1,317 @@
+"""Parse YAML or JSON bytes into documents: JSON values with the positions of their fields."""
+
+import json
+import re
+import unicodedata
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from typing import Any, Final
+
+import yaml
+
+from cluster.files.content import BOM, MAX_BYTES, FileError, encoding_of, too_large
+from cluster.files.places import Place, json_places
+from cluster.files.plain_yaml import read_values
+from cluster.files.scalars import resolve
+from cluster.files.yaml_values import ALIAS_LIMIT, DEPTH_LIMIT, MAX_VALUES, Problem, read_carefully
+from rules.decode import DecodeError, load
+from rules.texts import counted
+
+MAX_ELEMENTS: Final = 4_000_000
+"""The most lines, items and collections in a file. Tiny values take 100 times their size in memory,
+so the size limit alone is not enough."""
+
+MAX_UNREADABLE: Final = 100
+"""The number of syntax errors after which the rest of a file is skipped."""
+
+_next_document = re.compile(r"^---(?=\s|\Z)", re.MULTILINE)
+_json_place = re.compile(r" at line (\d+) column (\d+)\Z")
+_text_begins = re.compile(r"\S|\Z")
+_conflict = re.compile(r"^(<{7}|={7}|>{7})(?= |$)", re.MULTILINE)
+_leading_bom = re.compile(rf"^{BOM}+|(?<=\}}){BOM}(?=\{{)", re.MULTILINE)
+"""The byte order mark of a file, or of each of several files that were concatenated."""
+_unseparated_bom = re.compile(rf"(?<=[^\n}}]){BOM}|(?<=\n)(?<!---\n)(?<!---\r\n){BOM}(?!---|\{{)")
+_whole_float = re.compile(r"(?:\.0+|[eE]\+?\d+)\s*[,}\]]")
+_unusual_space = re.compile(r"[\xa0\u2000-\u200b\u202f\u3000]")
+_template = re.compile(r"^# Source: (\S.*)\n(?:[ \t]*(?:#.*)?\n)*", re.MULTILINE)
+"""The comment in which Helm names the template of each rendered document."""
+_not_yaml = re.compile(r"[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+"""Characters that YAML forbids (YAML 1.2 § 5.1)."""
+
+
+@dataclass(frozen=True, slots=True)
+class Unreadable:
+    """A part of a file that could not be parsed."""
+
+    number: int
+    """Its position among the documents of the file."""
+    message: str
+    line: int = 1
+    column: int = 1
+
+
+class Document:
+    """One document of a file: a JSON value and the positions of its fields."""
+
+    def __init__(
+        self,
+        number: int,
+        value: Any,
+        places: Callable[[], Place],
+        problems: tuple[Problem, ...] = (),
+        template: str = "",
+    ) -> None:
+        self.number = number
+        """Counted from 1; empty documents do not count."""
+        self.value = value
+        self.problems = problems
+        """Errors that did not stop the parser, such as duplicate keys."""
+        self.template = template
+        """The Helm template that produced the document, if any."""
+        self._places = places
+
+    @cached_property
+    def place(self) -> Place:
+        """The positions of the document and its fields, computed on first use."""
+        return self._places()
+
+
+def read_document(name: str, data: bytes, *, as_text: bool = False) -> Document:
+    """Parse a file that holds one document, keeping nulls. An empty file is an empty mapping.
+
+    Raises FileError if there is no value to return. The caller reports the document's ``problems``.
+    """
+    documents: list[Document] = []
+    for part in read_documents(name, data, nulls=True, as_text=as_text):
+        if isinstance(part, Unreadable):
+            raise FileError(f"{name}:{part.line}: {part.message}")
+        if part.value is None and part.problems:
+            raise FileError(*(f"{name}:{each.line}: {each.message}" for each in part.problems))
+        if documents:
+            raise FileError(f"{name}:{part.place.line}: must contain only one document")
+        documents.append(part)
+    return documents[0] if documents else Document(1, {}, lambda: Place(1, 1))
+
+
+def read_documents(
+    name: str, data: bytes, *, nulls: bool = False, as_text: bool = False
+) -> Iterator[Document | Unreadable]:
+    """Yield the documents of a file and its unreadable parts, in order.
+
+    As in kubectl, text that starts with a brace is tried as a sequence of JSON objects first, and
+    everything else is YAML. ``name`` only decides which of the two formats an error refers to.
+    ``nulls`` keeps fields that are null. ``as_text`` leaves every scalar a string, as in a flag.
+    """
+    text = _decode(data)
+    if isinstance(text, Unreadable):
+        yield text
+        return
+    hint = ""
+    if BOM in text:
+        if joint := _unseparated_bom.search(text):
+            line = text.count("\n", 0, joint.start()) + 1
+            hint = f" (line {line} has a byte order mark: put a '---' line between joined files)"
+        text = _leading_bom.sub("", text)
+    parts = (
+        _read_yaml(text, nulls=nulls, as_text=True) if as_text else _parse(name, text, nulls=nulls)
+    )
+    yield from (_with_hint(part, hint) for part in parts) if hint else parts
+
+
+def _decode(data: bytes) -> str | Unreadable:
+    if len(data) > MAX_BYTES:
+        return Unreadable(1, too_large(MAX_BYTES))
+    try:
+        text = data.decode(encoding_of(data))
+    except UnicodeDecodeError as error:
+        line = data.count(b"\n", 0, error.start) + 1
+        return Unreadable(1, f"must be text in UTF-8; byte {error.start} is not", line)
+    if sum(map(text.count, ("\n", ",", "- ", "[", "{"))) > MAX_ELEMENTS:
+        return Unreadable(1, f"may not have more than {MAX_ELEMENTS} lines, items and collections")
+    return text
+
+
+def _with_hint(part: Document | Unreadable, hint: str) -> Document | Unreadable:
+    if isinstance(part, Unreadable):
+        return replace(part, message=part.message + hint)
+    part.problems = tuple(replace(each, message=each.message + hint) for each in part.problems)
+    return part
+
+
+def _parse(name: str, text: str, *, nulls: bool) -> Iterator[Document | Unreadable]:
+    is_json = name.endswith(".json")
+    if not is_json and not text.lstrip().startswith("{"):
+        yield from _read_yaml(text, nulls=nulls)
+        return
+    try:
+        yield from _read_json(text, partial(_load_json, nulls=nulls))
+    except DecodeError as error:
+        found = list(_read_yaml(text, nulls=nulls))
+        is_yaml = found and all(
+            isinstance(part, Document) and part.value is not None for part in found
+        )
+        yield from found if is_yaml or not is_json else [_json_error(1, error)]
+
+
+def _load_json(text: str, *, nulls: bool) -> Any:
+    value = load(text.encode())
+    if nulls or _whole_float.search(text):
+        # kubectl re-encodes what it reads, so the API server receives 11000.0 as 11000.
+        return json.loads(text, parse_float=resolve, object_hook=None if nulls else _drop_nulls)
+    return value
+
+
+def _drop_nulls(fields: dict[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in fields.items() if value is not None}
+
+
+def _read_json(text: str, read: Callable[[str], Any]) -> Iterator[Document | Unreadable]:
+    """Yield JSON documents. Raises DecodeError, before the first one, if ``text`` is not JSON."""
+    try:
+        value = read(text)
+    except DecodeError:
+        # Two objects are enough to identify JSON (apimachinery, YAMLOrJSONDecoder).
+        if len(_json_starts(text, 2)) < 2:  # noqa: PLR2004
+            raise
+        yield from _read_json_stream(text, read)
+    else:
+        yield Document(1, value, lambda: json_places(text))
+
+
+def _json_starts(text: str, limit: int) -> list[int]:
+    """Return the offsets of up to ``limit`` consecutive, complete JSON values."""
+    starts: list[int] = []
+    offset = _first_character(text, 0)
+    while offset < len(text) and len(starts) < limit:
+        end = _json_end(text, offset)
+        if end is None:
+            break
+        starts.append(offset)
+        offset = _first_character(text, end)
+    return starts
+
+
+def _first_character(text: str, offset: int) -> int:
+    found = _text_begins.search(text, offset)
+    return found.start() if found is not None else len(text)
+
+
+def _json_end(text: str, start: int) -> int | None:
+    """Return the end offset of the JSON value at ``start``, or None if it is invalid."""
+    try:
+        return json.JSONDecoder().raw_decode(text, start)[1]
+    except (ValueError, RecursionError):
+        return None
+
+
+def _read_json_stream(text: str, read: Callable[[str], Any]) -> Iterator[Document | Unreadable]:
+    number, previous, offset = 0, 0, _first_character(text, 0)
+    line, last_break = 1, -1
+    while offset < len(text):
+        number += 1
+        line += text.count("\n", previous, offset)
+        last_break = max(last_break, text.rfind("\n", previous, offset))
+        end = _json_end(text, offset) or len(text)
+        part, column = text[offset:end], offset - last_break
+        try:
+            value = read(part)
+        except DecodeError as error:
+            yield _json_error(number, error, line, column)
+        else:
+            yield Document(number, value, partial(json_places, part, line, column))
+        previous, offset = offset, _first_character(text, end)
+
+
+def _json_error(
+    number: int, error: DecodeError, first_line: int = 1, first_column: int = 1
+) -> Unreadable:
+    found = _json_place.search(error.detail)
+    if found is None:
+        return Unreadable(number, error.detail, first_line)
+    message, line, column = error.detail[: found.start()], int(found[1]), int(found[2])
+    if "recursion limit" in message:
+        message = DEPTH_LIMIT
+    if line == 1:
+        column += first_column - 1
+    return Unreadable(number, message, first_line + line - 1, column or 1)
+
+
+def _templates(text: str) -> Mapping[int, str]:
+    """Map the first line of each Helm-rendered document to the name of its template."""
+    found: dict[int, str] = {}
+    line, offset = 1, 0
+    for comment in _template.finditer(text) if "# Source: " in text else ():
+        line += text.count("\n", offset, comment.end())
+        offset = comment.end()
+        found[line] = comment[1].rstrip()
+    return found
+
+
+def _read_yaml(text: str, *, nulls: bool, as_text: bool = False) -> Iterator[Document | Unreadable]:
+    forbidden = _not_yaml.search(text)
+    if forbidden is not None:
+        # libyaml reads ahead and would refuse the documents before it, too.
+        before = text[: forbidden.start()]
+        yield Unreadable(
+            len(_next_document.findall(before)) + 1,
+            f"may not contain the control character {forbidden.group()!a}",
+            before.count("\n") + 1,
+            len(before) - before.rfind("\n"),
+        )
+        text = _not_yaml.sub("\ufffd", text)
+    templates = _templates(text)
+    read = partial(read_carefully, as_text=True) if as_text else read_values
+    number, offset, lines, expanded, failed_at = 0, 0, 0, 0, -1
+    for _ in range(MAX_UNREADABLE):
+        try:
+            for value in read(text[offset:], lines, nulls=nulls):
+                number += 1
+                expanded += value.expanded
+                if expanded > MAX_VALUES:
+                    yield Unreadable(number, ALIAS_LIMIT, value.line)
+                    return
+                template = templates.get(value.line, "")
+                yield Document(number, value.value, value.places, value.problems, template)
+        except yaml.MarkedYAMLError as error:
+            mark: Any = error.problem_mark  # libyaml sets it on every error
+            failure = offset + mark.index
+            if failure != failed_at:  # Restarting at a separator can hit the same error.
+                number += 1
+                yield _yaml_error(number, error, text, failure)
+        else:
+            return
+        following = _next_document.search(text, max(failure, offset + 1))
+        if following is None:
+            return
+        lines += text.count("\n", offset, following.start())
+        offset, failed_at = following.start(), failure
+    yield Unreadable(number + 1, f"has {MAX_UNREADABLE} unreadable documents; gave up here", lines)
+
+
+def _yaml_error(number: int, error: yaml.MarkedYAMLError, text: str, index: int) -> Unreadable:
+    start = text.rfind("\n", 0, index) + 1
+    context = f"{error.context}, " if error.context else ""
+    if error.context_mark is not None and error.problem_mark is not None:
+        lines_before = error.problem_mark.line - error.context_mark.line
+        if lines_before:
+            context = f"{error.context} that starts {counted(lines_before, 'line')} before, "
+    message = f"must be valid YAML: {context}{error.problem}"
+    previous = text.rfind("\n", 0, max(start - 1, 0)) + 1
+    nearby = text[previous:start] + text[start:].partition("\n")[0]
+    if "nesting depth" in message:
+        message = DEPTH_LIMIT
+    elif _conflict.search(text, previous):
+        message = "must be valid YAML: found git merge conflict markers; resolve the conflict first"
+    elif space := _unusual_space.search(nearby):
+        index = previous + space.start()
+        start = text.rfind("\n", 0, index) + 1
+        character = f"U+{ord(space[0]):04X} {unicodedata.name(space[0])}"
+        message = f"must be valid YAML: found {character}; use plain spaces"
+    elif "```" in nearby:
+        message = "must be valid YAML: found a Markdown code fence (```); remove it"
+    elif "{{" in text[start:].partition("\n")[0]:
+        message += "; this looks like a template: render it first"
+    elif text[index : index + 1] == "\t":
+        message += "; indent with spaces, not with tabs"
+    return Unreadable(number, message, text.count("\n", 0, index) + 1, index - start + 1)

@@ -1,0 +1,87 @@
+"""Validate a YAML or JSON file with a pydantic model, reporting every error with its line."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from difflib import get_close_matches
+from typing import Any, Final, TypeVar, get_args
+
+from pydantic import BaseModel, ValidationError
+from pydantic_core import ErrorDetails
+
+from cluster.files.content import FileError
+from cluster.files.documents import Document, read_document
+from cluster.files.places import Step, follow
+from cluster.files.yaml_values import Problem
+
+ModelT = TypeVar("ModelT", bound=BaseModel)
+
+_MAX_ERRORS: Final = 100
+_MESSAGES: Final = {
+    "missing": "is required",
+    "model_type": "must be a mapping",
+    "dict_type": "must be a mapping",
+    "list_type": "must be a list",
+    "tuple_type": "must be a list",
+}
+"""Replacements for pydantic's messages that speak of Python types, by error type."""
+
+
+def load_model(model: type[ModelT], name: str, data: bytes, *, as_text: bool = False) -> ModelT:
+    """Parse and validate the content of the file ``name``. Raises FileError with all errors."""
+    document = read_document(name, data, as_text=as_text)
+    try:
+        result = model.model_validate(document.value)
+    except ValidationError as error:
+        found = validation_problems(model, document, error)
+        raise file_error(name, [*document.problems, *found]) from None
+    if document.problems:
+        raise file_error(name, document.problems)
+    return result
+
+
+def file_error(name: str, problems: Iterable[Problem]) -> FileError:
+    """Build one error that lists ``problems`` in file order, as ``file:line: path: message``."""
+    lines = [
+        ": ".join(filter(None, (f"{name}:{problem.line}", problem.path, problem.message)))
+        for problem in sorted(dict.fromkeys(problems), key=lambda each: (each.line, each.column))
+    ]
+    if len(lines) > _MAX_ERRORS:
+        lines[_MAX_ERRORS:] = [f"{name}: more errors follow"]
+    return FileError(*lines)
+
+
+def problem_at(document: Document, steps: Sequence[Step], message: str) -> Problem:
+    """Describe an error in the field at ``steps``, such as ``("cases", 0, "name")``."""
+    place = follow(document.place, steps)
+    return Problem(message, place.line, place.column, tuple(steps))
+
+
+def validation_problems(
+    model: type[BaseModel], document: Document, error: ValidationError
+) -> Iterator[Problem]:
+    """Locate in ``document`` each error that ``model`` raised for it."""
+    for details in error.errors(include_url=False)[: _MAX_ERRORS + 1]:
+        steps = [step for step in details["loc"] if step != "[key]"]
+        yield problem_at(document, steps, _message(model, details))
+
+
+def _message(model: type[BaseModel], details: ErrorDetails) -> str:
+    if details["type"] == "extra_forbidden":
+        *parents, key = details["loc"]
+        close = get_close_matches(str(key), list(_keys_at(model, parents)), n=1)
+        return f"unknown key; did you mean '{close[0]}'?" if close else "unknown key"
+    message = details["msg"].removeprefix("Value error, ").replace("Input should", "must", 1)
+    return _MESSAGES.get(details["type"], message)
+
+
+def _keys_at(annotation: Any, steps: Sequence[Step]) -> Iterator[str]:
+    """Yield the keys of the model that is nested in ``annotation`` at ``steps``."""
+    if not hasattr(annotation, "model_fields"):
+        for argument in get_args(annotation):
+            yield from _keys_at(argument, steps)
+        return
+    fields = {field.alias or name: field for name, field in annotation.model_fields.items()}
+    for position, step in enumerate(steps):
+        if step in fields:
+            yield from _keys_at(fields[step].annotation, steps[position + 1 :])
+            return
+    yield from fields

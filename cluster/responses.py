@@ -1,0 +1,128 @@
+"""Decode API server responses, and turn errors into :mod:`cluster.failures`."""
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from http import HTTPStatus
+from typing import Any, Final, NamedTuple, TypeVar
+
+import aiohttp
+import msgspec
+from msgspec import Raw
+
+from cluster.failures import (
+    Busy,
+    BusySource,
+    ClusterFailure,
+    Conflict,
+    Denied,
+    Gone,
+    Missing,
+    Refused,
+    ServerFailure,
+    Unauthenticated,
+)
+from cluster.resources import Resource
+from rules.decode import DecodeError, read
+
+_TERMINATING: Final = "NamespaceTerminating"
+_DISRUPTION_BUDGET: Final = "DisruptionBudget"
+"""The cause of an eviction that a PDB denied (``policyv1.DisruptionBudgetCause``)."""
+_is_admission_denial: Final = re.compile(
+    r"admission webhook \".*\" denied the request|ValidatingAdmissionPolicy '.*' denied request: ",
+    re.DOTALL,
+).search
+"""Matches the API server's prefix for denials by webhooks (``ToStatusErr``) and policies."""
+_is_authorizer_denial: Final = re.compile(r'(\S+( "[^"]*")? is )?forbidden: User "').match
+"""Matches the authorizer's ``forbiddenMessage``. Admission also uses 403, with any message."""
+_lacks_create: Final = re.compile(r'User ".*" cannot create resource "').search
+"""Applying an object that does not exist needs the create permission as well as patch."""
+
+
+_ModelT = TypeVar("_ModelT")
+
+
+class Call(NamedTuple):
+    """The RBAC attributes of a request."""
+
+    verb: str
+    resource: Resource
+    namespace: str = ""
+    subresource: str = ""
+
+    @property
+    def name(self) -> str:
+        """The resource with its subresource."""
+        return "/".join(filter(None, (self.resource.name, self.subresource)))
+
+    def __str__(self) -> str:
+        scope = f" in namespace {self.namespace}" if self.namespace else " in all of the cluster"
+        return f'{self.verb} {self.name} of API group "{self.resource.group}"{scope}'
+
+
+def decode(model: type[_ModelT], text: bytes | Raw) -> _ModelT:
+    try:
+        return read(model, text)
+    except DecodeError as error:
+        raise ServerFailure(f"the answer can't be read: {error}") from None
+
+
+def describe_error(error: Exception) -> str:
+    if type(error) is aiohttp.ClientConnectorError:  # Its own message prints the TLS context.
+        cause = error.os_error
+        # asyncio replaces the system's message with one that repeats the address.
+        reason = os.strerror(cause.errno) if cause.errno else cause
+        return f"Cannot connect to host {error.host}:{error.port}: {reason}"
+    return str(error) or type(error).__name__
+
+
+async def raise_for_status(response: aiohttp.ClientResponse, call: Call) -> None:
+    """Raise the matching ClusterFailure if the response is an error."""
+    if response.ok:
+        return
+    text = await response.read()
+    try:
+        status = msgspec.json.decode(text)
+    except msgspec.DecodeError:
+        status = {"message": text.decode(errors="replace").strip()}
+    header = response.headers.get("Retry-After", "")
+    retry_after = float(header) if header.isdecimal() else None
+    raise failure_from_status(response.status, status, retry_after, call)
+
+
+def failure_from_status(
+    code: int, status: Any, retry_after: float | None, call: Call
+) -> ClusterFailure:
+    """Convert an HTTP status code and its ``metav1.Status`` to a ClusterFailure."""
+    status = status if isinstance(status, dict) else {}
+    message = str(status.get("message") or f"HTTP {code}")
+    details = status.get("details") or {}
+    causes = details.get("causes") or []
+    retry_after = retry_after or details.get("retryAfterSeconds") or retry_after
+    is_terminating = any(cause.get("reason") == _TERMINATING for cause in causes)
+    if code == HTTPStatus.UNAUTHORIZED:
+        return Unauthenticated(message, str(call))
+    if is_terminating or (code == HTTPStatus.FORBIDDEN and _is_authorizer_denial(message)):
+        refused = call._replace(verb="create") if _lacks_create(message) else call
+        return Denied(message, str(refused), is_terminating)
+    if code == HTTPStatus.TOO_MANY_REQUESTS:
+        reasons = [str(cause.get("message", "")) for cause in causes]
+        return Busy(message, retry_after, reasons, _source(message, causes))
+    if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0:
+        return ServerFailure(message, retry_after)
+    return _BY_CODE.get(code, Refused)(message)
+
+
+def _source(message: str, causes: Sequence[Mapping[str, Any]]) -> BusySource:
+    if _is_admission_denial(message):
+        return BusySource.ADMISSION
+    if any(cause.get("reason") == _DISRUPTION_BUDGET for cause in causes):
+        return BusySource.BUDGET
+    return BusySource.SERVER
+
+
+_BY_CODE: Final[Mapping[int, type[ClusterFailure]]] = {
+    HTTPStatus.NOT_FOUND: Missing,
+    HTTPStatus.CONFLICT: Conflict,
+    HTTPStatus.GONE: Gone,
+}

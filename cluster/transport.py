@@ -1,0 +1,222 @@
+"""Send HTTP requests to the API server: credentials, retries, metrics and clock tracking."""
+
+import asyncio
+from collections.abc import Callable, Mapping
+from datetime import timedelta
+from http import HTTPStatus
+from math import inf
+from time import monotonic
+from types import TracebackType
+from typing import Any, Final, NamedTuple, Self
+
+import aiohttp
+import msgspec
+import structlog
+
+from cluster import clock
+from cluster.configuration import Access, Configuration
+from cluster.connections import make_connector
+from cluster.failures import (
+    Busy,
+    BusySource,
+    ServerFailure,
+    Unreachable,
+    Untrusted,
+)
+from cluster.kubeconfig import ConfigurationError, Kubeconfig
+from cluster.responses import Call, describe_error, raise_for_status
+from cluster.server_time import SETTLING, ServerTime
+from rules.states import CLOCK_SKEW
+
+Observe = Callable[[str, str, str, float], None]
+"""Called for each request with its RBAC verb and resource (``evictions/status``), the HTTP status
+or :data:`NO_ANSWER`, and the seconds until the response began."""
+
+_log = structlog.get_logger()
+
+_TIMEOUT_SECONDS: Final = 30.0
+"""The timeout of one request. Admission webhooks may take up to 30 s."""
+_CONNECT_SECONDS: Final = 10.0
+_TIMEOUT: Final = aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS, sock_connect=_CONNECT_SECONDS)
+STREAM_TIMEOUT: Final = aiohttp.ClientTimeout(total=None, sock_connect=_CONNECT_SECONDS)
+_BUFFER_BYTES: Final = 2**21
+"""Room for one watch event: more than etcd's limit for an object (1.5 MiB)."""
+JSON: Final = "application/json"
+NO_ANSWER: Final = "<error>"
+"""The status of a request without a response, as in client-go's metrics."""
+
+
+class Request(NamedTuple):
+    method: str
+    call: Call
+    path: str
+    query: Mapping[str, str] | None = None
+    body: Mapping[str, Any] | None = None
+    content_type: str = JSON
+    accept: str = JSON
+    timeout: aiohttp.ClientTimeout = _TIMEOUT
+
+
+class Transport:
+    """An authenticated HTTP session with one API server. Use it with ``async with``."""
+
+    def __init__(
+        self,
+        kubeconfig: Kubeconfig | None,
+        agent: str,
+        *,
+        observe: Observe | None = None,
+        retries: int = 0,
+    ) -> None:
+        """Configure the session. Without a ``kubeconfig`` it uses the pod's service account.
+
+        ``agent`` is the User-Agent. ``retries`` is how often to honor ``Retry-After``. The webhook
+        and the controller leave it at 0, because they have their own deadlines and backoff.
+        """
+        self._configuration = Configuration(kubeconfig)
+        self._agent = agent
+        self._observe = observe
+        self._retries = retries
+        self._session: aiohttp.ClientSession
+        self.time = ServerTime()
+        """The API server's time, from the Date headers of its responses."""
+        self._had_right_time = True
+        self._silent_since = inf
+        """The monotonic time of the first request that failed since the last response."""
+
+    async def __aenter__(self) -> Self:
+        await self._configuration.load()
+        self._session = aiohttp.ClientSession(
+            connector=make_connector(),
+            cookie_jar=aiohttp.DummyCookieJar(),
+            read_bufsize=_BUFFER_BYTES,
+        )
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        await self._session.close()
+
+    async def _request(self, request: Request) -> bytes:
+        """Return the body of a successful response, retrying as ``Retry-After`` asks."""
+        for _ in range(self._retries):
+            try:
+                return await self._request_once(request)
+            except (Busy, ServerFailure) as failure:
+                # A 429 from a PDB or from admission is a decision, which the caller must see.
+                is_decision = isinstance(failure, Busy) and failure.source != BusySource.SERVER
+                if is_decision or failure.retry_after is None:
+                    raise
+                await asyncio.sleep(failure.retry_after)
+        return await self._request_once(request)
+
+    async def _request_once(self, request: Request) -> bytes:
+        response = await self._open(request)
+        try:
+            await raise_for_status(response, request.call)
+            return await response.read()
+        except (aiohttp.ClientError, OSError) as error:
+            raise Unreachable(describe_error(error)) from None
+        finally:
+            response.release()
+
+    async def _open(self, request: Request) -> aiohttp.ClientResponse:
+        """Send a request. After a 401 or a certificate error, reload credentials and retry once."""
+        access = await self._configuration.access()
+        try:
+            response = await self._attempt(access, request)
+        except Untrusted:
+            if not await self._renew(access, request):
+                raise
+        else:
+            if response.status != HTTPStatus.UNAUTHORIZED:
+                return response
+            response.release()
+            # The token may have expired. If the new one fails too, the caller sees that 401.
+            await self._renew(access, request)
+        return await self._attempt(await self._configuration.access(), request)
+
+    async def _renew(self, used: Access, request: Request) -> bool:
+        try:
+            return await self._configuration.renew(used)
+        except ConfigurationError as error:
+            raise Unreachable(f"{request.call}: {error}") from None
+
+    async def _attempt(self, access: Access, request: Request) -> aiohttp.ClientResponse:
+        asked = monotonic()
+        try:
+            async with asyncio.timeout(_TIMEOUT_SECONDS):
+                response = await self._session.request(
+                    request.method,
+                    access.server + request.path,
+                    params=request.query,
+                    headers=self._headers(access, request),
+                    data=msgspec.json.encode(request.body) if request.body is not None else None,
+                    timeout=request.timeout,
+                    ssl=access.context or True,
+                    server_hostname=access.server_name,
+                    proxy=access.proxy,
+                )
+        except (aiohttp.ClientError, OSError) as error:
+            self._record(request.call, NO_ANSWER, asked)
+            is_trusted = not isinstance(error, aiohttp.ClientConnectorCertificateError)
+            kind = Unreachable if is_trusted else Untrusted
+            raise kind(f"{request.call}: {describe_error(error)}") from None
+        self._record(request.call, str(response.status), asked)
+        self._compare_clocks(response.headers.get("Date", ""), asked)
+        return response
+
+    def _headers(self, access: Access, request: Request) -> dict[str, str]:
+        headers = {
+            "Accept": request.accept,
+            "Content-Type": request.content_type,
+            "User-Agent": self._agent,
+        }
+        if access.authorization:
+            headers["Authorization"] = access.authorization
+        return headers
+
+    @property
+    def silent_seconds(self) -> float:
+        """How long the API server has been unreachable, or 0 if it is responding."""
+        return max(0, monotonic() - self._silent_since)
+
+    def _record(self, call: Call, code: str, asked: float) -> None:
+        self._silent_since = min(self._silent_since, asked) if code == NO_ANSWER else inf
+        if self._observe is not None:
+            self._observe(call.verb, call.name, code, monotonic() - asked)
+
+    @property
+    def clock_ahead(self) -> timedelta:
+        """How far the machine's clock is ahead of the API server's, to about two seconds."""
+        return clock.now() - self.time.now()
+
+    @property
+    def has_right_time(self) -> bool:
+        """Whether the local clock is within the allowed skew of the API server's."""
+        return abs(self.clock_ahead) < CLOCK_SKEW
+
+    def _compare_clocks(self, date: str, asked: float) -> None:
+        """Record a response's Date header, and log time jumps and clock skew."""
+        if jump := self.time.heard(date, asked, monotonic()):
+            _log.warning(
+                "the API server's time has jumped; suspending deadlines and cleanup for now",
+                seconds=round(jump.total_seconds()),
+                settling_seconds=SETTLING.total_seconds(),
+            )
+        has_right_time = self.has_right_time
+        if has_right_time == self._had_right_time:
+            return
+        self._had_right_time = has_right_time
+        ahead = round(self.clock_ahead.total_seconds())
+        if has_right_time:
+            _log.info("the machine's clock agrees with the API server's again", seconds_ahead=ahead)
+        else:
+            _log.warning(
+                "the machine's clock differs from the API server's, whose time is used instead",
+                seconds_ahead=ahead,
+            )
