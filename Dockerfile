@@ -29,7 +29,7 @@ COPY requirements/runtime.txt requirements/
 RUN python3.13 -m pip --python /opt/usher/bin/python install --quiet --no-compile --no-deps \
         --require-hashes --only-binary :all: --requirement requirements/runtime.txt
 
-# What builds the wheels stays in this stage.
+# What builds the wheel stays in this stage.
 COPY requirements/build.txt requirements/
 RUN python3.13 -m pip install --quiet --no-deps --require-hashes --only-binary :all: \
         --requirement requirements/build.txt
@@ -47,9 +47,9 @@ COPY sdk sdk
 ARG SOURCE_DATE_EPOCH=0
 ENV SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH}
 
-RUN python3.13 -m pip wheel --quiet --no-deps --no-build-isolation --wheel-dir /tmp/wheels . ./sdk \
+RUN python3.13 -m pip wheel --quiet --no-deps --no-build-isolation --wheel-dir /tmp/wheels . \
     && python3.13 -m pip --python /opt/usher/bin/python install --quiet --no-compile --no-deps \
-        /tmp/wheels/kube_usher-*.whl /tmp/wheels/usher_responder-*.whl
+        /tmp/wheels/kube_usher-*.whl
 
 # The root file system is read-only later: bytecode is made now, checked by nothing, with no times in
 # it; anew (-f), because pip has left some with times behind, of what it imports in there. Programs

@@ -1,7 +1,7 @@
 """Write a responder for ``lifecycle.k8s.io`` evictions.
 
-A responder helps a pod to leave gracefully: it fails over a database, drains a proxy, saves a
-checkpoint. This is all of one::
+A responder prepares a pod for eviction: it fails over a database, drains a proxy or saves a
+checkpoint. A complete responder::
 
     from datetime import timedelta
     from usher_responder import Turn, responder, run
@@ -15,9 +15,20 @@ checkpoint. This is all of one::
         run(fail_over)
 """
 
-from usher_responder.protocol import Pod
+from usher_responder.connection import connect
+from usher_responder.protocol import Pod, PodDetails
 from usher_responder.responder import Responder, responder
 from usher_responder.runner import respond, run
 from usher_responder.turn import GiveUp, Turn
 
-__all__ = ["GiveUp", "Pod", "Responder", "Turn", "respond", "responder", "run"]
+__all__ = [
+    "GiveUp",
+    "Pod",
+    "PodDetails",
+    "Responder",
+    "Turn",
+    "connect",
+    "respond",
+    "responder",
+    "run",
+]

@@ -1,102 +1,124 @@
-"""Evictions as a responder sees them: read, watched, and reported to."""
+"""Reads, watches and updates Evictions through the API server."""
 
-from collections.abc import AsyncGenerator
-from contextlib import asynccontextmanager
+import json
+from collections.abc import AsyncGenerator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from time import monotonic
-from typing import Any, Final, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol, runtime_checkable
 
 import aiohttp
-from kubernetes_asyncio import client, watch
+from kubernetes_asyncio import client, config, watch
 
-from usher_responder.protocol import GROUP, PLURAL, VERSION, Document, applied, manager_of
+from usher_responder.protocol import (
+    GROUP,
+    PLURAL,
+    VERSION,
+    Document,
+    Pod,
+    PodDetails,
+    applied,
+    manager_of,
+)
 
 _WATCH_SECONDS: Final = 240
-"""After which the API server ends a watch, and everything is listed anew."""
-_REQUEST_SECONDS: Final = 30
+"""The API server closes a watch after this long, and the SDK lists again."""
+REQUEST_SECONDS: Final = 30
 
 
 class ClusterError(Exception):
-    """The API server did not do what was asked; trying again may help."""
+    """A request to the API server failed. A retry may succeed."""
 
 
 class MissingError(ClusterError):
-    """The Eviction does not exist any more."""
+    """The object does not exist."""
+
+
+class ForbiddenError(ClusterError):
+    """The API server denied the request with 403 Forbidden."""
 
 
 class Event(NamedTuple):
-    """What has become of one Eviction."""
+    """A watch event for one Eviction."""
 
     eviction: Document
     is_deleted: bool = False
 
 
 class Listing(NamedTuple):
-    """All Evictions of a responder, and from then on what happens to them."""
+    """A responder's current Evictions, and the watch events that follow them."""
 
     evictions: list[Document]
     events: AsyncGenerator[Event, None]
 
 
 class Evictions(Protocol):
-    """The Evictions of a cluster. Everything but ``now`` raises :class:`ClusterError`."""
+    """Access to a cluster's Evictions. All methods but ``now`` can raise ClusterError."""
 
     def now(self) -> datetime:
-        """The API server's time, by which it judges reports."""
+        """Return the API server's time, against which reports are validated."""
 
     async def get(self, namespace: str, name: str) -> Document:
-        """One Eviction, as it is stored now."""
+        """Fetch one Eviction."""
 
     async def report(self, eviction: Document, report: Document) -> None:
-        """Make ``report`` the entry of its responder, if ``eviction`` has not changed since."""
+        """Store ``report`` as its responder's entry, unless ``eviction`` is out of date."""
 
     def follow(self, responder: str) -> Any:
-        """An async context manager, which gives a :class:`Listing` of the responder's Evictions."""
+        """Return an async context manager that yields the responder's :class:`Listing`."""
+
+
+@runtime_checkable
+class PodReader(Protocol):
+    """An optional extension of :class:`Evictions`, used by ``Turn.get_pod``."""
+
+    async def get_pod(self, pod: Pod) -> PodDetails:
+        """Fetch a pod. Raises MissingError if no pod has its name and UID."""
 
 
 class ServerTime:
-    """The API server's time, as its answers tell it; before the first one, the machine's."""
+    """Tracks the API server's clock. Uses the local clock until the first response."""
 
     def __init__(self) -> None:
-        self._told = datetime.now(UTC)  # noqa: TID251 - until somebody tells a better one
-        self._heard = monotonic()
+        self._server_time = datetime.now(UTC)  # noqa: TID251 - until the first response
+        self._received_at = monotonic()
 
     def learn(self, date: str | None) -> None:
-        """Take over the header ``Date`` of an answer that has just come."""
+        """Set the clock from the ``Date`` header of a response that just arrived."""
         if date:
-            self._told, self._heard = parsedate_to_datetime(date), monotonic()
+            self._server_time, self._received_at = parsedate_to_datetime(date), monotonic()
 
     def now(self) -> datetime:
-        """The present."""
-        return self._told + timedelta(seconds=monotonic() - self._heard)
+        """Return the API server's estimated time."""
+        return self._server_time + timedelta(seconds=monotonic() - self._received_at)
 
 
 class ClusterEvictions:
     """The Evictions of a real cluster."""
 
     def __init__(self, api: client.CustomObjectsApi, namespace: str | None) -> None:
-        """``namespace`` None: those of all namespaces."""
+        """Watch ``namespace``, or all namespaces if it is None."""
         self._api = api
         self._namespace = namespace
         self._time = ServerTime()
 
     def now(self) -> datetime:
-        """The API server's time."""
+        """Return the API server's time."""
         return self._time.now()
 
     async def get(self, namespace: str, name: str) -> Document:
-        """One Eviction, as it is stored now."""
-        return await self._ask(
+        """Fetch one Eviction."""
+        return await self._request(
             self._api.get_namespaced_custom_object_with_http_info,
             *(GROUP, VERSION, namespace, PLURAL, name),
         )
 
     async def report(self, eviction: Document, report: Document) -> None:
-        """Apply ``report`` as a field manager of the responder's own."""
+        """Apply ``report`` under the responder's own field manager."""
         metadata = eviction["metadata"]
-        await self._ask(
+        await self._request(
             self._api.patch_namespaced_custom_object_status_with_http_info,
             *(GROUP, VERSION, metadata["namespace"], PLURAL, metadata["name"]),
             body=applied(eviction, report),
@@ -107,60 +129,80 @@ class ClusterEvictions:
 
     @asynccontextmanager
     async def follow(self, responder: str) -> AsyncGenerator[Listing, None]:
-        """List, and watch until the API server ends the watch.
-
-        An Eviction has the names of its responders as labels.
-        """
+        """List and watch the Evictions that carry the responder's name as a label."""
         api = self._api
         read: Any
         read_all: Any
         if self._namespace is None:
-            where: tuple[str, ...] = (GROUP, VERSION, PLURAL)
+            path: tuple[str, ...] = (GROUP, VERSION, PLURAL)
             read = api.list_custom_object_for_all_namespaces
             read_all = api.list_custom_object_for_all_namespaces_with_http_info
         else:
-            where = (GROUP, VERSION, self._namespace, PLURAL)
+            path = (GROUP, VERSION, self._namespace, PLURAL)
             read = api.list_namespaced_custom_object
             read_all = api.list_namespaced_custom_object_with_http_info
-        found = await self._ask(read_all, *where, label_selector=responder)
+        found = await self._request(read_all, *path, label_selector=responder)
         async with watch.Watch() as events:
             events.stream(
                 read,
-                *where,
+                *path,
                 label_selector=responder,
                 resource_version=found["metadata"]["resourceVersion"],
                 timeout_seconds=_WATCH_SECONDS,
-                _request_timeout=_WATCH_SECONDS + _REQUEST_SECONDS,
+                _request_timeout=_WATCH_SECONDS + REQUEST_SECONDS,
             )
-            yield Listing(found["items"], _told(events))
+            yield Listing(found["items"], _watch_events(events))
 
-    async def _ask(self, request: Any, *where: str, **more: Any) -> Document:
-        try:
-            found, _, headers = await request(*where, _request_timeout=_REQUEST_SECONDS, **more)
-        except client.ApiException as error:
-            self._time.learn(error.headers.get("Date") if error.headers else None)
-            raise _failure(error) from None
-        except (aiohttp.ClientError, OSError) as error:  # a timeout is an OSError
-            raise ClusterError(repr(error)) from None
+    async def get_pod(self, pod: Pod) -> PodDetails:
+        """Fetch a pod. Raises MissingError if its name now belongs to another pod."""
+        with translated_errors():
+            found = await client.CoreV1Api(self._api.api_client).read_namespaced_pod(
+                pod.name, pod.namespace, _request_timeout=REQUEST_SECONDS
+            )
+        if found.metadata.uid != pod.uid:
+            raise MissingError(f"pod {pod.namespace}/{pod.name} was replaced")
+        return PodDetails(
+            ip=found.status.pod_ip,
+            labels=found.metadata.labels or {},
+            node=found.spec.node_name,
+            is_terminating=found.metadata.deletion_timestamp is not None,
+        )
+
+    async def _request(self, send: Any, *path: str, **options: Any) -> Document:
+        document: Document
+        with translated_errors():
+            document, _, headers = await send(*path, _request_timeout=REQUEST_SECONDS, **options)
         self._time.learn(headers.get("Date"))
-        document: Document = found
         return document
 
 
-async def _told(events: watch.Watch) -> AsyncGenerator[Event, None]:
-    try:
+async def _watch_events(events: watch.Watch) -> AsyncGenerator[Event, None]:
+    with translated_errors():
         async for event in events:
+            if not isinstance(event, dict):  # the library yields undecodable lines as text
+                raise ClusterError("the watch returned a truncated or malformed event")
             yield Event(event["object"], event["type"] == "DELETED")
+
+
+@contextmanager
+def translated_errors() -> Iterator[None]:
+    """Raise the client library's errors as :class:`ClusterError` or one of its subclasses."""
+    try:
+        yield
     except client.ApiException as error:
-        raise _failure(error) from None
-    except (
-        aiohttp.ClientError,
-        OSError,
-        ValueError,
-    ) as error:  # ValueError: half a line, or a long one
-        raise ClusterError(repr(error)) from None
+        message = _status_message(error)
+        if error.status == HTTPStatus.NOT_FOUND:
+            raise MissingError(message) from None
+        if error.status == HTTPStatus.FORBIDDEN:
+            raise ForbiddenError(message) from None
+        raise ClusterError(message) from None
+    # Timeouts are OSErrors, oversized lines ValueErrors, and empty token files ConfigExceptions.
+    except (aiohttp.ClientError, OSError, ValueError, config.ConfigException) as error:
+        raise ClusterError(f"{type(error).__name__}: {error}") from None
 
 
-def _failure(error: client.ApiException) -> ClusterError:
-    words = str(error.body or error.reason)
-    return (MissingError if error.status == HTTPStatus.NOT_FOUND else ClusterError)(words)
+def _status_message(error: client.ApiException) -> str:
+    try:
+        return str(json.loads(error.body or "")["message"])
+    except (ValueError, KeyError, TypeError):
+        return str(error.body or error.reason)

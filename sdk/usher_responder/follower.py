@@ -1,126 +1,207 @@
-"""Follows the Evictions of one responder: begins turns, ends them, has them undone."""
+"""Watches one responder's Evictions, and starts and cancels its handler and undo hooks."""
 
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from typing import NamedTuple
+from dataclasses import dataclass
+from itertools import islice
+from typing import Final
 
-from usher_responder.evictions import ClusterError, Evictions
+from usher_responder.evictions import ClusterError, Evictions, ForbiddenError, MissingError
 from usher_responder.metrics import ACTIVE, TURNS
-from usher_responder.protocol import SILENCE, Document, State, ended_at, state_of
-from usher_responder.responder import Responder, Work
-from usher_responder.turn import Turn, pauses
+from usher_responder.protocol import (
+    SILENCE,
+    Document,
+    Pod,
+    State,
+    creation_order,
+    ended_at,
+    entry_of,
+    has_condition,
+    is_withdrawn,
+    state_of,
+    superseded_uids,
+)
+from usher_responder.responder import Responder
+from usher_responder.turn import GiveUp, Turn, Work, pauses
+
+_HANDLER_ATTEMPTS: Final = 50
+"""With backoff, enough attempts to outlast the 20-minute heartbeat timeout."""
+_UNDO_ATTEMPTS: Final = 10
+"""About two minutes of retries. The pod's next turn waits for them."""
 
 _log = logging.getLogger("usher_responder")
 
 
-class _Job(NamedTuple):
-    """What is done about one Eviction, or was."""
+@dataclass(slots=True)
+class _Job:
+    """The state of one Eviction in which the responder's turn has begun."""
 
     turn: Turn
-    task: asyncio.Task[None]
-    undoes: bool
+    task: asyncio.Task[None] | None = None
+    is_completed: bool = False
+    """Whether the Eviction shows the responder's ``completionTime``."""
+    is_final: bool = False
+    """Whether the Eviction has ended, so that further updates are ignored."""
+
+    def cancel(self) -> None:
+        """Cancel the task only once: a second cancellation would interrupt its cleanup."""
+        if self.task and self.turn.stop():
+            self.task.cancel()
 
 
 class Follower:
-    """One responder at work, on as many pods at once as there are."""
+    """Runs one responder: concurrently for different pods, in sequence for the same pod."""
 
     def __init__(self, responder: Responder, evictions: Evictions) -> None:
         self._responder = responder
         self._evictions = evictions
         self._jobs: dict[str, _Job] = {}
-        """By the Eviction's UID, as long as it exists: what is done is not begun again."""
+        """By Eviction UID. Kept until the Eviction is deleted, so that nothing runs twice."""
+        self._running: dict[Pod, dict[asyncio.Task[None], _Job]] = {}
+        self._undoable: dict[Pod, tuple[Document, Work]] = {}
+        """Each pod's latest Eviction, and the hook to run if that Eviction is deleted."""
         self.trouble: str | None = f"the Evictions of {responder.name} are not listed yet"
-        """Why no turn would be noticed at present; None if it would."""
+        """Why the watch is not working, or None if it is."""
 
     async def run(self) -> None:
-        """Never returns; what is under way is cancelled with it."""
-        attempts = pauses()
+        """Run until cancelled, then cancel all handlers and wait for them."""
+        backoff = pauses()
         try:
             while True:
                 try:
-                    await self._follow()
-                    attempts = pauses()
+                    await self._list_and_watch()
+                    backoff = pauses()
                 except ClusterError as error:
-                    self.trouble = f"the Evictions of {self._responder.name} can't be read: {error}"
+                    self.trouble = f"cannot watch the Evictions of {self._responder.name}: {error}"
                     _log.warning(self.trouble)
-                    await asyncio.sleep(next(attempts))
+                    await asyncio.sleep(next(backoff))
         finally:
-            tasks = [job.task for job in self._jobs.values()]
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            running = {task: job for jobs in self._running.values() for task, job in jobs.items()}
+            for job in running.values():
+                job.cancel()
+            await asyncio.gather(*running, return_exceptions=True)
 
-    async def _follow(self) -> None:
-        """See what there is, then what happens, until the API server ends the watch."""
-        async with self._evictions.follow(self._responder.name) as (found, events):
+    async def _list_and_watch(self) -> None:
+        async with self._evictions.follow(self._responder.name) as (listed, events):
             self.trouble = None
-            for uid in self._jobs.keys() - {each["metadata"]["uid"] for each in found}:
-                self._forget(uid)
-            # Of two for one pod the older one first: it may have to be undone.
-            for eviction in sorted(found, key=lambda each: each["metadata"]["creationTimestamp"]):
-                self._look(eviction)
+            for uid in self._jobs.keys() - {each["metadata"]["uid"] for each in listed}:
+                self._on_deleted(uid)
+            superseded = superseded_uids(listed, self._responder.name)
+            # Oldest first: a pod's earlier turn is undone before its next turn starts.
+            for eviction in sorted(listed, key=creation_order):
+                self._on_changed(eviction, may_undo=eviction["metadata"]["uid"] not in superseded)
             async for eviction, is_deleted in events:
                 if is_deleted:
-                    self._forget(eviction["metadata"]["uid"])
+                    self._on_deleted(eviction["metadata"]["uid"])
                 else:
-                    self._look(eviction)
+                    self._on_changed(eviction)
 
-    def _forget(self, uid: str) -> None:
+    def _on_changed(self, eviction: Document, *, may_undo: bool = True) -> None:
+        name, uid = self._responder.name, eviction["metadata"]["uid"]
+        state, entry = state_of(eviction, name), entry_of(eviction, name)
+        if state is State.WAITING or "startTime" not in entry:
+            return
+        end, withdrawn = ended_at(eviction), state is State.CANCELED or is_withdrawn(eviction)
+        job = self._jobs.get(uid)
+        if job is None:
+            job = self._jobs[uid] = _Job(Turn(self._evictions, name, eviction))
+            # A recent withdrawal may have happened while the responder was restarting.
+            job.is_final = bool(withdrawn and end and self._evictions.now() - end >= SILENCE)
+            if state is State.ACTIVE:
+                self._start(job, self._run_handler)
+        if job.is_final:
+            return
+        job.is_completed = "completionTime" in entry
+        job.is_final = withdrawn or end is not None
+        if state is not State.ACTIVE:
+            job.cancel()
+        self._undoable.pop(job.turn.pod, None)
+        if may_undo and (hook := self._undo_hook(eviction)):
+            if withdrawn:
+                self._start_undo(eviction, hook, is_deleted=False)
+            else:  # also after other failures: a drain may still evict the pod
+                self._undoable[job.turn.pod] = eviction, hook
+
+    def _on_deleted(self, uid: str) -> None:
         if job := self._jobs.pop(uid, None):
-            job.task.cancel()
+            job.cancel()
+            latest = self._undoable.get(job.turn.pod)
+            if latest and latest[0]["metadata"]["uid"] == uid:
+                self._start_undo(*self._undoable.pop(job.turn.pod), is_deleted=True)
 
-    def _look(self, eviction: Document) -> None:
-        job = self._jobs.get(eviction["metadata"]["uid"])
-        state = state_of(eviction, self._responder.name)
-        if state is State.ACTIVE and job is None:
-            self._begin(eviction, self._take)
-        elif state is State.CANCELED and not (job and job.undoes):
-            if job:
-                job.task.cancel()
-            if (undo := self._responder.undo) and (job or self._is_recent(eviction)):
-                self._begin(eviction, lambda turn: _undo(turn, undo), undoes=True)
-        elif state is State.OVER and job:
-            job.task.cancel()
+    def _undo_hook(self, eviction: Document) -> Work | None:
+        """Choose the hook to run if ``eviction`` goes no further. Interrupted turns have none."""
+        responder = self._responder
+        if has_condition(eviction, "TargetEvicted"):
+            return None
+        if responder.undo_completed and "completionTime" in entry_of(eviction, responder.name):
+            return responder.undo_completed
+        return None if state_of(eviction, responder.name) is State.OVER else responder.undo
 
-    def _begin(
-        self, eviction: Document, work: Callable[[Turn], Awaitable[None]], *, undoes: bool = False
-    ) -> None:
-        """Have ``work`` done once nothing else is under way for the same pod."""
+    def _start_undo(self, eviction: Document, hook: Work, *, is_deleted: bool) -> None:
+        """Run ``hook`` as a separate job, which outlives the deletion of the Eviction."""
         turn = Turn(self._evictions, self._responder.name, eviction)
-        before = [job.task for job in self._jobs.values() if job.turn.pod == turn.pod]
-        task = asyncio.create_task(_after(before, turn, work))
-        self._jobs[eviction["metadata"]["uid"]] = _Job(turn, task, undoes)
+        self._start(_Job(turn), lambda _: _undo(turn, hook, is_deleted=is_deleted))
 
-    async def _take(self, turn: Turn) -> None:
-        name = self._responder.name
-        _log.info("%s: our turn", turn)
+    def _start(self, job: _Job, run: Callable[[_Job], Awaitable[None]]) -> None:
+        """Start a task that first waits for all earlier tasks of the same pod."""
+        running = self._running.setdefault(job.turn.pod, {})
+        earlier = list(running)
+
+        async def run_in_order() -> None:
+            if earlier:
+                await asyncio.wait(earlier)
+            await run(job)
+
+        def forget(task: asyncio.Task[None]) -> None:
+            del running[task]
+            if not running:
+                del self._running[job.turn.pod]
+
+        job.task = asyncio.create_task(run_in_order())
+        running[job.task] = job
+        job.task.add_done_callback(forget)
+
+    async def _run_handler(self, job: _Job) -> None:
+        name, turn = self._responder.name, job.turn
+        _log.info("%s: turn started", turn)
         outcome = "ended early"
         with ACTIVE.labels(name).track_inprogress():
             try:
-                outcome = await turn.run(self._responder.work)
+                outcome = await turn.run(self._responder.work, _HANDLER_ATTEMPTS)
             finally:
+                # The watch can deliver our completion, and cancel us, before the write returns.
+                if turn.outcome and (job.is_completed or turn.outcome == "failed"):
+                    outcome = turn.outcome
                 TURNS.labels(name, outcome).inc()
                 _log.info("%s: %s", turn, outcome)
 
-    def _is_recent(self, eviction: Document) -> bool:
-        """Whether the cancelation may have fallen into a restart of ours."""
-        end = ended_at(eviction)
-        return end is not None and self._evictions.now() - end < SILENCE
+
+async def _undo(turn: Turn, hook: Work, *, is_deleted: bool) -> None:
+    """Run an undo hook with retries, unless the pod is gone."""
+    for delay in islice(pauses(), _UNDO_ATTEMPTS):
+        try:
+            if await _pod_stays(turn, is_deleted=is_deleted):
+                await turn.call(hook)
+                _log.info("%s: the pod stays; undo hook finished", turn)
+        except GiveUp:
+            break
+        except Exception:  # noqa: BLE001 - user code can raise anything
+            _log.exception("%s: undo hook failed", turn)
+            await asyncio.sleep(delay)
+        else:
+            return
+    _log.error("%s: giving up on the undo hook", turn)
 
 
-async def _after(
-    before: list[asyncio.Task[None]], turn: Turn, work: Callable[[Turn], Awaitable[None]]
-) -> None:
-    if before:
-        await asyncio.wait(before)
-    await work(turn)
-
-
-async def _undo(turn: Turn, undo: Work) -> None:
+async def _pod_stays(turn: Turn, *, is_deleted: bool) -> bool:
     try:
-        await undo(turn)
-    except Exception:  # noqa: BLE001 - the author's, whatever it is; nobody waits for the rest
-        _log.exception("%s: canceled, and not put back", turn)
-    else:
-        _log.info("%s: canceled, and put back", turn)
+        return not (await turn.get_pod()).is_terminating
+    except MissingError:
+        return False
+    except (ForbiddenError, NotImplementedError) as error:
+        # A withdrawn Eviction says that the pod stays. A deleted one may have gone with its pod.
+        if is_deleted:
+            _log.warning("%s: skipping the undo hook, cannot read the pod: %s", turn, error)
+        return not is_deleted

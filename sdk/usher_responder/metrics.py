@@ -1,15 +1,15 @@
-"""What Prometheus is told."""
+"""The SDK's Prometheus metrics."""
 
 from typing import Final
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
 REGISTRY: Final = CollectorRegistry()
-"""Of its own, so that a program with other metrics can choose what it serves."""
+"""Separate from the default registry, so that an embedding program chooses what it serves."""
 
 ACTIVE: Final = Gauge(
     "usher_responder_turns_active",
-    "Turns at present.",
+    "Turns in progress.",
     ["responder"],
     registry=REGISTRY,
 )

@@ -1,7 +1,7 @@
-"""What a responder may read from an Eviction, and what it may write, when.
+"""Pure functions that read an Eviction and build a responder's status entries.
 
-Pure: everything is decided from the Eviction and an instant. Source: ``EvictionStatus`` of
-``lifecycle.k8s.io/v1alpha1`` (Kubernetes 1.37), and Usher's page "Write a responder".
+Source: ``EvictionStatus`` in ``lifecycle.k8s.io/v1alpha1`` (Kubernetes 1.37), and Usher's
+docs/responder-protocol.md.
 """
 
 from datetime import UTC, datetime, timedelta
@@ -9,54 +9,63 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple, TypeAlias
 
 Document: TypeAlias = dict[str, Any]
-"""A Kubernetes object as JSON has it."""
+"""A Kubernetes object decoded from JSON."""
 
 GROUP: Final = "lifecycle.k8s.io"
 VERSION: Final = "v1alpha1"
 PLURAL: Final = "evictions"
 
 HEARTBEAT_SPACING: Final = timedelta(seconds=20)
-"""Heartbeats should not come more often (API reference, ``heartbeatTime``)."""
+"""Minimum interval between heartbeats (API reference, ``heartbeatTime``)."""
 SILENCE: Final = timedelta(minutes=20)
-"""After so long without a heartbeat a responder is passed over (API reference, ``state``)."""
+"""The heartbeat timeout, after which a responder is interrupted (API reference, ``state``)."""
 MAX_MESSAGE: Final = 4000
-"""Characters of a message (API reference, ``message``)."""
-_MAX_MANAGER: Final = 128
-"""Characters of a field manager's name (apimachinery, ``ValidateFieldManager``)."""
+"""Maximum characters in a message (API reference, ``message``)."""
+_MAX_MANAGER_LENGTH: Final = 128
+"""Maximum characters in a field manager's name (apimachinery, ``ValidateFieldManager``)."""
 
-_ENDS: Final = ("TargetEvicted", "Failed")
-"""Conditions either of which, when True, ends an eviction."""
+_TERMINAL_CONDITIONS: Final = ("TargetEvicted", "Failed")
+"""An Eviction has ended when one of these conditions is True."""
 
 
 class State(Enum):
-    """Where a responder stands in one eviction."""
+    """A responder's state in one Eviction."""
 
     WAITING = auto()
-    """Its turn has not come."""
+    """The turn has not started."""
     ACTIVE = auto()
-    """It is its turn."""
+    """The turn is in progress."""
     CANCELED = auto()
-    """Its turn was taken back: nobody wants the eviction any more, and the pod stays."""
+    """All requests were withdrawn during the turn, and the pod stays."""
     OVER = auto()
-    """It has completed, was passed over, or the pod is gone."""
+    """The responder completed or was interrupted, or the Eviction ended."""
 
 
 class Pod(NamedTuple):
-    """The pod that is to be evicted."""
+    """The identity of the pod to evict."""
 
     namespace: str
     name: str
     uid: str
 
 
+class PodDetails(NamedTuple):
+    """A pod's current state. ``ip`` and ``node`` are None until they are assigned."""
+
+    ip: str | None
+    labels: dict[str, str]
+    node: str | None
+    is_terminating: bool = False
+
+
 def pod_of(eviction: Document) -> Pod:
-    """The target of ``eviction``."""
+    """Return the pod that ``eviction`` targets."""
     target = eviction["spec"]["target"]["pod"]
     return Pod(eviction["metadata"]["namespace"], target["name"], target["uid"])
 
 
 def state_of(eviction: Document, responder: str) -> State:
-    """Where ``responder`` stands; WAITING also where it is no responder of that pod."""
+    """Return the state of ``responder``, or WAITING if the Eviction does not list it."""
     targets = (eviction.get("status") or {}).get("targetResponders") or ()
     state = next((each["state"] for each in targets if each["name"] == responder), None)
     entry = entry_of(eviction, responder)
@@ -70,58 +79,90 @@ def state_of(eviction: Document, responder: str) -> State:
 
 
 def ended_at(eviction: Document) -> datetime | None:
-    """When ``eviction`` has ended; None if it has not."""
+    """Return when ``eviction`` ended, or None if it is in progress."""
     for each in (eviction.get("status") or {}).get("conditions") or ():
-        if each["type"] in _ENDS and each["status"] == "True":
+        if each["type"] in _TERMINAL_CONDITIONS and each["status"] == "True":
             return parse_time(each["lastTransitionTime"])
     return None
 
 
+def has_condition(eviction: Document, condition: str) -> bool:
+    """Return whether the condition of this type is True."""
+    conditions = (eviction.get("status") or {}).get("conditions") or ()
+    return any(each["type"] == condition and each["status"] == "True" for each in conditions)
+
+
+def is_withdrawn(eviction: Document) -> bool:
+    """Return whether ``eviction`` ended because all of its requests were withdrawn."""
+    conditions = (eviction.get("status") or {}).get("conditions") or ()
+    return any(each.get("reason") == "CanceledDueToNoRequesters" for each in conditions)
+
+
+def creation_order(eviction: Document) -> tuple[str, bool]:
+    """Sort key for oldest first. Within one second, a failed Eviction precedes its successor."""
+    return eviction["metadata"]["creationTimestamp"], not has_condition(eviction, "Failed")
+
+
+def superseded_uids(evictions: list[Document], responder: str) -> set[str]:
+    """Find the Evictions that must not be undone any more.
+
+    A later Eviction has evicted the same pod, or the responder has finished a later turn for it.
+    """
+    superseded: set[str] = set()
+    pods: set[Pod] = set()
+    for eviction in sorted(evictions, key=creation_order)[::-1]:
+        if pod_of(eviction) in pods:
+            superseded.add(eviction["metadata"]["uid"])
+        is_finished = state_of(eviction, responder) in (State.OVER, State.CANCELED)
+        if is_finished or has_condition(eviction, "TargetEvicted"):
+            pods.add(pod_of(eviction))
+    return superseded
+
+
 def entry_of(eviction: Document, responder: str) -> Document:
-    """What ``responder`` has reported, with the start that the controller has set; or nothing."""
+    """Return the responder's entry in ``status.responders``, or an empty dict."""
     status = eviction.get("status") or {}
     entries = (each for each in status.get("responders") or () if each["name"] == responder)
     return next(entries, {})
 
 
 class Progress(NamedTuple):
-    """What a responder tells of its work."""
+    """A handler's latest message and estimated completion time."""
 
     message: str
     expected_end: datetime | None = None
 
 
 def progressed(entry: Document, told: Progress, now: datetime) -> Document:
-    """The report that the work goes on; no new heartbeat soon after the last one."""
+    """Build a progress entry, with a new heartbeat unless the last one is too recent."""
     report = silent(entry, told, now)
-    present = _present(entry, now)
+    present = _report_time(entry, now)
     last = entry.get("heartbeatTime")
     if last is None or present - parse_time(last) >= HEARTBEAT_SPACING:
         report["heartbeatTime"] = format_time(present)
     if told.expected_end is not None and told.expected_end > present:
-        # An estimate that has passed tells nobody anything, and is refused.
+        # The API rejects an estimate in the past.
         report["expectedCompletionTime"] = format_time(told.expected_end)
     return report
 
 
 def silent(entry: Document, told: Progress, _: datetime) -> Document:
-    """A report without a sign of life: for those who read it, not for the controller."""
-    # An apply removes what it leaves out: all that we have said before stands in it again, but not
-    # ``startTime``, which is the controller's.
+    """Build an entry that changes the message without sending a heartbeat."""
+    # An apply removes omitted fields, so repeat ours. The controller owns ``startTime``.
     kept = {key: value for key, value in entry.items() if key in ("name", "heartbeatTime")}
     return kept | {"message": told.message[:MAX_MESSAGE]}
 
 
 def completed(entry: Document, told: Progress, now: datetime) -> Document:
-    """The report that the next responder may go on."""
-    return silent(entry, told, now) | {"completionTime": format_time(_present(entry, now))}
+    """Build the entry that completes the turn."""
+    return silent(entry, told, now) | {"completionTime": format_time(_report_time(entry, now))}
 
 
 def applied(eviction: Document, report: Document) -> Document:
-    """What to apply to the status of ``eviction``, forced, as the manager :func:`manager_of`.
+    """Build the server-side apply body for ``report``.
 
-    With the version that was read: a report never meets an Eviction that has changed, nor a
-    namesake that was created since.
+    Apply it with force, as :func:`manager_of`. Its resourceVersion makes the write fail if the
+    Eviction was changed or recreated after it was read.
     """
     metadata = eviction["metadata"]
     return {
@@ -133,20 +174,20 @@ def applied(eviction: Document, report: Document) -> Document:
 
 
 def manager_of(responder: str) -> str:
-    """The field manager of a responder's reports: one of its own."""
-    return responder[-_MAX_MANAGER:]
+    """Return the responder's field manager. Responders must not share one."""
+    return responder[-_MAX_MANAGER_LENGTH:]
 
 
-def _present(entry: Document, now: datetime) -> datetime:
-    """``now``, but never before the start: whoever has set that may have read a faster clock."""
+def _report_time(entry: Document, now: datetime) -> datetime:
+    """Return ``now``, but not before ``startTime``: the controller's clock may be ahead."""
     return max(now, parse_time(entry["startTime"]))
 
 
 def parse_time(text: str) -> datetime:
-    """The instant of a timestamp that an API server has written."""
+    """Parse a Kubernetes timestamp."""
     return datetime.fromisoformat(text)
 
 
 def format_time(instant: datetime) -> str:
-    """``instant`` as Kubernetes writes it: UTC, whole seconds."""
+    """Format a Kubernetes timestamp: UTC, in whole seconds."""
     return instant.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,44 +1,51 @@
-"""What an author writes: a function, and the name under which it takes its turns."""
+"""The ``@responder`` decorator, which binds a handler and its undo hooks to a responder name."""
 
-from collections.abc import Awaitable, Callable
-from typing import TypeAlias
+from collections.abc import Callable
 
-from usher_responder.turn import Turn
+from usher_responder.turn import Work
 
-Work: TypeAlias = Callable[[Turn], Awaitable[None]]
+__all__ = ["Responder", "Work", "responder"]
 
 
 class Responder:
-    """A function that takes the turns of one responder; made by :func:`responder`."""
+    """A named handler and its undo hooks. Create one with :func:`responder`."""
 
     def __init__(self, name: str, work: Work) -> None:
         domain, slash, key = name.partition("/")
         if not (domain and slash and key) or "/" in key:
             raise ValueError(
-                f"{name!r}: a responder is named <domain>/<name>, as db.acme.io/failover"
+                f"invalid responder name {name!r}: use <domain>/<name>, such as db.acme.io/failover"
             )
         self.name = name
         self.work = work
         self.undo: Work | None = None
+        self.undo_completed: Work | None = None
 
     def on_cancel(self, undo: Work) -> Work:
-        """Register what puts back when nobody wants the eviction any more; a decorator.
+        """Register a hook for an eviction that is withdrawn during this responder's turn.
 
-        It runs after the function has ended, and never when the turn was lost for another reason:
-        the next responder is at work on the pod then. A restart in its middle begins it again.
+        The hook runs after the handler has stopped. It does not run for an interrupted turn,
+        because the next responder may be working on the pod. It can run again after a restart.
         """
         self.undo = undo
         return undo
 
+    def on_pod_stays(self, undo: Work) -> Work:
+        """Register a hook for an eviction that is withdrawn after the turn has completed.
+
+        Use it to put the pod back into service. It can run again after a restart.
+        """
+        self.undo_completed = undo
+        return undo
+
 
 def responder(name: str) -> Callable[[Work], Responder]:
-    """Make a responder of an ``async`` function, which is called with a :class:`Turn` for each pod.
+    """Turn a function into a responder. The function is called with a :class:`Turn` for each pod.
 
-    Returning completes the turn, and the next responder follows. Raising :class:`GiveUp` does so
-    as well, and says why. After any other exception nothing more is reported, so that the next
-    one follows in 20 minutes. What the function does must do no harm when done twice: after a
-    restart it is called again.
+    Returning or raising :class:`GiveUp` completes the turn. After any other exception, and after a
+    restart, the function is called again, so it must be idempotent. A plain ``def`` runs in a
+    thread.
 
-    ``name`` is ``<domain>/<name>``, as pods list it. Raises ValueError for anything else.
+    ``name`` is the ``<domain>/<name>`` that pods declare. Any other form raises ValueError.
     """
     return lambda work: Responder(name, work)

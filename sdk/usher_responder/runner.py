@@ -1,19 +1,21 @@
-"""Runs responders as a program."""
+"""Entry points: run responders as a program, or inside an existing event loop."""
 
 import asyncio
 import logging
 import signal
-from collections.abc import AsyncGenerator, Sequence
-from contextlib import asynccontextmanager, suppress
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
-from aiohttp import web
-from kubernetes_asyncio import client, config
-from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
+from kubernetes_asyncio import client
 
+from usher_responder.connection import connect
+from usher_responder.election import LeaseElection, LeaseLostError
 from usher_responder.evictions import ClusterEvictions, Evictions
 from usher_responder.follower import Follower
-from usher_responder.metrics import REGISTRY
+from usher_responder.health import serve_health
+from usher_responder.permissions import PermissionCheck, responder_permissions
 from usher_responder.responder import Responder
 
 
@@ -22,78 +24,88 @@ def run(
     namespace: str | None = None,
     kubeconfig: Path | str | None = None,
     health_port: int | None = None,
+    health_host: str | None = None,
+    lease: str | None = None,
 ) -> None:
-    """Take the turns of ``responders`` until SIGTERM or SIGINT, then cancel what is under way.
+    """Run ``responders`` until SIGTERM or SIGINT, then cancel their handlers and wait for them.
 
-    ``namespace`` None: in all namespaces. The cluster is the one that kubectl would take, or the
-    one that the pod runs in; ``kubeconfig`` names another. With ``health_port`` the program
-    answers /livez, /readyz and /metrics there. Run one process of a responder at a time.
+    Args:
+        responders: Functions decorated with ``@responder``.
+        namespace: The namespace to watch. Default: all namespaces.
+        kubeconfig: Default: kubectl's kubeconfig, or else the pod's service account.
+        health_port: Port for /livez, /readyz and /metrics. Default: not served.
+        health_host: Address to bind that port to. Default: all interfaces.
+        lease: A Lease for leader election, as ``NAMESPACE/NAME`` or a name in ``namespace``. Only
+            the holder acts, and it exits with status 1 if it loses the Lease.
 
-    Raises ``kubernetes_asyncio.config.ConfigException`` without a usable configuration, OSError
-    for a port that can't be had.
+    Raises:
+        ConfigException: There is no usable kubeconfig or service account.
+        OSError: The health port cannot be bound.
+        ValueError: ``lease`` is malformed.
     """
+
+    async def main() -> None:
+        loop, task = asyncio.get_running_loop(), asyncio.current_task()
+        for number in (signal.SIGTERM, signal.SIGINT):
+            loop.add_signal_handler(number, task.cancel if task else loop.stop)
+        with suppress(asyncio.CancelledError):
+            async with connect(kubeconfig) as connection:
+                replica = _Replica(connection, responders, namespace, lease)
+                async with serve_health(replica.problems, health_host, health_port):
+                    await replica.run()
+
     if not logging.getLogger().handlers:
         logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    asyncio.run(_run(responders, namespace, kubeconfig, health_port))
+    try:
+        asyncio.run(main())
+    except LeaseLostError as error:
+        sys.exit(f"{error}; exiting so that only one replica acts")
 
 
 async def respond(*responders: Responder, evictions: Evictions) -> None:
-    """The same inside a program with an event loop of its own; never returns."""
-    await _respond([Follower(each, evictions) for each in responders])
+    """Run ``responders`` until cancelled, without health endpoints or leader election."""
+    await _run_followers([Follower(each, evictions) for each in responders])
 
 
-async def _run(
-    responders: Sequence[Responder],
-    namespace: str | None,
-    kubeconfig: Path | str | None,
-    health_port: int | None,
-) -> None:
-    loop, task = asyncio.get_running_loop(), asyncio.current_task()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, task.cancel if task else loop.stop)
-    await config.load_config(config_file=str(kubeconfig) if kubeconfig else None)
-    with suppress(asyncio.CancelledError):
-        async with client.ApiClient() as connection:
-            evictions = ClusterEvictions(client.CustomObjectsApi(connection), namespace)
-            followers = [Follower(each, evictions) for each in responders]
-            async with _health(followers, health_port):
-                await _respond(followers)
+class _Replica:
+    """The parts of one responder process: watches, RBAC check and optional leader election."""
+
+    def __init__(
+        self,
+        connection: client.ApiClient,
+        responders: Sequence[Responder],
+        namespace: str | None,
+        lease: str | None,
+    ) -> None:
+        api = client.CustomObjectsApi(connection)
+        evictions = ClusterEvictions(api, namespace)
+        self._followers = [Follower(each, evictions) for each in responders]
+        self._election = LeaseElection(api, lease, namespace) if lease else None
+        required = responder_permissions((each.name for each in responders), namespace or "")
+        if self._election:
+            required += self._election.permissions
+        self._permissions = PermissionCheck(api, required)
+
+    def problems(self) -> list[str]:
+        """List why the replica is unready. A standby can be ready, or rollouts would stall."""
+        is_standby = self._election and not self._election.is_leader
+        watching = [] if is_standby else self._followers
+        return self._permissions.problems + [each.trouble for each in watching if each.trouble]
+
+    async def run(self) -> None:
+        # Handlers run despite missing permissions: the pod is evicted in the end either way, and
+        # not every cluster enforces ``respond``.
+        check = asyncio.create_task(self._permissions.run())
+        try:
+            if self._election:
+                await self._election.run(lambda: _run_followers(self._followers))
+            else:
+                await _run_followers(self._followers)
+        finally:
+            check.cancel()
 
 
-async def _respond(followers: Sequence[Follower]) -> None:
+async def _run_followers(followers: Sequence[Follower]) -> None:
     async with asyncio.TaskGroup() as group:
         for follower in followers:
             group.create_task(follower.run())
-
-
-@asynccontextmanager
-async def _health(followers: Sequence[Follower], port: int | None) -> AsyncGenerator[None, None]:
-    if port is None:
-        yield
-        return
-
-    async def live(_: web.Request) -> web.Response:
-        return web.Response(text="ok\n")  # who hangs does not answer
-
-    async def ready(_: web.Request) -> web.Response:
-        trouble = [each.trouble for each in followers if each.trouble]
-        return web.Response(
-            text="\n".join(trouble or ["ok"]) + "\n", status=503 if trouble else 200
-        )
-
-    async def metrics(_: web.Request) -> web.Response:
-        return web.Response(
-            body=generate_latest(REGISTRY), headers={"Content-Type": CONTENT_TYPE_LATEST}
-        )
-
-    app = web.Application()
-    app.add_routes(
-        [web.get("/livez", live), web.get("/readyz", ready), web.get("/metrics", metrics)]
-    )
-    runner = web.AppRunner(app, access_log=None)
-    await runner.setup()
-    try:
-        await web.TCPSite(runner, port=port).start()
-        yield
-    finally:
-        await runner.cleanup()

@@ -1,4 +1,4 @@
-"""For tests of responders: Evictions in memory, without a cluster.
+"""In-memory Evictions, for testing responders without a cluster.
 
 ::
 
@@ -8,7 +8,7 @@
         await evictions.take_turn(fail_over, eviction)
         assert eviction.outcome == "completed"
 
-Where Usher is installed its rules judge every report, as the webhook of a cluster would.
+If Usher is installed, its admission rules validate every report.
 """
 
 import asyncio
@@ -21,7 +21,16 @@ from typing import Any, Final
 from uuid import uuid4
 
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError
-from usher_responder.protocol import GROUP, VERSION, Document, entry_of, format_time
+from usher_responder.protocol import (
+    GROUP,
+    VERSION,
+    Document,
+    Pod,
+    PodDetails,
+    entry_of,
+    format_time,
+    pod_of,
+)
 from usher_responder.responder import Responder
 from usher_responder.turn import Turn
 
@@ -30,53 +39,63 @@ try:
     from rules.decode import decode_model
     from rules.evaluate import evaluate
     from rules.request import STATUS, Operation, Request
-except ImportError:  # Usher is not installed: reports are taken as they come
+except ImportError:  # Usher is not installed: reports are not validated
     evaluate = None  # type: ignore[assignment]
 
 _EVICTOR: Final = {"name": "imperative-eviction.k8s.io/evictor", "priority": 100}
 
 
 class RefusedError(ClusterError):
-    """A cluster would have refused the report."""
+    """A real cluster would have rejected the report."""
 
 
 @dataclass
 class FakeEviction:
-    """One Eviction, in which one responder is Active."""
+    """An in-memory Eviction and the reports written to it."""
 
     responder: str
     document: Document
     outcome: str = ""
-    """How the turn has ended: completed, given up, or failed."""
+    """The result of ``take_turn``: "completed", "given up" or "failed"."""
     reports: list[Document] = field(default_factory=list)
     """Every entry that was written, in order."""
 
     @property
     def messages(self) -> list[str]:
-        """What people have read, in order."""
+        """The message of each report, in order."""
         return [report["message"] for report in self.reports]
 
 
 class FakeEvictions:
-    """Stands in for a cluster; ``clock`` for its time."""
+    """An in-memory cluster. ``clock`` returns its current time."""
 
-    def __init__(self, clock: Any = lambda: datetime.now(UTC)) -> None:  # noqa: TID251 - a clock's place
+    def __init__(self, clock: Any = lambda: datetime.now(UTC)) -> None:  # noqa: TID251 - the default clock
         self._clock = clock
-        self._known: dict[tuple[str, str], FakeEviction] = {}
+        self._stored: dict[tuple[str, str], FakeEviction] = {}
         self._watches: list[asyncio.Queue[Event]] = []
         self._version = 0
+        self.pods: dict[Pod, PodDetails] = {}
+        """The results of ``Turn.get_pod``. Remove an entry to simulate a deleted pod."""
         self.trouble: ClusterError | None = None
-        """Raised by every request while it is set: a cluster that can't be reached."""
+        """While set, every request raises this error, as if the API server were unavailable."""
 
     def now(self) -> datetime:
-        """The present."""
+        """Return the fake cluster's time."""
         instant: datetime = self._clock()
         return instant
 
     def add(
-        self, responder: Responder, *, pod: str = "db-0", namespace: str = "default", uid: str = ""
+        self,
+        responder: Responder,
+        *,
+        pod: str = "db-0",
+        namespace: str = "default",
+        uid: str = "",
+        ip: str | None = None,
+        labels: dict[str, str] | None = None,
+        node: str | None = None,
     ) -> FakeEviction:
-        """Make an Eviction of the pod in which it is the responder's turn."""
+        """Create a pod and an Eviction in which ``responder`` is Active."""
         names = [responder.name, _EVICTOR["name"]]
         self._version += 1
         now, name = format_time(self.now()), f"pod-{self._version}-{pod}"
@@ -103,49 +122,67 @@ class FakeEvictions:
                 "responders": [{"name": names[0], "startTime": now}, {"name": names[1]}],
             },
         }
-        eviction = self._known[namespace, name] = FakeEviction(responder.name, document)
-        self._tell(Event(deepcopy(document)))
+        self.pods[pod_of(document)] = PodDetails(ip, labels or {}, node)
+        eviction = self._stored[namespace, name] = FakeEviction(responder.name, document)
+        self._broadcast(Event(deepcopy(document)))
         return eviction
 
     async def take_turn(self, responder: Responder, eviction: FakeEviction) -> None:
-        """Have the responder take its turn, once, and wait for the end."""
+        """Call the handler once, without retries, and record the outcome."""
         turn = Turn(self, responder.name, deepcopy(eviction.document))
         eviction.outcome = await turn.run(responder.work)
 
     def end(self, eviction: FakeEviction, state: str) -> None:
-        """End the turn from outside, as ``Canceled`` or ``Interrupted``."""
+        """End the turn as ``Canceled`` or ``Interrupted``, as the controller would."""
         status = eviction.document["status"]
         status["targetResponders"][0]["state"] = state
         if state == "Canceled":
-            at = format_time(self.now())
-            reason = {
-                "reason": "CanceledDueToNoRequesters",
-                "message": "",
-                "lastTransitionTime": at,
-            }
-            status["conditions"] = [{"type": "Failed", "status": "True", **reason}]
-        self._changed(eviction)
+            self._fail(eviction)
+        self._publish_change(eviction)
+
+    def withdraw(self, eviction: FakeEviction) -> None:
+        """Withdraw the last request, during the responder's turn or after it has completed."""
+        status = eviction.document["status"]
+        is_completed = "completionTime" in status["responders"][0]
+        status["targetResponders"][0]["state"] = "Completed" if is_completed else "Canceled"
+        self._fail(eviction)
+        self._publish_change(eviction)
+
+    def _fail(self, eviction: FakeEviction) -> None:
+        condition = {
+            "type": "Failed",
+            "status": "True",
+            "reason": "CanceledDueToNoRequesters",
+            "message": "",
+            "lastTransitionTime": format_time(self.now()),
+        }
+        eviction.document["status"]["conditions"] = [condition]
 
     def delete(self, eviction: FakeEviction) -> None:
-        """Remove it, as the garbage collector does after the end."""
+        """Delete the Eviction, as the garbage collector would."""
         metadata = eviction.document["metadata"]
-        del self._known[metadata["namespace"], metadata["name"]]
-        self._tell(Event(deepcopy(eviction.document), is_deleted=True))
+        del self._stored[metadata["namespace"], metadata["name"]]
+        self._broadcast(Event(deepcopy(eviction.document), is_deleted=True))
 
-    # --- what a cluster does --------------------------------------------------------------------
+    async def get_pod(self, pod: Pod) -> PodDetails:
+        """Return the pod's entry in :attr:`pods`."""
+        await self._simulate_request()
+        if pod not in self.pods:
+            raise MissingError(pod.name)
+        return self.pods[pod]
 
     async def get(self, namespace: str, name: str) -> Document:
-        """One Eviction."""
-        await self._answer()
-        if (namespace, name) not in self._known:
+        """Return a copy of one Eviction."""
+        await self._simulate_request()
+        if (namespace, name) not in self._stored:
             raise MissingError(name)
-        return deepcopy(self._known[namespace, name].document)
+        return deepcopy(self._stored[namespace, name].document)
 
     async def report(self, eviction: Document, report: Document) -> None:
-        """Take the report over, if a cluster would."""
-        await self._answer()
+        """Validate and store a report."""
+        await self._simulate_request()
         metadata = eviction["metadata"]
-        known = self._known[metadata["namespace"], metadata["name"]]
+        known = self._stored[metadata["namespace"], metadata["name"]]
         if known.document["metadata"]["resourceVersion"] != metadata["resourceVersion"]:
             raise ClusterError("Conflict: the object has been modified")
         changed = deepcopy(known.document)
@@ -154,18 +191,18 @@ class FakeEvictions:
         entry.clear()
         entry.update(report, startTime=start)
         if evaluate is not None:
-            self._judge(known.document, changed)
+            self._validate(known.document, changed)
         known.document = changed
         known.reports.append(report)
-        self._changed(known)
+        self._publish_change(known)
 
     @asynccontextmanager
     async def follow(self, responder: str) -> AsyncGenerator[Listing, None]:
-        """All Evictions of the responder, and what happens to them."""
-        await self._answer()
+        """List and watch the responder's Evictions."""
+        await self._simulate_request()
         watch: asyncio.Queue[Event] = asyncio.Queue()
         self._watches.append(watch)
-        known = [each.document for each in self._known.values() if each.responder == responder]
+        known = [each.document for each in self._stored.values() if each.responder == responder]
         try:
             yield Listing(deepcopy(known), self._events(watch))
         finally:
@@ -178,21 +215,21 @@ class FakeEvictions:
                 raise self.trouble
             yield event
 
-    async def _answer(self) -> None:
+    async def _simulate_request(self) -> None:
         await asyncio.sleep(0)
         if self.trouble:
             raise self.trouble
 
-    def _changed(self, eviction: FakeEviction) -> None:
+    def _publish_change(self, eviction: FakeEviction) -> None:
         self._version += 1
         eviction.document["metadata"]["resourceVersion"] = str(self._version)
-        self._tell(Event(deepcopy(eviction.document)))
+        self._broadcast(Event(deepcopy(eviction.document)))
 
-    def _tell(self, event: Event) -> None:
+    def _broadcast(self, event: Event) -> None:
         for watch in self._watches:
             watch.put_nowait(event)
 
-    def _judge(self, old: Document, new: Document) -> None:
+    def _validate(self, old: Document, new: Document) -> None:
         request = Request(
             Operation.UPDATE,
             self.now(),

@@ -1,15 +1,19 @@
-"""One turn: what the author's function is given, and what is reported while it runs."""
+"""The object that a handler receives, and the status updates sent while the handler runs."""
 
 import asyncio
 import logging
+import threading
 from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Final
+from itertools import islice
+from typing import Final, TypeAlias
 
-from usher_responder.evictions import ClusterError, Evictions, MissingError
+from usher_responder.evictions import ClusterError, Evictions, MissingError, PodReader
 from usher_responder.protocol import (
     Document,
     Pod,
+    PodDetails,
     Progress,
     State,
     completed,
@@ -20,121 +24,182 @@ from usher_responder.protocol import (
     silent,
     state_of,
 )
+from usher_responder.threads import call_handler
+
+Work: TypeAlias = Callable[["Turn"], Awaitable[None] | None]
+"""A handler or hook: an ``async def``, or a plain ``def`` that runs in a thread."""
 
 REPORT_SPACING: Final = 5.0
-"""Seconds between two reports, at least: each is a write that others watch. Our own choice."""
+"""Minimum seconds between progress reports. Each one is a write that other clients watch."""
 FIRST_REPORT: Final = 0.5
-"""Seconds for the author's own first words, which tell more than that the turn has begun."""
-_LONGEST_PAUSE: Final = 30.0
-"""Seconds between attempts to report, at most."""
+"""Seconds to wait for the handler's first message before sending a generic one."""
+_HEARTBEAT_SECONDS: Final = 300.0
+"""Interval of automatic heartbeats: a quarter of the API's heartbeat timeout."""
+_RETRY_HEARTBEAT_DELAY_SECONDS: Final = 60.0
+"""How long a retry must run before it sends heartbeats, so that a crash loop times out."""
+_MAX_BACKOFF_SECONDS: Final = 30.0
 
 _log = logging.getLogger("usher_responder")
 
 
-class GiveUp(Exception):  # noqa: N818 - it is an order, not an error
-    """Raised by a responder that has done what it could: the next one gets its turn at once.
+class GiveUp(Exception):  # noqa: N818 - control flow, not an error
+    """Raise this to complete the turn without success. The next responder starts at once.
 
-    Its text, which should say what is missing, is the last message. Any other exception is
-    reported as well, but ends in silence: for 20 minutes somebody may come to help.
+    The exception's text becomes the final status message.
     """
 
 
 class Turn:
-    """The turn of one responder for one pod.
+    """One responder's turn to prepare one pod for eviction.
 
-    It ends by itself: the function is cancelled as soon as its turn is over, and whatever it
-    reports then is not written any more.
+    When the turn ends, the SDK cancels the handler and discards its later reports.
     """
 
     def __init__(self, evictions: Evictions, responder: str, eviction: Document) -> None:
-        """For the runner, and for tests; a responder is given one."""
         self.pod: Pod = pod_of(eviction)
-        """Namespace, name and UID of the pod that is to go."""
+        """Namespace, name and UID of the pod. See also :meth:`get_pod`."""
         self.eviction: str = eviction["metadata"]["name"]
-        """The name of the Eviction, in the namespace of the pod."""
+        """Name of the Eviction, which is in the pod's namespace."""
         self.start_time: datetime = parse_time(entry_of(eviction, responder)["startTime"])
-        """When the turn began, by the API server's clock; a restart does not change it."""
+        """When the turn began, by the API server's clock. Restarts do not change it."""
+        self.outcome: str | None = None
+        """Result of the handler's last attempt: "completed", "given up" or "failed"."""
         self._evictions = evictions
         self._responder = responder
         self._uid = eviction["metadata"]["uid"]
-        self._told = Progress("begun")
-        self._progress = asyncio.Event()
-        self._progress.set()
+        self._progress = Progress("started")
+        self._progress_changed = asyncio.Event()
+        self._progress_changed.set()
+        self._stopped = threading.Event()
+        self._loop: asyncio.AbstractEventLoop
 
     def __str__(self) -> str:
         return f"{self.pod.namespace}/{self.eviction}"
 
     @property
     def elapsed(self) -> timedelta:
-        """For how long the turn has lasted, all restarts included."""
+        """Time since the turn began, including restarts."""
         return self._evictions.now() - self.start_time
 
-    async def report(self, message: str, *, expected: timedelta | None = None) -> None:
-        """Tell people, and the cluster, that the work has got on.
+    async def report(self, message: object, *, expected: timedelta | None = None) -> None:
+        """Set the status message (cut to 4000 characters) and send a heartbeat.
 
-        ``message`` (at most 4000 characters) says how far; ``expected`` how long the rest will
-        take, None if nobody can know. Never fails, and may be called as often as you like: what
-        was told last is written within some seconds. Who reports nothing for 20 minutes loses the
-        turn, so report progress, not mere existence.
+        ``expected`` estimates the remaining time. The SDK keeps sending heartbeats until then, or
+        until the next report replaces the estimate. After 20 minutes without a heartbeat, the turn
+        times out. Call this as often as you like: the latest report is written within seconds.
         """
         end = self._evictions.now() + expected if expected is not None else None
-        self._told = Progress(message, end)
-        self._progress.set()
-        # A turn that is over ends here, also in a loop that waits for nothing else.
-        await asyncio.sleep(0)
+        self._progress = Progress(str(message), end)
+        self._progress_changed.set()
+        await asyncio.sleep(0)  # lets cancellation reach a loop that awaits nothing else
 
-    async def run(self, work: Callable[["Turn"], Awaitable[None]]) -> str:
-        """Have ``work`` done, and report it; the outcome in a word or two. For the runner."""
-        reporting = asyncio.create_task(self._keep_reporting())
+    async def get_pod(self) -> PodDetails:
+        """Fetch the pod's current IP, labels and node. Needs the ``get`` permission on pods.
+
+        Raises MissingError if the pod is gone, even if a new pod has its name.
+        """
+        if not isinstance(self._evictions, PodReader):
+            raise NotImplementedError(f"{type(self._evictions).__name__} has no get_pod method")
+        return await self._evictions.get_pod(self.pod)
+
+    def report_sync(self, message: object, *, expected: timedelta | None = None) -> None:
+        """Report progress from a plain ``def``. Raises CancelledError once the turn has ended."""
+        self._check_thread()
+        report = self.report(message, expected=expected)
+        asyncio.run_coroutine_threadsafe(report, self._loop).result()
+
+    def get_pod_sync(self) -> PodDetails:
+        """Fetch the pod from a plain ``def``. Raises CancelledError once the turn has ended."""
+        self._check_thread()
+        return asyncio.run_coroutine_threadsafe(self.get_pod(), self._loop).result()
+
+    def _check_thread(self) -> None:
+        if self._stopped.is_set():
+            raise asyncio.CancelledError
         try:
-            await work(self)
-            outcome = "completed"
-        except GiveUp as reason:
-            outcome, self._told = "given up", Progress(f"Gave up: {reason}")
-        except Exception as error:  # noqa: BLE001 - the author's, whatever it is
-            _log.exception("%s: failed", self)
-            outcome, self._told = (
-                "failed",
-                Progress(f"Failed: {str(error) or type(error).__name__}"),
-            )
-        finally:
-            reporting.cancel()
-        await asyncio.wait([reporting])
-        await self._store(silent if outcome == "failed" else completed)
+            running = asyncio.get_running_loop()
+        except RuntimeError:
+            return
+        if running is self._loop:
+            raise TypeError("in an async def, await turn.report() or turn.get_pod() instead")
+
+    def stop(self) -> bool:
+        """Prevent further attempts, and return whether this is the first stop. Used by the SDK."""
+        is_first = not self._stopped.is_set()
+        self._stopped.set()
+        return is_first
+
+    async def call(self, work: Work) -> None:
+        """Call a handler or hook once, without writing status. Used by the SDK."""
+        self._loop = asyncio.get_running_loop()
+        await call_handler(work, self, self._stopped)
+
+    async def run(self, work: Work, attempts: int = 1) -> str:
+        """Run a handler, write its progress and result, and return the outcome. Used by the SDK."""
+        outcome = await self._attempt(work, FIRST_REPORT)
+        for delay in islice(pauses(), attempts - 1):
+            if outcome != "failed":
+                break
+            await asyncio.sleep(delay)
+            self._progress = Progress("retried after a failure")
+            outcome = await self._attempt(work, _RETRY_HEARTBEAT_DELAY_SECONDS)
         return outcome
 
-    async def _keep_reporting(self) -> None:
-        """Write what was told last, as long as there is news."""
-        await asyncio.sleep(FIRST_REPORT)
-        while True:
-            await self._progress.wait()
-            self._progress.clear()
-            await self._store(progressed)
-            await asyncio.sleep(REPORT_SPACING)
+    async def _attempt(self, work: Work, report_delay: float) -> str:
+        reporter = asyncio.create_task(self._send_reports(report_delay))
+        try:
+            await self.call(work)
+            self.outcome = "completed"
+        except GiveUp as reason:
+            self.outcome, self._progress = "given up", Progress(f"Gave up: {reason}")
+        except Exception as error:  # noqa: BLE001 - user code can raise anything
+            _log.exception("%s: handler failed", self)
+            cause = str(error) or type(error).__name__
+            self.outcome, self._progress = "failed", Progress(f"Failed: {cause}")
+        finally:
+            reporter.cancel()
+        await asyncio.wait([reporter])
+        if self._stopped.is_set():  # the handler's cleanup swallowed the cancellation
+            raise asyncio.CancelledError
+        await self._write(silent if self.outcome == "failed" else completed)
+        return self.outcome
 
-    async def _store(self, make: Callable[[Document, Progress, datetime], Document]) -> None:
-        """Write what ``make`` makes of our entry, until it is taken or the turn is over."""
-        for pause in pauses():
+    async def _send_reports(self, delay: float) -> None:
+        """Write each new report, and repeat the last one until its estimate has passed."""
+        await asyncio.sleep(delay)
+        while True:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_HEARTBEAT_SECONDS):
+                    await self._progress_changed.wait()
+            end = self._progress.expected_end
+            if self._progress_changed.is_set() or (end and self._evictions.now() < end):
+                self._progress_changed.clear()
+                await self._write(progressed)
+                await asyncio.sleep(REPORT_SPACING)
+
+    async def _write(self, build: Callable[[Document, Progress, datetime], Document]) -> None:
+        """Write the responder's status entry, retrying until it is stored or the turn has ended."""
+        for delay in pauses():
             try:
-                # Read anew each time: what was refused may be so because the turn is over.
-                found = await self._evictions.get(self.pod.namespace, self.eviction)
-                is_ours = found["metadata"]["uid"] == self._uid
-                if is_ours and state_of(found, self._responder) is State.ACTIVE:
-                    entry = entry_of(found, self._responder)
-                    report = make(entry, self._told, self._evictions.now())
-                    await self._evictions.report(found, report)
+                # Read before every attempt: the last one may have failed because the turn ended.
+                eviction = await self._evictions.get(self.pod.namespace, self.eviction)
+                is_same = eviction["metadata"]["uid"] == self._uid
+                if is_same and state_of(eviction, self._responder) is State.ACTIVE:
+                    entry = entry_of(eviction, self._responder)
+                    report = build(entry, self._progress, self._evictions.now())
+                    await self._evictions.report(eviction, report)
             except MissingError:
                 return
             except ClusterError as error:
-                _log.warning("%s: not reported yet: %s", self, error)
-                await asyncio.sleep(pause)
+                _log.warning("%s: cannot update the status, retrying: %s", self, error)
+                await asyncio.sleep(delay)
             else:
                 return
 
 
 def pauses() -> Iterator[float]:
-    """Seconds between attempts: from a quarter of one, doubling."""
-    pause = 0.25
+    """Yield exponential backoff delays, from 0.25 to 30 seconds."""
+    delay = 0.25
     while True:
-        yield pause
-        pause = min(pause * 2, _LONGEST_PAUSE)
+        yield delay
+        delay = min(delay * 2, _MAX_BACKOFF_SECONDS)

@@ -71,7 +71,7 @@ def test_killed_half_way_and_started_again(database: Database) -> None:
         first.kill()
     before = database.entry(EVICTION)
     with responding(database, drain) as second:
-        eventually(lambda: second.says("our turn"), "the next one takes over")
+        eventually(lambda: second.says("turn started"), "the next one takes over")
         database.go_on()
         ended = database.wait_for_reason("evictions", EVICTION, "PodDeleted")
     assert states(ended) == {NAME: "Completed", EVICTOR: "Completed"}
@@ -165,7 +165,7 @@ def test_api_server_restarts(database: Database) -> None:
         eventually(lambda: "heartbeatTime" in database.entry(EVICTION), "it shows life")
         cluster.plane.stop_apiserver()
         database.go_on()
-        eventually(lambda: responder.says("not reported yet: "), "it can't report the end")
+        eventually(lambda: responder.says("cannot update the status"), "it can't report the end")
         cluster.plane.start_apiserver()
         cluster.api.close()  # its connections have ended with the old one
         ended = database.wait_for_reason("evictions", EVICTION, "PodDeleted")

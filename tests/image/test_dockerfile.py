@@ -64,7 +64,7 @@ def test_labels_and_version() -> None:
 
 def test_every_package_is_copied_and_let_through() -> None:
     copied = [source for copy in BUILD.all("COPY") for source in copy.words[:-1]]
-    assert set(PACKAGES) < set(copied)
+    assert {package.partition("/")[0] for package in PACKAGES} < set(copied)
     assert all((ROOT / source).exists() for source in copied)
     assert IGNORED[1] == "*"
     assert {f"!{source}" for source in copied} == {line for line in IGNORED if line[0] == "!"}

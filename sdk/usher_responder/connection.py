@@ -1,0 +1,90 @@
+"""Connects to the API server with a kubeconfig or the pod's service account."""
+
+import logging
+import os
+import ssl
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+from pathlib import Path
+from time import monotonic
+from typing import Final
+
+import aiohttp
+from kubernetes_asyncio import client, config
+
+_TOKEN_RELOAD_SECONDS: Final = 60.0
+"""client-go reloads token files at the same interval."""
+_TOKEN_KEY: Final = "BearerToken"  # noqa: S105 - a dictionary key
+_READ_BUFFER_BYTES: Final = 2**21
+"""Fits a watch event with the largest object that etcd accepts by default, 1.5 MiB."""
+
+_log = logging.getLogger("usher_responder")
+
+
+@asynccontextmanager
+async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client.ApiClient, None]:
+    """Open a kubernetes-asyncio client that reloads its token and accepts client-go's CAs.
+
+    Tries ``kubeconfig``, ``$KUBECONFIG``, ``~/.kube/config`` and the pod's service account, in that
+    order. The result also becomes the library's default configuration, for handlers that create
+    their own clients. Raises ConfigException if there is no usable configuration.
+    """
+    configuration = client.Configuration()
+    configuration.disable_strict_ssl_verification = True
+    if path := kubeconfig or _default_kubeconfig():
+        await _load_kubeconfig(str(path), configuration)
+    elif "KUBERNETES_SERVICE_HOST" in os.environ:
+        config.load_incluster_config(configuration)  # type: ignore[no-untyped-call]
+    else:
+        raise config.ConfigException("found no kubeconfig, and not running in a pod")
+    client.Configuration.set_default(configuration)
+    async with client.ApiClient(configuration) as api:
+        # The library takes no TLS context, so replace its session.
+        await api.rest_client.pool_manager.close()
+        api.rest_client.pool_manager = aiohttp.ClientSession(
+            connector=aiohttp.TCPConnector(ssl=_tls_context(configuration)),
+            trust_env=True,
+            read_bufsize=_READ_BUFFER_BYTES,
+        )
+        yield api
+
+
+def _default_kubeconfig() -> str | None:
+    # Unlike Path.home(), this tolerates a container's UID that has no home directory.
+    in_home = os.path.expanduser("~/.kube/config")  # noqa: PTH111
+    return os.environ.get("KUBECONFIG") or (in_home if os.access(in_home, os.F_OK) else None)
+
+
+async def _load_kubeconfig(path: str, configuration: client.Configuration) -> None:
+    """Load a kubeconfig, and add the token reloading that the library has only in pods."""
+    loader = await config.load_kube_config(path, client_configuration=configuration)
+    context = loader.current_context["name"]
+    token, loaded_at = configuration.api_key.get(_TOKEN_KEY, ""), monotonic()
+
+    async def refresh(target: client.Configuration) -> None:
+        nonlocal token, loaded_at
+        if monotonic() - loaded_at >= _TOKEN_RELOAD_SECONDS:
+            loaded_at, fresh = monotonic(), client.Configuration()
+            try:
+                await config.load_kube_config(path, context, fresh)
+                if fresh.host == target.host:  # never send another cluster's token
+                    token = fresh.api_key[_TOKEN_KEY]
+            except Exception as error:  # noqa: BLE001 - files and exec plugins fail in many ways
+                _log.warning("cannot reload the token from %s: %s", path, type(error).__name__)
+        target.api_key[_TOKEN_KEY] = token.strip()
+
+    configuration.refresh_api_key_hook = refresh
+
+
+def _tls_context(configuration: client.Configuration) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=configuration.ssl_ca_cert)
+    # Go accepts CAs without key identifiers (older EKS and RKE clusters), which Python 3.13
+    # rejects, and an intermediate CA without its root, which Python 3.11 rejects.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    if configuration.cert_file:
+        context.load_cert_chain(configuration.cert_file, configuration.key_file)
+    if not configuration.verify_ssl:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    return context

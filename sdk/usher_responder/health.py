@@ -1,0 +1,43 @@
+"""Serves /livez, /readyz and /metrics."""
+
+from collections.abc import AsyncGenerator, Callable
+from contextlib import asynccontextmanager
+
+from aiohttp import web
+from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
+
+from usher_responder.metrics import REGISTRY
+
+
+@asynccontextmanager
+async def serve_health(
+    problems: Callable[[], list[str]], host: str | None, port: int | None
+) -> AsyncGenerator[None, None]:
+    """Listen on ``port``, unless it is None. /readyz fails while there are ``problems``."""
+    if port is None:
+        yield
+        return
+
+    async def live(_: web.Request) -> web.Response:
+        return web.Response(text="ok\n")  # a blocked event loop fails the probe by timeout
+
+    async def ready(_: web.Request) -> web.Response:
+        lines = problems()
+        return web.Response(text="\n".join(lines or ["ok"]) + "\n", status=503 if lines else 200)
+
+    async def metrics(_: web.Request) -> web.Response:
+        return web.Response(
+            body=generate_latest(REGISTRY), headers={"Content-Type": CONTENT_TYPE_LATEST}
+        )
+
+    app = web.Application()
+    app.add_routes(
+        [web.get("/livez", live), web.get("/readyz", ready), web.get("/metrics", metrics)]
+    )
+    runner = web.AppRunner(app, access_log=None)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, host, port).start()
+        yield
+    finally:
+        await runner.cleanup()

@@ -1,0 +1,89 @@
+"""Checks the responder's own RBAC permissions, so that a missing one fails the readiness probe."""
+
+import asyncio
+import logging
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
+
+from kubernetes_asyncio import client
+
+from usher_responder.evictions import REQUEST_SECONDS, ClusterError, translated_errors
+from usher_responder.protocol import GROUP, PLURAL
+
+_RECHECK_SECONDS: Final = 60.0
+_RETRY_SECONDS: Final = 5.0
+
+_log = logging.getLogger("usher_responder")
+
+
+class RequiredPermission(NamedTuple):
+    """The ``resourceAttributes`` of a SelfSubjectAccessReview. An empty namespace means all."""
+
+    verb: str
+    group: str
+    resource: str
+    namespace: str
+    name: str = ""
+    subresource: str = ""
+
+    def __str__(self) -> str:
+        resource = f"{self.resource}/{self.subresource}".rstrip("/")
+        name = f" named {self.name}" if self.name else ""
+        scope = f"namespace {self.namespace}" if self.namespace else "all namespaces"
+        return f"{self.verb} on {resource}{name} (API group {self.group}) in {scope}"
+
+
+def responder_permissions(names: Iterable[str], namespace: str) -> list[RequiredPermission]:
+    """List the permissions needed to watch Evictions and report under ``names``."""
+    return [
+        *(RequiredPermission(verb, GROUP, PLURAL, namespace) for verb in ("get", "list", "watch")),
+        RequiredPermission("patch", GROUP, PLURAL, namespace, subresource="status"),
+        *(RequiredPermission("respond", GROUP, "evictionresponders", namespace, n) for n in names),
+    ]
+
+
+class PermissionCheck:
+    """Periodically reviews permissions. Every authenticated user may review its own."""
+
+    def __init__(
+        self, api: client.CustomObjectsApi, required: Sequence[RequiredPermission]
+    ) -> None:
+        self._api = api
+        self._required = required
+        self.problems = ["RBAC permissions are not checked yet"]
+        """One line per missing permission."""
+
+    async def run(self) -> None:
+        """Keep :attr:`problems` up to date until cancelled."""
+        while True:
+            try:
+                problems = [
+                    f"missing RBAC permission: {permission}"
+                    for permission in self._required
+                    if not await self._is_granted(permission)
+                ]
+            except ClusterError as error:
+                problems = [f"cannot check RBAC permissions: {error}"]
+            for problem in problems:
+                if problem not in self.problems:
+                    _log.error(problem)
+            self.problems = problems
+            await asyncio.sleep(_RETRY_SECONDS if problems else _RECHECK_SECONDS)
+
+    async def _is_granted(self, permission: RequiredPermission) -> bool:
+        if await self._review(permission):
+            return True
+        # Usher's webhook also accepts a permission for the responder's whole domain.
+        wildcard = permission._replace(name=permission.name.partition("/")[0] + "/*")
+        return permission.verb == "respond" and await self._review(wildcard)
+
+    async def _review(self, permission: RequiredPermission) -> bool:
+        with translated_errors():
+            review = await self._api.create_cluster_custom_object(
+                "authorization.k8s.io",
+                "v1",
+                "selfsubjectaccessreviews",
+                {"spec": {"resourceAttributes": permission._asdict()}},
+                _request_timeout=REQUEST_SECONDS,
+            )
+        return bool(review["status"]["allowed"])
