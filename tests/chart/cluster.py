@@ -64,6 +64,7 @@ class Cluster:
         self.plane = plane
         self.folder = folder
         self._kubelet = ChildProcess("kubelet", folder / "kubelet.log")
+        self._relay = ChildProcess("relay", folder / "relay.log")
         self._network = _free_network()
         self.address = str(next(ipaddress.ip_network(self._network).hosts()))
         """Where this machine's Services are reached, at their ports."""
@@ -77,11 +78,15 @@ class Cluster:
             *("--kubeconfig", str(self.plane.kubeconfig()), "--ca-file", str(self.plane.ca_file)),
             *("--folder", str(self.folder), "--network", self._network),
         )
+        # A separate process, so that pods still reach the API server while the kubelet is paused.
+        relay = (sys.executable, "-m", "tests.chart.proxy", self.address, str(self.plane.port))
+        self._relay.start(relay, os.environ)
         self._kubelet.start(command, os.environ)
 
     def stop_kubelet(self) -> None:
         """The node is gone, and with it all processes of its pods."""
         self._kubelet.stop(patience=0)
+        self._relay.stop(patience=0)
 
     @contextmanager
     def paused_kubelet(self) -> Iterator[None]:
@@ -214,7 +219,12 @@ def running_cluster(
     if reason := why_not():
         skip_or_fail(reason)
     plane = ControlPlane(
-        mode, workloads=True, audit=audit, audit_bodies=False, extra_arguments=arguments
+        mode,
+        workloads=True,
+        real_pods=True,
+        audit=audit,
+        audit_bodies=False,
+        extra_arguments=arguments,
     )
     cluster = Cluster(plane, folder)
     try:

@@ -3,6 +3,7 @@
 import asyncio
 import random
 import socket
+import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, Final
@@ -59,11 +60,28 @@ class Proxy:
                     await _pump(reader, writer, *random.choice(ready))
             writer.close()
 
-        listener = socket.socket()
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        listener.setsockopt(socket.SOL_IP, _IP_FREEBIND, 1)
-        listener.bind((self._host, number))
-        return await asyncio.start_server(forward, sock=listener)
+        return await asyncio.start_server(forward, sock=_listener(self._host, number))
+
+
+async def _relay(host: str, port: int) -> None:
+    """Let pods reach the API server, which listens on loopback only."""
+
+    async def forward(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with suppress(OSError):
+            await _pump(reader, writer, "127.0.0.1", port)
+        writer.close()
+
+    server = await asyncio.start_server(forward, sock=_listener(host, port))
+    await server.serve_forever()
+
+
+def _listener(host: str, port: int) -> socket.socket:
+    # asyncio sets TCP_NODELAY only on sockets that name their protocol.
+    listener = socket.socket(proto=socket.IPPROTO_TCP)
+    listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    listener.setsockopt(socket.SOL_IP, _IP_FREEBIND, 1)
+    listener.bind((host, port))
+    return listener
 
 
 async def _pump(
@@ -81,3 +99,7 @@ async def _pump(
         await asyncio.gather(copy(reader, behind_writer), copy(behind_reader, writer))
     finally:
         behind_writer.close()
+
+
+if __name__ == "__main__":
+    asyncio.run(_relay(sys.argv[1], int(sys.argv[2])))

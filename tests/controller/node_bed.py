@@ -1,6 +1,6 @@
 """A cluster whose nodes fail and recover by hand: three zones, and pods on every node.
 
-Pods run by a fake kubelet (kwok); the state of nodes is written here, as kubelets and the node
+Pods run by a fake kubelet; the state of nodes is written here, as kubelets and the node
 lifecycle controller would: the Ready condition and, with it, the taint.
 """
 
@@ -9,7 +9,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from typing import Any, Final, NamedTuple
@@ -18,9 +17,8 @@ from controller.node_health.planning.plan import REQUESTER
 from controller.node_health.planning.zones import REGION_LABEL, ZONE_LABEL, Health
 from rules.api import API_VERSION, RESPONDERS_ANNOTATION
 from tests.controller.program import present
-from tests.controlplane import Mode, NoToolchainError, binary_path, parts
+from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.commands import kubelet_arguments
 from tests.e2e.api import MERGE_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.waiting import eventually
@@ -39,17 +37,6 @@ _TOLERATIONS: Final = [
     for health in (Health.NOT_READY, Health.UNREACHABLE)
 ]
 _STATUS: Final = {Health.READY: "True", Health.NOT_READY: "False", Health.UNREACHABLE: "Unknown"}
-_BY_HAND: Final = {
-    "apiVersion": "kwok.x-k8s.io/v1alpha1",
-    "kind": "Stage",
-    "metadata": {"name": "node-by-hand"},
-    "spec": {
-        "resourceRef": {"apiGroup": "v1", "kind": "Node"},
-        "selector": {"matchLabels": {"state": "left-to-kwok"}},
-        "next": {"statusTemplate": "phase: Running"},
-    },
-}
-"""Without any stage kwok has its own, by which every node is ready."""
 _THREADS: Final = 8
 REQUESTS: Final = "/apis/lifecycle.k8s.io/v1alpha1/evictionrequests"
 
@@ -254,25 +241,11 @@ def turns(asked: Iterable[Asked]) -> dict[str, list[Turn]]:
 
 @contextmanager
 def running_bed(mode: Mode) -> Iterator[Cluster]:
-    """A cluster with an audit log, Kubernetes' own controllers, and kwok for pods alone."""
+    """A cluster with an audit log, Kubernetes' own controllers, and the fake kubelet."""
     try:
         with running_cluster(mode, audit=True) as cluster:
             cluster.plane.start_controller_manager()
-            kwok = parts.start(_pods_only(cluster), cluster.plane.folder)
-            try:
-                yield cluster
-            finally:
-                kwok.stop(patience=0)
+            cluster.plane.start_kubelet()
+            yield cluster
     except NoToolchainError as error:
         skip_or_fail(str(error))
-
-
-def _pods_only(cluster: Cluster) -> parts.Part:
-    kubeconfig = cluster.plane.kubeconfig()
-    by_hand = cluster.plane.folder / "node-by-hand.yaml"
-    by_hand.write_text(json.dumps(_BY_HAND))
-    stages = [by_hand, *sorted(binary_path("kwok").parent.glob("pod-*.yaml"))]
-    return replace(
-        parts.kubelet(kubeconfig),
-        arguments=lambda port: kubelet_arguments(port, kubeconfig, stages),
-    )

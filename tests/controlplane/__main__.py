@@ -95,9 +95,10 @@ def _build(names: Sequence[str]) -> None:
 def _up(mode: Mode, port: int | None, nodes: int) -> None:
     # A supervisor's SIGTERM must clean up as Ctrl-C does.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with ControlPlane(mode, port=port, audit=True) as plane:
+    with ControlPlane(mode, port=port, audit=True, workloads=nodes > 0) as plane:
         if nodes:
             plane.start_controller_manager()
+            plane.start_scheduler()
             plane.start_kubelet(*(f"node-{number}" for number in range(nodes)))
         print(f"A {mode} control plane serves {plane.url}. In another terminal:\n")
         print(f"  export KUBECONFIG={plane.kubeconfig()}\n")

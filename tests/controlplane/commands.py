@@ -47,27 +47,16 @@ class ApiserverOptions:
     audit_policy: Path | None = None
     audit_log: Path | None = None
     workloads: bool = False
+    real_pods: bool = False
     extra_arguments: Sequence[str] = ()
 
 
-_FOR_WORKLOADS: Final = (
-    # Pods have addresses of their own, and come from there.
-    "--bind-address=0.0.0.0",
-    # There is no kube-proxy: webhooks are called at the addresses behind their Services.
-    "--enable-aggregator-routing=true",
-)
-_WITHOUT_WORKLOADS: Final = (
-    f"--bind-address={HOST}",
-    # Without a controller manager no namespace has the service account that it demands.
-    "--disable-admission-plugins=ServiceAccount",
-)
-
-
 def apiserver_arguments(options: ApiserverOptions) -> list[str]:
-    """Serve with RBAC and static tokens; without workloads on loopback alone."""
+    """Serve with RBAC and static tokens, on loopback only."""
     keys = options.credentials
     arguments = [
         f"--etcd-servers={options.etcd_url}",
+        f"--bind-address={HOST}",
         f"--advertise-address={HOST}",
         f"--secure-port={options.port}",
         # A loopback address is no valid endpoint, and nobody looks for the default Service.
@@ -81,7 +70,14 @@ def apiserver_arguments(options: ApiserverOptions) -> list[str]:
         f"--token-auth-file={options.token_file}",
         "--authorization-mode=RBAC",
     ]
-    arguments += _FOR_WORKLOADS if options.workloads else _WITHOUT_WORKLOADS
+    if options.workloads:
+        # There is no kube-proxy: webhooks are called at the addresses behind their Services.
+        arguments.append("--enable-aggregator-routing=true")
+        # No node lifecycle controller runs to remove the not-ready taint from new nodes.
+        arguments.append("--disable-admission-plugins=TaintNodesByCondition")
+    if not options.real_pods:
+        # Fake pods need no token, and should not wait for their namespace's service account.
+        arguments.append("--disable-admission-plugins=ServiceAccount")
     arguments += _switches("--feature-gates", options.feature_gates)
     arguments += _switches("--runtime-config", options.runtime_config)
     if options.audit_log and options.audit_policy:
@@ -107,25 +103,22 @@ _CONTROLLERS = (
 _WORKLOAD_CONTROLLERS = (
     *_CONTROLLERS,
     "deployment-controller",
+    "endpoints-controller",  # 1.30 finds webhooks through Endpoints
     "endpointslice-controller",
     "horizontal-pod-autoscaler-controller",
+    "job-controller",
     "replicaset-controller",
     "root-ca-certificate-publisher-controller",
     "serviceaccount-controller",
+    "statefulset-controller",
 )
-"""And those that make pods of Deployments, and endpoints of pods."""
+"""Those, and the controllers that create pods and endpoints."""
 
 
-def controller_manager_arguments(
-    port: int, kubeconfig: Path, keys: Credentials, *, workloads: bool
-) -> list[str]:
-    """A few of Kubernetes' controllers, each with its own service account as in a cluster."""
-    controllers = _WORKLOAD_CONTROLLERS if workloads else _CONTROLLERS
+def component_arguments(port: int, kubeconfig: Path, keys: Credentials) -> list[str]:
+    """The flags that the controller manager and the scheduler share."""
     return [
         f"--kubeconfig={kubeconfig}",
-        f"--controllers={','.join(controllers)}",
-        f"--root-ca-file={keys.ca_certificate}",
-        "--use-service-account-credentials",
         "--leader-elect=false",
         f"--bind-address={HOST}",
         f"--secure-port={port}",
@@ -134,21 +127,24 @@ def controller_manager_arguments(
         # Tests ask for hundreds of deletions at once, and there are no other clients to spare.
         "--kube-api-qps=500",
         "--kube-api-burst=500",
+    ]
+
+
+def controller_manager_arguments(
+    port: int, kubeconfig: Path, keys: Credentials, *, workloads: bool
+) -> list[str]:
+    """A few of Kubernetes' controllers, each with its own service account as in a cluster."""
+    controllers = _WORKLOAD_CONTROLLERS if workloads else _CONTROLLERS
+    return [
+        *component_arguments(port, kubeconfig, keys),
+        f"--controllers={','.join(controllers)}",
+        f"--root-ca-file={keys.ca_certificate}",
+        "--use-service-account-credentials",
         # Tests wait for what an autoscaler does; and for what it does not.
         "--horizontal-pod-autoscaler-sync-period=1s",
         "--horizontal-pod-autoscaler-downscale-stabilization=1s",
         "--horizontal-pod-autoscaler-initial-readiness-delay=1s",
         "--horizontal-pod-autoscaler-cpu-initialization-period=1s",
-    ]
-
-
-def kubelet_arguments(port: int, kubeconfig: Path, stages: Sequence[Path]) -> list[str]:
-    """The fake kubelet of every node that there is."""
-    return [
-        f"--kubeconfig={kubeconfig}",
-        "--manage-all-nodes=true",
-        f"--server-address={HOST}:{port}",
-        *(f"--config={stage}" for stage in stages),
     ]
 
 

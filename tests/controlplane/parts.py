@@ -1,17 +1,18 @@
-"""What a cluster has beyond its API server: controllers, and kubelets that only pretend."""
+"""The optional components of a control plane: controller manager, scheduler and fake kubelet."""
 
-import urllib.request
+import sys
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from http import HTTPStatus
 from pathlib import Path
 
 from tests.controlplane.build import binary_path
 from tests.controlplane.client import ApiClient
 from tests.controlplane.commands import (
+    component_arguments,
     controller_manager_arguments,
     environment,
-    kubelet_arguments,
 )
 from tests.controlplane.credentials import Credentials
 from tests.controlplane.ports import HOST, PORT_ATTEMPTS, PORT_TAKEN, free_port
@@ -20,45 +21,55 @@ from tests.controlplane.process import ChildProcess, ProcessError, wait_until
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One more program; ``arguments`` and ``is_ready`` are told its port on loopback."""
+    """One more process. ``command`` and ``is_ready`` receive a free loopback port."""
 
-    binary: str
-    arguments: Callable[[int], list[str]]
+    name: str
+    command: Callable[[int], list[str]]
     is_ready: Callable[[int], bool]
 
 
-def controller_manager(kubeconfig: Path, keys: Credentials, *, workloads: bool) -> Part:
-    """Kubernetes' garbage collectors, its disruption and its namespace controller, or more."""
-
-    def is_ready(port: int) -> bool:
-        client = ApiClient(HOST, port, keys.ca_certificate)
-        return client.request("GET", "/healthz", token="")[0] == HTTPStatus.OK
-
+def controller_manager(
+    program: Path, kubeconfig: Path, keys: Credentials, *, workloads: bool
+) -> Part:
     return Part(
         "kube-controller-manager",
-        lambda port: controller_manager_arguments(port, kubeconfig, keys, workloads=workloads),
-        is_ready,
+        lambda port: [
+            str(program),
+            *controller_manager_arguments(port, kubeconfig, keys, workloads=workloads),
+        ],
+        partial(_is_healthy, keys),
     )
 
 
-def kubelet(kubeconfig: Path) -> Part:
-    """The fake kubelet of all nodes: they are ready at once, pods on them run and end."""
-    stages = sorted(binary_path("kwok").parent.glob("*.yaml"))
+def scheduler(kubeconfig: Path, keys: Credentials) -> Part:
+    program = str(binary_path("kube-scheduler"))
+    return Part(
+        "kube-scheduler",
+        lambda port: [program, *component_arguments(port, kubeconfig, keys)],
+        partial(_is_healthy, keys),
+    )
 
-    def is_ready(port: int) -> bool:
-        with urllib.request.urlopen(f"http://{HOST}:{port}/healthz", timeout=10) as answer:
-            return bool(answer.status == HTTPStatus.OK)
 
-    return Part("kwok", lambda port: kubelet_arguments(port, kubeconfig, stages), is_ready)
+def kubelet(kubeconfig: Path, keys: Credentials, folder: Path) -> Part:
+    script = Path(__file__).with_name("fake_kubelet.py")
+    return Part(
+        "kubelet",
+        lambda _: [sys.executable, "-P", str(script), str(kubeconfig), str(keys.ca_certificate)],
+        lambda _: "started" in (folder / "kubelet.log").read_text(),
+    )
+
+
+def _is_healthy(keys: Credentials, port: int) -> bool:
+    client = ApiClient(HOST, port, keys.ca_certificate)
+    return client.request("GET", "/healthz", token="")[0] == HTTPStatus.OK
 
 
 def start(part: Part, folder: Path) -> ChildProcess:
     """Start a part, with its log in ``folder``; return when it is ready."""
-    program = str(binary_path(part.binary))
     for attempt in range(1, PORT_ATTEMPTS + 1):
         port = free_port()
-        process = ChildProcess(part.binary, folder / f"{part.binary}.log")
-        process.start([program, *part.arguments(port)], environment())
+        process = ChildProcess(part.name, folder / f"{part.name}.log")
+        process.start(part.command(port), environment())
         try:
             wait_until(lambda: part.is_ready(port), process)  # noqa: B023 - called at once
         except ProcessError as error:

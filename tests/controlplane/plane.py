@@ -49,15 +49,16 @@ class ControlPlane:
         audit: bool = False,
         audit_bodies: bool = True,
         workloads: bool = False,
+        real_pods: bool = False,
         feature_gates: Mapping[str, bool] | None = None,
         extra_arguments: Sequence[str] = (),
     ) -> None:
         """Prepare a plane; ``start`` or ``with`` starts it.
 
         ``port`` fixes the API server's port; ``audit`` keeps an audit log, with bodies unless
-        ``audit_bodies`` is off; with ``workloads`` Deployments get pods (whose addresses reach the
-        API server) and Services get endpoints (at which it calls webhooks) from the controller
-        manager; ``feature_gates`` are set on top of the mode's; ``extra_arguments`` go to
+        ``audit_bodies`` is off; ``workloads`` enables the controllers of Deployments, StatefulSets,
+        Jobs and Services; ``real_pods`` gives pods service account tokens, for a kubelet that runs
+        them; ``feature_gates`` are set on top of the mode's; ``extra_arguments`` go to
         kube-apiserver.
         """
         self.mode = mode
@@ -65,6 +66,7 @@ class ControlPlane:
         self._audit = audit
         self._audit_bodies = audit_bodies
         self._workloads = workloads
+        self._real_pods = real_pods
         self._extra_arguments = tuple(extra_arguments)
         self._feature_gates = dict(feature_gates or {})
         self.etcd_port = 0
@@ -167,27 +169,53 @@ class ControlPlane:
     def start_controller_manager(self) -> None:
         """Start garbage collectors, disruption and namespace controller, until ``stop``.
 
-        With ``workloads`` also those of Deployments, Services and service accounts.
+        With ``workloads`` also those of Deployments, StatefulSets, Jobs and Services.
 
         What they are to collect should be served by then: what comes later is found twice a
         minute only.
         """
         keys = Credentials.in_folder(self.folder)
         kubeconfig = self.kubeconfig("system:kube-controller-manager")
-        part = parts.controller_manager(kubeconfig, keys, workloads=self._workloads)
+        program = self.binary("kube-controller-manager")
+        part = parts.controller_manager(program, kubeconfig, keys, workloads=self._workloads)
         self._start_part(part)
 
     def stop_controller_manager(self) -> None:
         """Stop the controller manager alone."""
         self._others.pop("kube-controller-manager").stop(patience=0)
 
+    def start_scheduler(self) -> None:
+        """Start kube-scheduler, until ``stop``. Needs ``workloads``, or nodes stay tainted."""
+        self._start_part(parts.scheduler(self.kubeconfig(), Credentials.in_folder(self.folder)))
+
     def start_kubelet(self, *nodes: str) -> None:
-        """Start the fake kubelet (kwok) of all nodes, until ``stop``, and create those named."""
-        self._start_part(parts.kubelet(self.kubeconfig()))
+        """Start the fake kubelet of all nodes, until ``stop``, and create the named nodes."""
+        keys = Credentials.in_folder(self.folder)
+        self._start_part(parts.kubelet(self.kubeconfig(), keys, self.folder))
         for node in nodes:
-            status, answer = self.request("POST", "/api/v1/nodes", {"metadata": {"name": node}})
-            if status != HTTPStatus.CREATED:
-                raise ProcessError(f"no node {node}: {answer}")
+            self.add_node(node)
+
+    def add_node(
+        self,
+        name: str,
+        *,
+        zone: str | None = None,
+        labels: Mapping[str, str] | None = None,
+        capacity: Mapping[str, str] | None = None,
+        unschedulable: bool = False,
+    ) -> None:
+        """Create a node. The fake kubelet makes it Ready and fills in the remaining capacity."""
+        topology = {"kubernetes.io/hostname": name}
+        if zone:
+            topology["topology.kubernetes.io/zone"] = zone
+        node = {
+            "metadata": {"name": name, "labels": {**topology, **(labels or {})}},
+            "spec": {"unschedulable": unschedulable},
+            "status": {"capacity": dict(capacity or {})},
+        }
+        status, answer = self.request("POST", "/api/v1/nodes", node)
+        if status != HTTPStatus.CREATED:
+            raise ProcessError(f"cannot create node {name}: {answer}")
 
     # Addresses and identities
 
@@ -299,7 +327,7 @@ class ControlPlane:
     # Within
 
     def _start_part(self, part: parts.Part) -> None:
-        self._others[part.binary] = parts.start(part, self.folder)
+        self._others[part.name] = parts.start(part, self.folder)
 
     def _processes(self) -> list[ChildProcess]:
         """All that run, in the order in which they may be killed."""
@@ -346,6 +374,7 @@ class ControlPlane:
             audit_policy=self.folder / "audit-policy.json" if self._audit else None,
             audit_log=self._audit_log if self._audit else None,
             workloads=self._workloads,
+            real_pods=self._real_pods,
             extra_arguments=self._extra_arguments,
         )
         self._client = ApiClient(HOST, self.port, self.ca_file)

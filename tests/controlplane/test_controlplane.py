@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.controlplane import IDENTITIES, ControlPlane, Mode, ProcessError
+from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 from tests.controlplane.fixtures import only_native
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
@@ -177,28 +178,51 @@ def test_stop_leaves_nothing_behind() -> None:
     assert not any(_is_running(pid) for pid in pids.values())
 
 
-def _pod(name: str, node: str) -> dict[str, Any]:
-    return {
-        "metadata": {"name": name},
-        "spec": {"nodeName": node, "containers": [{"name": "c", "image": "c"}]},
+def _workload(name: str, annotations: dict[str, str], **spec: Any) -> dict[str, Any]:
+    labels = {"app": name}
+    template = {
+        "metadata": {"labels": labels, "annotations": annotations},
+        "spec": {"containers": [{"name": "c", "image": "c"}], **spec},
     }
+    selector = {} if "restartPolicy" in spec else {"selector": {"matchLabels": labels}}
+    return {"metadata": {"name": name}, "spec": {"template": template, **selector}}
 
 
-@_needs_programs
-def test_a_cluster_lives() -> None:
-    with ControlPlane(Mode.CRD) as plane:
+def test_workloads_are_scheduled_started_and_replaced() -> None:
+    with ControlPlane(Mode.CRD_1_30, workloads=True) as plane:
         plane.start_controller_manager()
+        plane.start_scheduler()
         plane.start_kubelet("node-0")
+        plane.add_node("node-1", zone="b")
         pids = plane.pids()
-        assert {"kube-controller-manager", "kwok"} <= pids.keys()
+        assert {"kube-controller-manager", "kube-scheduler", "kubelet"} <= pids.keys()
         pods = "/api/v1/namespaces/default/pods"
-        assert plane.request("POST", pods, _pod("web-0", "node-0"))[0] == 201
+        sets = "/apis/apps/v1/namespaces/default/statefulsets"
+        jobs = "/apis/batch/v1/namespaces/default/jobs"
+        zone = {"topology.kubernetes.io/zone": "b"}
+        for path, workload in (
+            (sets, _workload("slow", {START_SECONDS: "inf"})),
+            (sets, _workload("stuck", {STOP_SECONDS: "inf"})),
+            (sets, _workload("db", {STOP_SECONDS: "1"}, nodeSelector=zone)),
+            (jobs, _workload("batch", {}, restartPolicy="Never")),
+        ):
+            assert plane.request("POST", path, workload)[0] == 201
+
+        def running(name: str) -> str | None:
+            status, pod = plane.request("GET", f"{pods}/{name}")
+            is_running = status == 200 and pod["status"]["phase"] == "Running"
+            return pod["metadata"]["uid"] if is_running else None
+
+        stuck = eventually(lambda: running("stuck-0"), "stuck-0 runs")
+        first = eventually(lambda: running("db-0"), "db-0 runs")
+        plane.request("DELETE", f"{pods}/stuck-0")
+        assert plane.request("DELETE", f"{pods}/db-0")[1]["spec"]["nodeName"] == "node-1"
+        eventually(lambda: running("db-0") not in (None, first), "db-0 is replaced")
+        assert (running("stuck-0"), running("slow-0")) == (stuck, None)
         eventually(
-            lambda: plane.request("GET", f"{pods}/web-0")[1]["status"]["phase"] == "Running",
-            "the pod runs",
+            lambda: plane.request("GET", f"{jobs}/batch")[1]["status"].get("succeeded"),
+            "the Job succeeds",
         )
-        plane.request("DELETE", f"{pods}/web-0")
-        eventually(lambda: plane.request("GET", f"{pods}/web-0")[0] == 404, "the pod ends")
         assert plane.request("POST", "/api/v1/namespaces", {"metadata": {"name": "a"}})[0] == 201
         plane.request("DELETE", "/api/v1/namespaces/a")
         eventually(lambda: plane.request("GET", "/api/v1/namespaces/a")[0] == 404, "it is gone")

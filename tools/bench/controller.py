@@ -53,8 +53,7 @@ def main() -> None:
         "sizes", type=int, nargs="*", default=SIZES, help="numbers of pods (default: 250 1000 4000)"
     )
     sizes: Sequence[int] = parser.parse_args().sizes
-    for name in ("reference-controllers", "kwok"):
-        binary_path(name)
+    binary_path("reference-controllers")
     runs: list[Figures] = []
     OUTPUT.parent.mkdir(exist_ok=True)
     for size in sizes:
