@@ -1,58 +1,62 @@
-# Every value stands here, with its default. README.md is made from this file.
+# After editing, run `make chart`. It updates README.md, the schema and files/defaults.json.
 
 # -- Names and labels
 
-# Instead of the chart's name in the names of objects.
+# Replaces the chart name in object names.
 nameOverride: ""
-# The name of almost everything, instead of one made from the release's; at most 50 characters.
+# Replaces the generated prefix of object names. At most 50 characters.
 fullnameOverride: ""
-# Labels of every object, beside the chart's own.
+# Extra labels for every object.
 commonLabels: {}
 
-# -- As a part of another chart
+# -- Use as a subchart
 
 global:
-  # Registry of all images, where `image.registry` is empty.
+  # Registry to use if `image.registry` is empty.
   imageRegistry: ""
-  # Names of Secrets with credentials for registries, as strings or as `{name: …}`.
+  # Image pull Secrets, as strings or as `{name: …}`.
   imagePullSecrets: []
 
-# -- What Usher does
+# -- Features
 
-# Where the cluster has the API `lifecycle.k8s.io` from. `crd`: from this chart's definitions.
-# `native`: Kubernetes serves it itself (1.37 with the feature gate); its definitions are left out.
-# `auto`: the webhook asks the cluster; the definitions are rendered, so say `native` where you know it.
+# What serves the `lifecycle.k8s.io` API. `crd`: this chart's CRDs. `native`: Kubernetes itself
+# (1.37 with the feature gate), so the chart omits those CRDs. `auto`: Usher detects it at run time,
+# but the chart installs the CRDs.
 mode: auto
-# For a first installation: guards deny nothing and tell it in log, metrics and audit log (whatever `enforce` says, but
-# `off`), and writes go through while the webhook can't be reached (whatever `failurePolicy` says).
+# Trial mode for a first installation. Enabled guards only record violations, the gate only warns,
+# and every `failurePolicy` becomes `Ignore`. Invalid objects are still rejected.
 audit: false
-# What becomes of a pod with responders when somebody evicts it by `pods/eviction`, as `kubectl drain` and autoscalers do.
-# `hold`: it waits until they have had their turns. `warn`: it goes, and the caller reads who would have been waited for.
-# `off`: it goes. An audit warns instead of holding.
+# How to handle `pods/eviction` calls (`kubectl drain`, autoscalers) for pods with responders.
+# `hold`: reject them with 429 until the responders finish. `warn`: admit them with a warning.
+# `off`: do not intercept them.
 gate: hold
-# Have pods of Deployments replaced before they go: a single replica is drained without an outage, and past its budget.
+# Start a replacement before a Deployment's pod is evicted, so that a single replica drains without
+# an outage.
 surge:
-  # Do so.
+  # Enable the surge responder.
   enabled: false
-  # Labels of the pods for which that is done, as `key=value,key=value`; empty: those that your own policies give the
-  # responder `surge.usher.dev/replace`.
+  # Labels of the pods to surge, as `key=value,key=value`. If empty, assign the responder
+  # `surge.usher.dev/replace` with your own policies.
   pods: usher.dev/surge=true
-  # Seconds that a replacement may take to be available (at most 900), before the pod is left to its budget.
+  # Seconds (at most 900) to wait for the replacement to become available. After that, only the PDB
+  # protects the pod.
   timeout: 600
-  # Raise `minReplicas` of HorizontalPodAutoscalers for the while, which would take the replacement away.
+  # Raise `minReplicas` of HorizontalPodAutoscalers during a surge, so that they keep the
+  # replacement.
   autoscalers: true
-# How each guard is enforced: `deny`, `warn`, `audit` or `off`; `usher explain GUARD` says what it is about.
-# What the API itself demands is always denied.
+# Enforcement of each guard: `deny`, `warn`, `audit` or `off`. See `usher explain GUARD`. Violations
+# of the API's own rules are always denied.
 enforce:
   # Only controllers may change conditions, requesters, targetResponders and observedGeneration.
   controller-fields: deny
-  # Only controllers make or delete Evictions, or change their owner references or finalizers.
+  # Only controllers may create or delete Evictions, or change their owner references or finalizers.
   controller-objects: deny
-  # Who makes, flips or deletes an EvictionRequest, or changes its deadline, owner references or finalizers, may use its requester name.
+  # Creating or deleting an EvictionRequest, or changing its intent, `usher.dev` annotations, owner
+  # references or finalizers, requires permission for its requester name.
   requester-identity: deny
-  # Who asks for the eviction of a pod has the right to evict it.
+  # Requesting an eviction requires permission to evict the pod.
   eviction-right: deny
-  # TargetEvicted turns True only when the pod is gone, replaced, or has ended.
+  # TargetEvicted becomes True only when the pod is gone, replaced or terminated.
   target-truth: deny
   # The name and the UID of a new target belong to one pod.
   target-pair: deny
@@ -60,13 +64,13 @@ enforce:
   target-exists: warn
   # The write that initialises the responders reports nothing on their behalf.
   first-sync: deny
-  # A true TargetEvicted or Failed condition does not turn to Unknown.
+  # A True TargetEvicted or Failed condition cannot become Unknown.
   condition-finality: deny
-  # 20 seconds lie between two heartbeats of a responder.
+  # A responder's heartbeats are at least 20 seconds apart.
   heartbeat-spacing: warn
-  # Requesters stay in `status.requesters`; where room is short, withdrawn ones go first.
+  # Requesters stay in `status.requesters`. If the list is full, withdrawn ones are dropped first.
   requesters-preserved: warn
-  # An entry of `status.responders` is changed only by those who may respond under its name.
+  # Changing an entry of `status.responders` requires permission for that responder name.
   responder-identity: deny
   # A pod's own controller registers its responder with priority 10000.
   managing-priority: warn
@@ -76,222 +80,245 @@ enforce:
 # -- Image
 
 image:
-  # Host and path of your registry; nothing is installed without one. For images that are on the nodes already set
-  # `pullPolicy` to `Never`.
+  # Host and path of your registry. Required, unless the image is already on the nodes and
+  # `pullPolicy` is `Never`.
   registry: ""
   # Name of the image.
   repository: usher
-  # Empty: the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # `sha256:…`; wins over the tag.
+  # `sha256:…`. Takes precedence over the tag.
   digest: ""
-  # When kubelets pull it: `Always`, `IfNotPresent` or `Never`.
+  # `Always`, `IfNotPresent` or `Never`.
   pullPolicy: IfNotPresent
-  # Names of Secrets with credentials for the registry: `[{name: …}]`.
+  # Image pull Secrets: `[{name: …}]`.
   pullSecrets: []
 
-# -- Definitions
+# -- CRDs
 
 crds:
-  # Install the CustomResourceDefinitions: of `lifecycle.k8s.io` (unless `mode` is `native`), and of the policies of
-  # `usher.dev`.
+  # Install the CRDs of `usher.dev` and, unless `mode` is `native`, of `lifecycle.k8s.io`.
   enabled: true
-  # Leave them in the cluster on `helm uninstall`, with all objects of theirs.
+  # Keep the CRDs and their objects on `helm uninstall`.
   keep: true
 
-# -- Registration with the API servers
+# -- Webhook registration
 
 registration:
-  # Annotations of all webhook configurations.
+  # Extra annotations for all webhook configurations.
   annotations: {}
-  # Evictions, EvictionRequests, their status, and policies.
+  # Validation of Evictions, EvictionRequests and policies.
   validating:
-    # What happens to a write while the webhook can't be reached: `Fail` or `Ignore`.
+    # `Fail` or `Ignore`: whether writes fail while the webhook is unavailable.
     failurePolicy: Fail
-    # Seconds (1 to 30) that an API server waits.
+    # Webhook timeout in seconds (1 to 30).
     timeoutSeconds: 5
-    # Only in namespaces with these labels; empty: all.
+    # Limit the webhook to matching namespaces.
     namespaceSelector: {}
-    # Only objects with these labels; empty: all. Whoever writes an object chooses its labels.
+    # Limit the webhook to matching objects. Users can bypass it by choosing other labels.
     objectSelector: {}
-    # Only requests for which these CEL expressions are true.
+    # Limit the webhook to requests that match these CEL expressions.
     matchConditions: []
-  # What stops an eviction: an EvictionRequest is withdrawn (`intent` becomes Withdrawn) or deleted. All but the
-  # failurePolicy is as in `validating`.
+  # Validation of requests that withdraw or delete an EvictionRequest. Other settings come from
+  # `validating`.
   withdrawals:
-    # What happens while the webhook can't be reached: with `Ignore` whoever may write EvictionRequests may withdraw
-    # everybody's then, with `Fail` nobody can stop what is under way.
+    # While the webhook is unavailable, `Ignore` lets any user who can write EvictionRequests
+    # withdraw any of them, and `Fail` prevents all withdrawals.
     failurePolicy: Ignore
-  # EvictionRequests without a UID of their pod, and lists of requesters that are too long.
+  # Mutations that fill in a missing pod UID and trim long requester lists.
   mutating:
-    # Register it.
+    # Register the mutating webhook.
     enabled: true
-    # What happens to a write while the webhook can't be reached: `Fail` or `Ignore`.
+    # `Fail` or `Ignore`: whether writes fail while the webhook is unavailable.
     failurePolicy: Ignore
-    # Seconds (1 to 30) that an API server waits.
+    # Webhook timeout in seconds (1 to 30).
     timeoutSeconds: 3
-    # Only in namespaces with these labels; empty: all.
+    # Limit the webhook to matching namespaces.
     namespaceSelector: {}
-    # Only objects with these labels; empty: all.
+    # Limit the webhook to matching objects. Users can bypass it by choosing other labels.
     objectSelector: {}
-    # Only requests for which these CEL expressions are true.
+    # Limit the webhook to requests that match these CEL expressions.
     matchConditions: []
-  # The responders that pods and the templates of workloads declare. API servers ask about writes that declare some or
-  # change them, and no others. Never about those in kube-system and in the release's namespace.
+  # Validation of the responders declared by pods and pod templates. The webhook is called only when
+  # a declaration is added or changed, and never for kube-system or the release namespace.
   pods:
-    # Register it.
-    enabled: true
-    # Let policies add responders (mutation `register-responders`): API servers ask about every new pod then.
-    policies: false
-    # What happens to these writes while the webhook can't be reached. With `Fail` they fail; with `policies`, no pod
-    # starts then.
+    # Register the pod webhook. It is registered unless this is `false`.
+    enabled: null
+    # Let policies add responders to pods. The webhook is then called for every new pod. If unset,
+    # this is on only when `enabled` is explicitly `true`.
+    policies: null
+    # `Fail` or `Ignore`. With `Fail` and `policies`, no pod can be created while the webhook is
+    # unavailable.
     failurePolicy: Ignore
-    # Only in namespaces with these labels; empty: all.
+    # Limit the webhook to matching namespaces.
     namespaceSelector: {}
-    # Only objects with these labels; empty: all.
+    # Limit the webhook to matching objects. Users can bypass it by choosing other labels.
     objectSelector: {}
-    # Only requests for which these CEL expressions are true.
+    # Limit the webhook to requests that match these CEL expressions.
     matchConditions: []
-  # Evictions by `pods/eviction`, unless `gate` is `off`. Never of pods in kube-system and in the release's namespace.
+  # The webhook on `pods/eviction`. It skips kube-system and the release namespace.
   gate:
-    # What happens to these while the webhook can't be reached: with `Ignore` pods go without their responders, with
-    # `Fail` no pod of the cluster can be evicted.
+    # While the webhook is unavailable, `Ignore` evicts pods without waiting for responders, and
+    # `Fail` blocks all evictions. See also `failClosed`.
     failurePolicy: Ignore
-    # Seconds (1 to 30) that an API server waits.
+    # While the webhook is unavailable, block evictions of pods with responders only. Before
+    # Kubernetes 1.36, this blocks all evictions in namespaces labelled `usher.dev/fail-closed=true`
+    # instead.
+    failClosed: false
+    # Limit `failClosed` to matching pods (Kubernetes 1.36 and newer). Set it for namespaces with
+    # hundreds of pods: on each eviction, the API server checks every selected pod in the namespace.
+    failClosedPodSelector: {}
+    # Secret part of the gate's URL: 32 to 128 lowercase letters and digits. Only calls that include
+    # it can start responders. If empty, `helm install` generates one and upgrades keep it. Set it
+    # if you use `helm template` or Argo CD, which otherwise get no secret.
+    secret: ""
+    # Webhook timeout in seconds (1 to 30).
     timeoutSeconds: 3
-    # Only in namespaces with these labels; empty: all.
+    # Limit the webhook to matching namespaces.
     namespaceSelector: {}
-    # Only requests for which these CEL expressions are true.
+    # Limit the webhook to requests that match these CEL expressions.
     matchConditions: []
 
 # -- Certificates
 
 certificates:
-  # `own`: Usher is its own CA, renews in time and keeps `caBundle` in step. `cert-manager`: cert-manager does.
-  # `secret`: you do.
+  # Issuer of the serving certificate. `own`: Usher runs its own CA, renews certificates and updates
+  # `caBundle`. `cert-manager`: cert-manager does. `secret`: you provide it.
   source: own
-  # With source `own`.
+  # Settings for source `own`.
   own:
-    # How long a CA is valid: days (d), hours (h), minutes (m), seconds (s). Renewed at two thirds.
+    # CA lifetime in days (d), hours (h), minutes (m) or seconds (s). Renewed after two thirds.
     caLife: 365d
-    # How long a serving certificate is valid. Renewed at two thirds.
+    # Serving certificate lifetime. Renewed after two thirds.
     leafLife: 90d
-    # How long a new CA is in every `caBundle` before it signs: API servers must have heard of it.
+    # How long a new CA is published in `caBundle` before it signs, so that all API servers trust
+    # it.
     wait: 2m
-    # Port of health and metrics, plain HTTP.
+    # Plain HTTP port for health checks and metrics.
     healthPort: 8082
-    # With topology `separate`: how many pods look after certificates. Nothing fails while there is none.
+    # Number of certificate agent pods with topology `separate`. The webhook keeps serving while
+    # they are down.
     replicas: 1
-    # Requests and limits of the container that looks after certificates.
+    # Resource requests and limits.
     resources:
       requests: {cpu: 100m, memory: 128Mi}
       limits: {memory: 256Mi}
-    # Further arguments of `usher certs agent`, each as `--flag=value`.
+    # Extra arguments for `usher certs agent`, each as `--flag=value`.
     extraArgs: []
-  # With source `cert-manager`.
+  # Settings for source `cert-manager`.
   certManager:
-    # An Issuer or ClusterIssuer of yours: `{name: …, kind: …}`. Empty: a self-signed CA is made in the
-    # release's namespace.
+    # Your Issuer or ClusterIssuer: `{name: …, kind: …}`. If empty, the chart creates a self-signed
+    # CA.
     issuerRef: {}
-    # How long a serving certificate is valid, in Go's notation.
+    # Serving certificate lifetime, as a Go duration.
     duration: 2160h
-    # How long before the end it is renewed, in Go's notation.
+    # How long before expiry to renew, as a Go duration.
     renewBefore: 720h
-  # With source `secret`.
+  # Settings for source `secret`.
   existingSecret:
     # A Secret of type kubernetes.io/tls in the release's namespace.
     name: ""
-    # The CA that API servers are to trust, in PEM. Empty: `caBundle` is yours to write, or a tool's of yours.
+    # PEM CA certificate for API servers to trust. If empty, you must inject `caBundle` yourself.
     caBundle: ""
-  # Domain of the cluster's Services.
+  # Cluster DNS domain.
   clusterDomain: cluster.local
-  # Further DNS names and IP addresses of the certificate.
+  # Extra DNS names and IP addresses for the certificate.
   extraNames: []
 
 # -- Webhook
 
 webhook:
-  # Port that it serves on. Private control planes often reach 10250 only.
+  # HTTPS port. Private control planes can often reach only 10250.
   port: 9443
-  # Port of health and metrics, plain HTTP.
+  # Plain HTTP port for health checks and metrics.
   healthPort: 8080
-  # `https://host[:port][/path]` where API servers reach it, if they can't reach Services. The host is
-  # added to the certificate.
+  # `https://host[:port][/path]` of the webhook, for API servers that cannot reach Services. The
+  # host is added to the certificate.
   url: ""
-  # Requests that may wait for their bodies; beyond it, the one that has waited longest is refused.
+  # Maximum number of requests that wait for their body, and of requests that wait for the API
+  # server.
   concurrency: 512
-  # Seconds to serve on after SIGTERM, while endpoints are being removed.
+  # Seconds to keep serving after SIGTERM, while endpoints are removed.
   drainSeconds: 10
-  # Lowest version of TLS: "1.2" or "1.3".
+  # Minimum TLS version: "1.2" or "1.3".
   tlsMinVersion: "1.2"
-  # Users that are controllers, beside those of Kubernetes and Usher's own.
+  # Require client certificates signed by the CA in this ConfigMap (key `ca.crt`). Configure your
+  # API servers to send one first.
+  clientCAConfigMap: ""
+  # Extra users to treat as eviction controllers, besides those of Kubernetes and Usher.
   controllers: []
-  # Groups that no guard stops; what their members do is audited.
+  # Groups that bypass the guards and the gate. Their requests are audited.
   breakGlass: []
-  # How many silent responders (20 minutes each) a pod may make a drain wait for.
+  # Maximum number of responders per pod. Each unresponsive one delays a drain by 20 minutes.
   responseBudget: 5
-  # What may be changed; at least one. `register-responders` needs `registration.pods.policies`.
+  # Enabled mutations; at least one. `register-responders` needs `registration.pods.policies`.
   mutations: [fill-target-uid, trim-requesters, register-responders]
-  # Requests and limits. No limit of CPU: throttling makes calls time out.
+  # Resource requests and limits. Avoid a CPU limit: throttling causes webhook timeouts.
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 256Mi}
-  # Further arguments of `usher serve`, each as `--flag=value`.
+  # Extra arguments for `usher serve`, each as `--flag=value`.
   extraArgs: []
 
 # -- Controller
 
 controller:
-  # Run the controller beside each webhook. One of them leads, the others stand by.
+  # Run the controller. One replica is the leader and the others stand by.
   enabled: true
-  # Port of health and metrics, plain HTTP.
+  # Plain HTTP port for health checks and metrics.
   healthPort: 8081
-  # With topology `separate`: how many pods. One of them works, the others stand by.
+  # Number of controller pods with topology `separate`.
   replicas: 2
-  # Be the default evictor; off if another program responds as `imperative-eviction.k8s.io/evictor`.
+  # Run the default evictor. Disable it if another program responds as
+  # `imperative-eviction.k8s.io/evictor`.
   evictor: true
   # Which Kubernetes Events to write: `none`, `notable` or `all`.
   events: notable
-  # Leave the work to the cluster's own controller, where there is one (1.38 and newer).
+  # Leave Evictions to the upstream controller if the cluster has one (Kubernetes 1.38 and newer).
   standDown: true
-  # Targets that are worked on at once (1 to 64).
+  # Number of pods reconciled in parallel (1 to 64).
   concurrency: 10
-  # Seconds without a new Eviction after all responders were of no avail; 0: none.
+  # Seconds to wait before creating a new Eviction after all responders failed to evict the pod. 0
+  # disables the delay.
   damping: 0
-  # Seconds after which an Eviction fails that has not ended; 0: never.
+  # Fail an unfinished Eviction after this many seconds. 0 disables the deadline.
   evictionDeadline: 0
-  # Seconds after which an EvictionRequest that has ended is deleted, and its Eviction with it; 0: never, and every
-  # replica keeps them in memory.
+  # Delete a finished EvictionRequest and its Eviction after this many seconds. 0 keeps them, which
+  # costs memory in every replica.
   requestTTL: 86400
-  # Seconds after which an ended Eviction without requests is deleted; 0: never.
+  # Delete a finished Eviction that has no requests after this many seconds. 0 keeps it.
   orphanTTL: 3600
-  # Seconds after which an eviction is taken back that drains have called for and that nobody calls for any more; 0: never.
+  # Withdraw a drain's EvictionRequest after this many seconds without a retry. 0 disables the
+  # timeout.
   gatePatience: 1200
-  # Ask the pods of failed nodes to leave, and take that back when the nodes recover.
+  # Request the eviction of pods on failed nodes, and withdraw the requests when the nodes recover.
   nodeHealth:
-    # Do so. Kubernetes' own taint eviction must be off, or it deletes these pods at the same time.
+    # Enable node-health evictions. Disable Kubernetes' taint eviction or set `lead`; otherwise it
+    # deletes the same pods.
     enabled: false
-    # Only tell in logs and metrics what would be done.
+    # Only report planned evictions in logs and metrics.
     dryRun: false
-    # As whom the pods are asked to leave.
+    # Requester name for the EvictionRequests.
     requester: node-health.usher.dev/controller
-    # Seconds before the end of its toleration at which a pod is asked that has responders; for clusters whose taint eviction can't be turned off.
+    # For pods with responders, request eviction this many seconds before `tolerationSeconds`
+    # expires. Use it where taint eviction cannot be disabled.
     lead: 0
-    # Seconds after which a pod is deleted that was asked and has not gone, whatever budgets say; 0: never.
+    # Delete a pod, ignoring PDBs, this many seconds after requesting its eviction. 0 disables
+    # deletion.
     deadline: 0
     # Nodes per second in each zone.
     evictionRate: 0.1
     # Nodes per second in a partly disrupted zone of a large cluster.
     secondaryEvictionRate: 0.01
-    # Fraction of unhealthy nodes from which on a zone is partly disrupted.
+    # Fraction of unhealthy nodes at which a zone counts as partly disrupted.
     unhealthyZoneThreshold: 0.55
-    # Nodes up to which a cluster is small: no evictions in its partly disrupted zones.
+    # Up to this many nodes, evictions stop in partly disrupted zones.
     largeClusterSizeThreshold: 50
-  # Requests and limits.
+  # Resource requests and limits.
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 256Mi}
-  # Further arguments of `usher controller`, each as `--flag=value`.
+  # Extra arguments for `usher controller`, each as `--flag=value`.
   extraArgs: []
 
 # -- Logs
@@ -299,39 +326,40 @@ controller:
 log:
   # `json` or `text`.
   format: json
-  # The least severe lines: `debug`, `info`, `warning` or `error`.
+  # Minimum level: `debug`, `info`, `warning` or `error`.
   level: info
 
 # -- Pods
 
-# `sidecar`: all parts of Usher run in each pod, under one account. `separate`: webhook, controller and the agent for
-# certificates have pods, accounts and rights of their own. In both the webhook serves on while another part crashes.
+# `sidecar`: the webhook, controller and certificate agent share each pod and one ServiceAccount.
+# `separate`: each has its own Deployment, ServiceAccount and permissions. In both, the webhook
+# keeps serving if another component crashes.
 topology: sidecar
-# How many serve the webhook.
+# Number of webhook pods.
 replicas: 3
-# With topology `separate`: more pods of the webhook when it is busy.
+# Scale the webhook by CPU usage. Requires topology `separate`.
 autoscaling:
-  # Make a HorizontalPodAutoscaler.
+  # Create a HorizontalPodAutoscaler.
   enabled: false
-  # At most so many; at least `replicas`.
+  # Maximum number of pods. The minimum is `replicas`.
   maxReplicas: 10
-  # The percentage of the CPU that they request at which there are to be more.
+  # Target CPU usage, as a percentage of the request.
   targetCPU: 80
-# How a rollout goes, as in a Deployment. Empty: none goes before another one is ready; with `hostNetwork`, whose ports a
-# node has only once, one goes first.
+# Deployment strategy, merged with the default: `maxUnavailable: 0` and `maxSurge: 1`, or the
+# reverse with `hostNetwork`, where two pods cannot share a node.
 strategy: {}
 # Old ReplicaSets to keep for a rollback.
 revisionHistoryLimit: 3
-# Seconds from SIGTERM to the end; must be more than `webhook.drainSeconds`.
+# Must exceed `webhook.drainSeconds`.
 terminationGracePeriodSeconds: 60
 podDisruptionBudget:
-  # Limit how many pods of a Deployment are evicted at once, where it has more than one.
+  # Create a PDB for each Deployment with more than one replica.
   enabled: true
-  # How many; a number or a percentage.
+  # A number or a percentage.
   maxUnavailable: 1
   # `AlwaysAllow`: pods that are not ready may always be evicted.
   unhealthyPodEvictionPolicy: AlwaysAllow
-# How pods spread; the label selector of the Deployment is added where there is none.
+# Pod spreading. A constraint without `labelSelector` gets the Deployment's selector.
 topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: topology.kubernetes.io/zone
@@ -341,14 +369,14 @@ topologySpreadConstraints:
     topologyKey: kubernetes.io/hostname
     whenUnsatisfiable: ScheduleAnyway
     matchLabelKeys: [pod-template-hash]
-# Timings of the probes, as Kubernetes has them. With topology `sidecar` controller and agent are looked after inside of
-# their containers (`usher supervise`).
+# Probe timings. With topology `sidecar`, `usher supervise` checks and restarts the controller and
+# the certificate agent inside their containers.
 probes:
-  # Until a container has started.
+  # Startup probe.
   startup: {periodSeconds: 6, failureThreshold: 20, timeoutSeconds: 5}
-  # Whether API servers may call the webhook.
+  # Readiness probe of the webhook.
   readiness: {periodSeconds: 5, failureThreshold: 2, timeoutSeconds: 5}
-  # Whether a container is to be started again.
+  # Liveness probe.
   liveness: {periodSeconds: 10, failureThreshold: 3, timeoutSeconds: 5}
 # Labels of nodes to run on.
 nodeSelector:
@@ -357,28 +385,29 @@ nodeSelector:
 tolerations: []
 # Affinities of the pods.
 affinity: {}
-# PriorityClass; `system-cluster-critical` where pods must come back first after an outage.
+# PriorityClass. Use `system-cluster-critical` to have Usher scheduled first after an outage.
 priorityClassName: ""
-# RuntimeClass; empty: the cluster's default.
+# RuntimeClass of the pods.
 runtimeClassName: ""
-# Labels of the pods, beside the chart's own.
+# Extra pod labels.
 podLabels: {}
 # Annotations of the pods.
 podAnnotations: {}
 # Annotations of the Deployments.
 deploymentAnnotations: {}
-# Use the node's network for the webhook, for control planes that can't reach pods. Not with Pod Security "restricted".
+# Run the webhook on the host network, for control planes that cannot reach pods. Incompatible with
+# Pod Security "restricted".
 hostNetwork: false
-# Empty: ClusterFirstWithHostNet with `hostNetwork`, else ClusterFirst.
+# Defaults to ClusterFirstWithHostNet with `hostNetwork`, and to ClusterFirst otherwise.
 dnsPolicy: ""
-# Security of the pod. On OpenShift set runAsUser, runAsGroup and fsGroup to null.
+# Pod security context. On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
   seccompProfile: {type: RuntimeDefault}
-# Security of each container.
+# Security context of each container.
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -402,69 +431,70 @@ service:
   # `[IPv4]`, `[IPv6]` or both in order of preference; empty: the cluster's default.
   ipFamilies: []
 
-# -- Rights
+# -- RBAC
 
 serviceAccount:
-  # Make a ServiceAccount for each Deployment; otherwise name them.
+  # Create a ServiceAccount for each Deployment. If false, set `name`.
   create: true
-  # Empty: the full name. With topology `separate` that of the controller ends with `-controller`, that of the agent with
-  # `-certs`.
+  # Defaults to the full name. Topology `separate` appends `-controller` and `-certs` for those
+  # components.
   name: ""
   # Annotations of the ServiceAccounts.
   annotations: {}
 rbac:
-  # Make the Roles and ClusterRoles that the values need, and bind them to the ServiceAccounts.
+  # Create and bind the Roles and ClusterRoles that the enabled features need.
   create: true
-  # Let these change `caBundle` in webhook configurations and nothing else, by a ValidatingAdmissionPolicy. Without it
-  # the right to patch them is as good as cluster-admin.
+  # Add a ValidatingAdmissionPolicy that lets Usher change only `caBundle` in its webhook
+  # configurations. Without it, that patch permission is equivalent to cluster-admin.
   onlyBundles: true
-# ClusterRoles for others to bind. None is bound by the chart.
+# ClusterRoles for your users and workloads. The chart does not bind them.
 roles:
-  # Make them.
+  # Create the ClusterRoles.
   enabled: true
-  # Who may look at evictions, requests and policies.
+  # Read access to Evictions, EvictionRequests and policies.
   viewer:
     # Labels, for instance `rbac.authorization.k8s.io/aggregate-to-view: "true"`.
     labels: {}
-  # Who drains nodes: all that `usher drain`, `evict` and `status` need. Bound in one namespace it does for `usher evict` there.
+  # Permissions for `usher drain`, `evict` and `status`. A RoleBinding allows `usher evict` in one
+  # namespace.
   drainer:
     # Labels of this ClusterRole.
     labels: {}
-  # Who may stop all evictions by `usher pause`, and let them go on.
+  # Permissions for `usher pause` and `usher resume`.
   pauser:
     # Labels of this ClusterRole.
     labels: {}
-  # Who responds to evictions.
+  # Permissions for responders.
   responder:
     # Labels of these ClusterRoles.
     labels: {}
-    # For each entry a ClusterRole of its own with the right to respond under these names:
-    # `failover: [db.acme.io/failover]`.
+    # Each entry creates a ClusterRole that may use the listed responder names: `failover:
+    # [db.acme.io/failover]`.
     names: {}
-  # Who asks for evictions.
+  # Permissions for requesters.
   requester:
     # Labels of these ClusterRoles.
     labels: {}
-    # For each entry a ClusterRole of its own with the right to request under these names:
-    # `drain: [nodes.acme.io/drain]`.
+    # Each entry creates a ClusterRole that may use the listed requester names: `drain:
+    # [nodes.acme.io/drain]`.
     names: {}
 
 # -- Metrics
 
 metrics:
-  # A headless Service `<full name>-metrics` with the ports of health and metrics of all containers.
+  # Create a headless Service, `<full name>-metrics`, for the metrics ports of all containers.
   service: true
-  # For the Prometheus operator.
+  # Scraping through the Service, for the Prometheus operator.
   serviceMonitor:
-    # Make a ServiceMonitor.
+    # Create a ServiceMonitor.
     enabled: false
     # Labels that your Prometheus selects by.
     labels: {}
     # Fields of each endpoint, such as `interval`, `scrapeTimeout`, `relabelings` and `metricRelabelings`.
     endpoint: {}
-  # The same by the pods themselves, without a Service.
+  # Scraping without a Service, for the Prometheus operator.
   podMonitor:
-    # Make a PodMonitor.
+    # Create a PodMonitor.
     enabled: false
     # Labels that your Prometheus selects by.
     labels: {}
@@ -472,25 +502,25 @@ metrics:
     endpoint: {}
   # Alerts, for the Prometheus operator.
   prometheusRule:
-    # Make a PrometheusRule.
+    # Create a PrometheusRule.
     enabled: false
     # Labels that your Prometheus selects by.
     labels: {}
     # Labels of each alert, for your Alertmanager.
     alertLabels: {}
-    # Namespaces about which `UsherEvictionOverdue` is silent, for instance because what blocks there is known.
+    # Namespaces for which `UsherEvictionOverdue` does not fire.
     ignoredNamespaces: []
-    # Other settings of single alerts, by name: `threshold`, `for`, `severity`, and `enabled: false`. For instance
-    # `UsherQueueSlow: {threshold: 30, for: 30m}`.
+    # Overrides of `threshold`, `for`, `severity` and `enabled` by alert name: `UsherQueueSlow:
+    # {threshold: 30, for: 30m}`.
     alerts: {}
-    # Further rules, as in a group of a PrometheusRule.
+    # Extra rules for the PrometheusRule's group.
     extraRules: []
-    # Address at which you serve the documentation's page about alerts (`make site`: `…/alerts.html`). Each alert gets
-    # a `runbook_url` to its own part of it.
+    # URL at which you host the manual's alerts page (`make site`). Each alert gets a `runbook_url`
+    # to its section.
     runbooks: ""
   # A dashboard for Grafana's sidecar.
   dashboard:
-    # Make a ConfigMap with it.
+    # Create a ConfigMap with the dashboard.
     enabled: false
     # Labels that the sidecar selects by.
     labels: {grafana_dashboard: "1"}
@@ -499,14 +529,14 @@ metrics:
 
 # -- Reports
 
-# Judge everything that is stored, at regular times, and write PolicyReports about it. Their definitions are not in this
-# chart: install those of `openreports.io`, or have the older ones of `wgpolicyk8s.io`.
+# Audit stored objects on a schedule and write PolicyReports. Requires the CRDs of `openreports.io`
+# or `wgpolicyk8s.io`, which this chart does not install.
 reports:
-  # Make a CronJob for it, with an account and rights of its own.
+  # Create the CronJob, with its own ServiceAccount and permissions.
   enabled: false
-  # When, as cron has it.
+  # Cron schedule.
   schedule: "17 3 * * *"
-  # Requests and limits of its container.
+  # Resource requests and limits.
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 256Mi}
@@ -514,32 +544,32 @@ reports:
 # -- Network
 
 networkPolicy:
-  # Let in only API servers and Prometheus, and out only to API servers.
+  # Create a NetworkPolicy for Usher's pods. It restricts only ports until you set the peers below.
   enabled: false
-  # Who may call the webhook, as in `ingress[].from`; empty: everybody. API servers rarely are pods: name their
-  # addresses by `ipBlock`.
+  # Allowed webhook clients, as in `ingress[].from`. Empty allows all. API servers usually need an
+  # `ipBlock`.
   webhookFrom: []
-  # Who may read metrics, as in `ingress[].from`; empty: everybody.
+  # Allowed metrics clients, as in `ingress[].from`. Empty allows all.
   metricsFrom: []
-  # Ports of API servers, behind and in front of the Service `kubernetes`.
+  # Port and target port of the `kubernetes` Service.
   apiServerPorts: [443, 6443]
-  # Where API servers are, as in `egress[].to`; empty: anywhere.
+  # API server addresses, as in `egress[].to`. Empty allows all.
   apiServerTo: []
-  # Further rules, as in `egress`.
+  # Extra `egress` rules.
   extraEgress: []
 
-# Have API servers answer Usher before other programs when they are busy: guards that deny ask them, and have a few
-# seconds for it.
+# Give Usher's requests priority on busy API servers. Its lookups must finish within the webhook
+# timeout.
 flowSchema:
-  # Make a FlowSchema.
+  # Create a FlowSchema.
   enabled: false
   # A PriorityLevelConfiguration.
   priorityLevel: workload-high
-  # The lower, the sooner it is looked at; those of Kubernetes for all ServiceAccounts have 9000.
+  # Lower values match first. The built-in FlowSchema for ServiceAccounts has 9000.
   matchingPrecedence: 1000
 
-# -- Anything else
+# -- Extra objects
 
-# Further objects, as maps or as text; templates in them are filled in. Kinds whose definitions are in this chart can
-# only be among them once these are in the cluster: at an upgrade, or with `crds.enabled: false`.
+# Extra manifests, as maps or strings, rendered as templates. Objects of this chart's CRDs work only
+# once the CRDs exist: on an upgrade, or with `crds.enabled: false`.
 extraObjects: []

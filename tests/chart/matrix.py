@@ -41,6 +41,11 @@ MATRIX: Final[dict[str, Values]] = {
             }
         },
     },
+    "gate-secret": {"registration": {"gate": {"secret": "0123456789" * 4}}},
+    "fail-closed": {
+        "registration": {"gate": {"failClosed": True, "failClosedPodSelector": _SELECTOR}}
+    },
+    "client-ca": {"webhook": {"clientCAConfigMap": "api-server-ca"}},
     "no-gate": {"gate": "off"},
     "no-pods": {"registration": {"pods": {"enabled": False}}},
     "policies": {"registration": {"pods": {"policies": True}}},

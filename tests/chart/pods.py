@@ -1,6 +1,7 @@
 """One pod, from its containers' first start to its end."""
 
 import asyncio
+import base64
 import subprocess
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -20,7 +21,7 @@ from tests.chart.sandbox import (
     kill,
     terminate,
 )
-from tests.chart.volumes import Source, Volumes
+from tests.chart.volumes import MissingError, Source, Volumes
 
 RESTART_SECONDS: Final = 1.0
 """Pause before a container starts again; kubelets double theirs, beginning with 10 s."""
@@ -68,6 +69,8 @@ class Pod:
         self.network = network
         group = body["spec"].get("securityContext", {}).get("fsGroup")
         self.volumes = Volumes(folder / "volumes", group, source, self.field)
+        self._source = source
+        self._secrets: dict[str, dict[str, str]] = {}
         self._cluster = cluster
         self._hosts = hosts
         spec = body["spec"]
@@ -84,6 +87,7 @@ class Pod:
     async def run(self) -> None:
         """Start everything in order; return when all containers have ended for good."""
         await self.volumes.refresh(self.body["spec"].get("volumes", []))
+        await self._read_secrets()
         for each in self._init:
             if each.is_sidecar:
                 each.tasks.append(asyncio.create_task(self._keep(each)))
@@ -98,6 +102,16 @@ class Pod:
             each.tasks.append(task)
         await asyncio.gather(*mains)
         await self._stop_sidecars()
+
+    async def _read_secrets(self) -> None:
+        """Fetch the Secrets that environment variables refer to."""
+        for container in (*self._init, *self._main):
+            for variable in container.spec.get("env", []):
+                if key := variable.get("valueFrom", {}).get("secretKeyRef"):
+                    secret = await self._source.read(f"secrets/{key['name']}")
+                    if secret is None:
+                        raise MissingError(f"secret {key['name']} does not exist")
+                    self._secrets[key["name"]] = secret["data"]
 
     async def end(self, grace: float) -> None:
         """Ask all containers to end, kill them after ``grace`` seconds, take the network down."""
@@ -268,6 +282,8 @@ class Pod:
 
     def _value(self, variable: dict[str, Any]) -> str:
         if source := variable.get("valueFrom"):
+            if key := source.get("secretKeyRef"):
+                return base64.b64decode(self._secrets[key["name"]][key["key"]]).decode()
             return self.field(source["fieldRef"]["fieldPath"])
         return str(variable.get("value", ""))
 

@@ -77,7 +77,7 @@ def render(
     """Render the chart with ``values``."""
     command = [helm_path(program), "template", RELEASE, str(CHART), "--namespace", namespace]
     done = subprocess.run(
-        [*command, "--values", "-", *flags],
+        [*command, "--kube-version", "1.37.0", "--values", "-", *flags],
         input=json.dumps(complete(values)),
         capture_output=True,
         text=True,

@@ -16,6 +16,7 @@ from rules.mutate import MUTATIONS
 from tests.chart.matrix import MATRIX
 from tests.chart.parameters import PARAMETERS
 from tests.chart.queries import exported, problems
+from tests.chart.released import FIRST, default_values
 from tests.chart.values import CHART, DEFAULTS, VALUES, Values, leaves
 from tools.generate.chart import files
 
@@ -61,6 +62,8 @@ def test_the_schema_knows_every_value_and_no_other() -> None:
 def _described(schema: dict[str, Any], above: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
     """Values that the schema has; where values.yaml goes on below one, it lets in no other."""
     for name, each in schema["properties"].items():
+        if each.get("deprecated"):
+            continue
         path = (*above, name)
         yield path
         if any(len(value.path) > len(path) and value.path[: len(path)] == path for value in VALUES):
@@ -102,6 +105,8 @@ def test_the_matrix_sets_no_value_to_its_default() -> None:
     [
         {"replica": 3},
         {"replicas": 0},
+        {"registration": {"gate": {"secret": "short"}}},
+        {"registration": {"gate": {"secret": "A/" * 16}}},
         {"mode": "natve"},
         {"audit": "yes"},
         {"enforce": {"responder-identity": "denied"}},
@@ -138,13 +143,16 @@ def test_a_null_is_nothing_or_refused_by_name(path: tuple[str, ...]) -> None:
     for name in reversed(path):
         value = {name: value}
     default: Any = DEFAULTS
+    oldest: Any = _OLDEST
     for name in path:
-        default = default[name]
+        default, oldest = default[name], (oldest or {}).get(name)
     errors = [each.message for each in VALIDATOR.iter_errors(_over(DEFAULTS, value))]
-    may_be_empty = default in ("", {}, []) or path in _OPTIONAL
+    # A value that the oldest release lacks gets its default from the templates.
+    may_be_empty = default in ("", {}, [], None) or path in _OPTIONAL or oldest is None
     assert errors == ([] if may_be_empty else [f'"{path[-1]}" is a required property'])
 
 
+_OLDEST: Final = default_values(FIRST)
 _OPTIONAL: Final = {
     tuple(path.split("."))
     for path in (
@@ -236,7 +244,16 @@ def test_variables_ask_for_what_is_measured() -> None:
 # --- nothing that must not be there ---------------------------------------------------------------
 
 
-@pytest.mark.parametrize("path", sorted((CHART / "templates").rglob("*.*")), ids=lambda p: p.name)
+_TEMPLATES: Final = sorted((CHART / "templates").rglob("*.*"))
+_CLUSTER_DEPENDENT: Final = ("_lookups.tpl", "gate-secret.yaml")
+"""Both do nothing without a cluster; test_render.py checks that the output is reproducible."""
+
+
+@pytest.mark.parametrize(
+    "path",
+    [each for each in _TEMPLATES if each.name not in _CLUSTER_DEPENDENT],
+    ids=lambda p: p.name,
+)
 def test_templates_look_nothing_up_and_make_nothing_up(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     assert not re.search(r"\blookup\b|\brand[A-Z]\w*|\bgen[A-Z]\w*|\bnow\b|\buuidv4\b", text)

@@ -108,7 +108,8 @@ def test_every_value_of_a_case_changes_something(case: str) -> None:
 @pytest.mark.parametrize("case", MATRIX)
 def test_no_certificate_and_no_secret_is_rendered(case: str) -> None:
     objects = rendered(case).objects
-    assert "Secret" not in {each["kind"] for each in objects}
+    secrets = [each["metadata"]["name"] for each in rendered(case).all("Secret")]
+    assert secrets == (["usher-gate"] if case == "gate-secret" else [])
     given = MATRIX[case].get("certificates", {}).get("existingSecret", {}).get("caBundle")
     bundles = {value for each in objects for name, value in _walk(each) if name == "caBundle"}
     assert bundles == ({b64encode(given.encode()).decode()} if given else set())
@@ -311,7 +312,7 @@ def test_definitions_are_kept_unless_told_otherwise(case: str, policy: str | Non
 
 
 def test_an_audit_denies_nothing_and_fails_nothing() -> None:
-    for case in ("audit", "pods", "registration"):
+    for case in ("audit", "pods", "registration", "fail-closed"):
         found = render({**MATRIX[case], "audit": True})
         enforced = [each for each in _flags(found.objects, "webhook") if "--enforce" in each]
         assert len(enforced) == len(DEFAULTS["enforce"])
@@ -497,7 +498,7 @@ def test_names_and_addresses_go_where_cert_manager_has_them() -> None:
     for kind in _CONFIGURATIONS:
         for configuration in rendered("cert-manager").all(kind):
             annotations = configuration["metadata"]["annotations"]
-            assert annotations == {"cert-manager.io/inject-ca-from": f"{NAMESPACE}/{RELEASE}"}
+            assert annotations["cert-manager.io/inject-ca-from"] == f"{NAMESPACE}/{RELEASE}"
 
 
 def test_an_issuer_of_ones_own_is_all_that_is_asked() -> None:
@@ -764,7 +765,7 @@ def test_a_name_to_act_under_is_given_by_name_only() -> None:
         ({"surge": {"enabled": True}}, "Set registration.pods.policies to true"),
         (
             {"surge": {"enabled": True, "pods": ""}, "controller": {"enabled": False}},
-            "nobody would replace pods",
+            "Surge runs in the controller",
         ),
         (
             {"metrics": {"service": False, "serviceMonitor": {"enabled": True}}},

@@ -12,7 +12,8 @@ import yaml
 from click.testing import CliRunner
 
 from cli.commands.crds import command as crds
-from tests.chart.values import CHART, Section, Value, values
+from tests.chart.released import FIRST, default_values
+from tests.chart.values import CHART, DEFAULTS, VALUES, Section, Value, Values, values
 
 # --- README ---------------------------------------------------------------------------------------
 
@@ -30,7 +31,7 @@ def readme() -> str:
 def _rows() -> Iterator[str]:
     for each in values():
         if isinstance(each, Section):
-            yield f"\n### {each.title}\n\n| value | default | what |\n|---|---|---|"
+            yield f"\n### {each.title}\n\n| Value | Default | Description |\n|---|---|---|"
             continue
         if not each.text:
             continue  # a group, whose name says it
@@ -48,7 +49,7 @@ def schema() -> str:
     for each in values():
         if isinstance(each, Value) and each.text:
             _describe(found, each)
-    _require(found, yaml.safe_load((CHART / "values.yaml").read_text(encoding="utf-8")))
+    _require(found, DEFAULTS, default_values(FIRST))
     return json.dumps(found, indent=2, ensure_ascii=False) + "\n"
 
 
@@ -63,17 +64,20 @@ def _describe(found: dict[str, Any], value: Value) -> None:
     found["properties"][name] = {"description": value.text, **rest}
 
 
-def _require(found: dict[str, Any], defaults: dict[str, Any]) -> None:
+def _require(found: dict[str, Any], defaults: Values, oldest: Values) -> None:
     """Have what templates can't do without refused by name, where somebody sets it to null.
 
-    Lists, maps and texts that may be empty may be null as well.
+    Lists, maps and texts that may be empty may be null as well. Values that the ``oldest`` release
+    lacks are never required, because ``helm upgrade --reuse-values`` leaves them out.
     """
     required = []
     for name, default in defaults.items():
         schema = found["properties"][name]
         is_group = isinstance(default, dict) and bool(default) and "properties" in schema
         if is_group:
-            _require(schema, default)
+            _require(schema, default, oldest.get(name, {}))
+        if name not in oldest or default is None:
+            continue
         if (
             is_group
             or "minItems" in schema
@@ -82,6 +86,21 @@ def _require(found: dict[str, Any], defaults: dict[str, Any]) -> None:
             required.append(name)
     if required:
         found["required"] = required
+    else:
+        found.pop("required", None)
+
+
+def added_defaults() -> str:
+    """files/defaults.json: the values added since the first release, for templates/_values.tpl."""
+    rows, first = [], default_values(FIRST)
+    for each in VALUES:
+        *parents, name = each.path
+        now, then = DEFAULTS, first
+        for step in parents:
+            now, then = now[step], then.get(step, {})
+        if each.default is not None and name not in then and now[name] is not None:
+            rows.append(json.dumps({"path": ".".join(each.path), "default": now[name]}))
+    return "[\n  " + ",\n  ".join(rows) + "\n]\n"
 
 
 def definitions() -> dict[str, str]:
@@ -98,6 +117,7 @@ def files() -> dict[Path, str]:
         **{folder / name: text for name, text in definitions().items()},
         CHART / "values.schema.json": schema(),
         CHART / "README.md": readme(),
+        CHART / "files" / "defaults.json": added_defaults(),
     }
 
 

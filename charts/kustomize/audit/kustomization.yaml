@@ -202,6 +202,8 @@ patches:
             - --enforce=target-pair=audit
             - --enforce=target-truth=audit
             - --gate=warn
+            - --gate-exclude-namespace=kube-system
+            - --gate-exclude-namespace=usher-system
             - --health-port=8080
             - --mode=auto
             - --mutations=fill-target-uid

@@ -166,6 +166,87 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              wait:
+                description: Delays the eviction of the selected pods with Usher's built-in wait responder.
+                properties:
+                  atMost:
+                    description: Longest wait, such as 4h, counted from the start of the responder's turn. The cluster's administrator
+                      can set a lower limit. Required.
+                    type: string
+                  minAge:
+                    description: Hold the pod until it is this old, such as 30m.
+                    type: string
+                  while:
+                    description: Hold the pod while its current labels match; {} holds it until it ends.
+                    properties:
+                      matchExpressions:
+                        description: Conditions of other kinds.
+                        items:
+                          description: One condition on one label.
+                          properties:
+                            key:
+                              description: The label.
+                              type: string
+                            operator:
+                              description: In and NotIn compare with values, Exists and DoesNotExist ask for the label itself.
+                                NotIn holds where the label is missing, too.
+                              enum:
+                              - In
+                              - NotIn
+                              - Exists
+                              - DoesNotExist
+                              type: string
+                            values:
+                              description: What to compare with; none for Exists and DoesNotExist.
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          required:
+                          - key
+                          - operator
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      matchLabels:
+                        additionalProperties:
+                          type: string
+                        description: Labels that must have exactly these values.
+                        type: object
+                    type: object
+                    x-kubernetes-map-type: atomic
+                  windows:
+                    description: Hold the pod until one of these maintenance windows is open.
+                    items:
+                      description: A recurring period in which pods may be evicted.
+                      properties:
+                        days:
+                          description: 'Days on which the window opens: Mon, Tue, Wed, Thu, Fri, Sat or Sun. Defaults to every
+                            day.'
+                          items:
+                            type: string
+                          maxItems: 7
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        for:
+                          description: Elapsed time for which the window stays open, such as 3h; at most 168h. Required.
+                          type: string
+                        from:
+                          description: Local time at which the window opens, such as 02:00. Required.
+                          type: string
+                        timeZone:
+                          description: IANA time zone, such as Europe/Berlin. Defaults to UTC.
+                          type: string
+                      required:
+                      - from
+                      - for
+                      type: object
+                    maxItems: 20
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - atMost
+                type: object
             required:
             - podSelector
             type: object
@@ -974,6 +1055,87 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              wait:
+                description: Delays the eviction of the selected pods with Usher's built-in wait responder.
+                properties:
+                  atMost:
+                    description: Longest wait, such as 4h, counted from the start of the responder's turn. The cluster's administrator
+                      can set a lower limit. Required.
+                    type: string
+                  minAge:
+                    description: Hold the pod until it is this old, such as 30m.
+                    type: string
+                  while:
+                    description: Hold the pod while its current labels match; {} holds it until it ends.
+                    properties:
+                      matchExpressions:
+                        description: Conditions of other kinds.
+                        items:
+                          description: One condition on one label.
+                          properties:
+                            key:
+                              description: The label.
+                              type: string
+                            operator:
+                              description: In and NotIn compare with values, Exists and DoesNotExist ask for the label itself.
+                                NotIn holds where the label is missing, too.
+                              enum:
+                              - In
+                              - NotIn
+                              - Exists
+                              - DoesNotExist
+                              type: string
+                            values:
+                              description: What to compare with; none for Exists and DoesNotExist.
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          required:
+                          - key
+                          - operator
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      matchLabels:
+                        additionalProperties:
+                          type: string
+                        description: Labels that must have exactly these values.
+                        type: object
+                    type: object
+                    x-kubernetes-map-type: atomic
+                  windows:
+                    description: Hold the pod until one of these maintenance windows is open.
+                    items:
+                      description: A recurring period in which pods may be evicted.
+                      properties:
+                        days:
+                          description: 'Days on which the window opens: Mon, Tue, Wed, Thu, Fri, Sat or Sun. Defaults to every
+                            day.'
+                          items:
+                            type: string
+                          maxItems: 7
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        for:
+                          description: Elapsed time for which the window stays open, such as 3h; at most 168h. Required.
+                          type: string
+                        from:
+                          description: Local time at which the window opens, such as 02:00. Required.
+                          type: string
+                        timeZone:
+                          description: IANA time zone, such as Europe/Berlin. Defaults to UTC.
+                          type: string
+                      required:
+                      - from
+                      - for
+                      type: object
+                    maxItems: 20
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - atMost
+                type: object
             required:
             - podSelector
             type: object

@@ -280,6 +280,7 @@ rules:
   - evictionrequesters
   resourceNames:
   - drain.usher.dev/node
+  - gate.usher.dev/eviction
   verbs:
   - request
 - apiGroups:

@@ -9,6 +9,8 @@ metadata:
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.1.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
 webhooks:
 - name: mutate.usher.dev
   admissionReviewVersions:
@@ -50,12 +52,60 @@ webhooks:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
+  name: usher-gate
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.1.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
+webhooks:
+- name: gate.usher.dev
+  admissionReviewVersions:
+  - v1
+  sideEffects: NoneOnDryRun
+  matchPolicy: Equivalent
+  timeoutSeconds: 3
+  clientConfig:
+    service:
+      namespace: usher-system
+      name: usher
+      path: /gate
+      port: 443
+  failurePolicy: Ignore
+  namespaceSelector:
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values:
+      - kube-system
+      - usher-system
+  matchConditions:
+  - name: not-by-usher-controller
+    expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
+  rules:
+  - apiGroups:
+    - ''
+    apiVersions:
+    - v1
+    operations:
+    - CREATE
+    resources:
+    - pods/eviction
+    scope: Namespaced
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata:
   name: usher
   labels:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.1.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
 webhooks:
 - name: validate.usher.dev
   admissionReviewVersions:
@@ -121,6 +171,8 @@ metadata:
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.1.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
 webhooks:
 - name: policies.validate.usher.dev
   admissionReviewVersions:
@@ -160,6 +212,8 @@ metadata:
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.1.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
 webhooks:
 - name: withdrawals.validate.usher.dev
   admissionReviewVersions:
@@ -205,6 +259,8 @@ metadata:
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.1.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
 webhooks:
 - name: pods.validate.usher.dev
   admissionReviewVersions:
@@ -276,50 +332,6 @@ webhooks:
     resources:
     - cronjobs
     - jobs
-    scope: Namespaced
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingWebhookConfiguration
-metadata:
-  name: usher-gate
-  labels:
-    app.kubernetes.io/instance: usher
-    app.kubernetes.io/name: usher
-    app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.1.0
-webhooks:
-- name: gate.usher.dev
-  admissionReviewVersions:
-  - v1
-  sideEffects: NoneOnDryRun
-  matchPolicy: Equivalent
-  timeoutSeconds: 3
-  clientConfig:
-    service:
-      namespace: usher-system
-      name: usher
-      path: /gate
-      port: 443
-  failurePolicy: Ignore
-  namespaceSelector:
-    matchExpressions:
-    - key: kubernetes.io/metadata.name
-      operator: NotIn
-      values:
-      - kube-system
-      - usher-system
-  matchConditions:
-  - name: not-by-usher-controller
-    expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
-  rules:
-  - apiGroups:
-    - ''
-    apiVersions:
-    - v1
-    operations:
-    - CREATE
-    resources:
-    - pods/eviction
     scope: Namespaced
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -200,6 +200,8 @@ spec:
         - --enforce=target-pair=deny
         - --enforce=target-truth=deny
         - --gate=hold
+        - --gate-exclude-namespace=kube-system
+        - --gate-exclude-namespace=usher-system
         - --health-port=8080
         - --mode=auto
         - --mutations=fill-target-uid

@@ -48,6 +48,8 @@ patches:
             - --enforce=target-pair=deny
             - --enforce=target-truth=deny
             - --gate=hold
+            - --gate-exclude-namespace=kube-system
+            - --gate-exclude-namespace=usher-system
             - --health-port=8080
             - --mode=native
             - --mutations=fill-target-uid

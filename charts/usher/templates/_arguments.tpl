@@ -1,7 +1,8 @@
-{{/* Values as arguments of the program, so that it reads what was meant. */}}
+{{/* Command-line arguments of each container. */}}
 
-{{/* Flags from a map, as items of a YAML list. A list is a flag for each of its items, a boolean is
-     `--flag` or `--no-flag`, and null is none. Kubernetes would fill in $(NAME), and make $$ one $. */}}
+{{/* Renders a map as a YAML list of flags. A list repeats the flag, a boolean gives `--flag`
+     or `--no-flag`, and null gives nothing. "$" is doubled so that Kubernetes does not expand
+     $(NAME). */}}
 {{- define "usher.flags" -}}
 {{- range $flag, $value := . }}
 {{- if kindIs "bool" $value }}
@@ -14,7 +15,7 @@
 {{- end }}
 {{- end -}}
 
-{{/* Flags that name all configurations. */}}
+{{/* Flags that name all webhook configurations. */}}
 {{- define "usher.configurationFlags" -}}
 {{- include "usher.flags" (dict
   "validating" (include "usher.validatingNames" . | fromYamlArray)
@@ -35,10 +36,12 @@
   "tls-cert" "/certs/tls.crt"
   "tls-key" "/certs/tls.key"
   "tls-min-version" $v.webhook.tlsMinVersion
+  "client-ca" (ternary nil "/client-ca/ca.crt" (empty $v.webhook.clientCAConfigMap))
   "port" $v.webhook.port
   "health-port" $v.webhook.healthPort
   "mode" $v.mode
   "gate" (include "usher.gate" .)
+  "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "concurrency" $v.webhook.concurrency
   "drain-seconds" $v.webhook.drainSeconds
   "response-budget" $v.webhook.responseBudget
@@ -96,7 +99,8 @@
 {{- include "usher.logFlags" . }}
 {{- end -}}
 
-{{/* Beside the webhook the agent writes the pair to where that reads it, and sees when it is served. */}}
+{{/* As a sidecar, the agent writes the key pair to a shared volume and checks that the webhook
+     serves it. */}}
 {{- define "usher.certsArguments" -}}
 {{- $v := .Values.certificates -}}
 {{- $isBeside := eq .Values.topology "sidecar" -}}

@@ -1,4 +1,4 @@
-{{/* What the value `audit` makes of others. */}}
+{{/* How `audit` overrides other values. */}}
 
 {{/* How each guard is enforced, as a YAML list of GUARD=MODE. */}}
 {{- define "usher.enforced" -}}
@@ -7,12 +7,12 @@
 {{- end }}
 {{- end -}}
 
-{{/* What the gate does; an audit holds nobody. */}}
+{{/* The gate's mode. Audit mode turns "hold" into "warn". */}}
 {{- define "usher.gate" -}}
 {{- ternary "warn" .Values.gate (and .Values.audit (eq .Values.gate "hold")) -}}
 {{- end -}}
 
-{{/* A failurePolicy, the second of the list, unless this is an audit. */}}
+{{/* The given failurePolicy, or Ignore in audit mode. Takes (list root policy). */}}
 {{- define "usher.failurePolicy" -}}
 {{- ternary "Ignore" (last .) (first .).Values.audit -}}
 {{- end -}}

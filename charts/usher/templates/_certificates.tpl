@@ -1,4 +1,4 @@
-{{/* Names of certificates, and where they are kept. */}}
+{{/* The serving certificate's Secret and host names. */}}
 
 {{/* The Secret that holds the serving certificate; written by the agent, by cert-manager, or by you. */}}
 {{- define "usher.secretName" -}}
@@ -9,7 +9,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Names of the certificate beside those of the Service, as a YAML list. */}}
+{{/* Host names of the certificate other than the Service's, as a YAML list. */}}
 {{- define "usher.extraNames" -}}
 {{- $names := default list .Values.certificates.extraNames -}}
 {{- with .Values.webhook.url -}}

@@ -1,12 +1,12 @@
-{{/* Values that contradict each other, one message a line, each with the way out. */}}
+{{/* Values that contradict each other, one message per line, each with its fix. */}}
 {{- define "usher.contradictions" -}}
 {{- $v := .Values -}}
 {{- $isSidecar := eq $v.topology "sidecar" }}
 {{- if not (or $v.image.registry $v.global.imageRegistry (contains "/" $v.image.repository) (eq $v.image.pullPolicy "Never")) }}
-image.registry is empty, and the image {{ include "usher.image" . }} is published nowhere. Name the registry that you have pushed it to; or set image.pullPolicy to "Never" if it is on the nodes already.
+image.registry is empty, and the image {{ include "usher.image" . }} is not published. Name the registry that you have pushed it to, or set image.pullPolicy to "Never" if it is already on the nodes.
 {{- end }}
 {{- if and $v.podDisruptionBudget.enabled (has (toString $v.podDisruptionBudget.maxUnavailable) (list "0" "0%")) }}
-podDisruptionBudget.maxUnavailable is 0: no node with a pod of Usher could be drained. Set it to 1 or more.
+podDisruptionBudget.maxUnavailable is 0, which blocks drains of nodes that run Usher. Set it to 1 or more.
 {{- end }}
 {{- if and (eq $v.certificates.source "secret") (not $v.certificates.existingSecret.name) }}
 certificates.source is "secret", but there is no certificates.existingSecret.name. Name a Secret of type kubernetes.io/tls in the namespace {{ .Release.Namespace }}.
@@ -18,10 +18,10 @@ certificates.existingSecret.name is set, but certificates.source is {{ $v.certif
 certificates.certManager.issuerRef is set, but certificates.source is {{ $v.certificates.source | quote }}. Set the source to "cert-manager", or issuerRef to {}.
 {{- end }}
 {{- if and (not $v.serviceAccount.create) (not $v.serviceAccount.name) }}
-serviceAccount.create is false, but there is no serviceAccount.name. The ServiceAccount "default" would become a controller, whom no guard stops: name another one.
+serviceAccount.create is false, but there is no serviceAccount.name. Set a name: otherwise the "default" ServiceAccount would bypass the guards.
 {{- end }}
 {{- if le (int $v.terminationGracePeriodSeconds) (int $v.webhook.drainSeconds) }}
-terminationGracePeriodSeconds is {{ int $v.terminationGracePeriodSeconds }}, webhook.drainSeconds {{ int $v.webhook.drainSeconds }}: pods would be killed while they serve. Make the first larger, by 10 or more.
+terminationGracePeriodSeconds is {{ int $v.terminationGracePeriodSeconds }}, so pods would be killed while still serving. Set it at least 10 above webhook.drainSeconds ({{ int $v.webhook.drainSeconds }}).
 {{- end }}
 {{- $ports := list (int $v.webhook.port) }}
 {{- range include "usher.healthPorts" . | fromYamlArray }}{{ $ports = append $ports (int .port) }}{{ end }}
@@ -29,36 +29,36 @@ terminationGracePeriodSeconds is {{ int $v.terminationGracePeriodSeconds }}, web
 webhook.port, webhook.healthPort, controller.healthPort and certificates.own.healthPort must differ: the containers of a pod share its ports.
 {{- end }}
 {{- if and $v.hostNetwork (has 10250 $ports) }}
-hostNetwork is true, and 10250 is the kubelet's port on every node. Take another port; 10250 is for pods with a network of their own.
+hostNetwork is true, and 10250 is the kubelet's port on every node. Choose another port.
 {{- end }}
 {{- if and $isSidecar $v.autoscaling.enabled }}
-autoscaling.enabled would add controllers with every webhook, and each keeps all pods in memory. Set topology to "separate".
+autoscaling.enabled would add a controller, which caches all pods, with every webhook replica. Set topology to "separate".
 {{- end }}
 {{- if and $v.autoscaling.enabled (lt (int $v.autoscaling.maxReplicas) (int $v.replicas)) }}
-autoscaling.maxReplicas is {{ int $v.autoscaling.maxReplicas }}, replicas {{ int $v.replicas }}, which is the least there is. Make the first larger.
+autoscaling.maxReplicas is {{ int $v.autoscaling.maxReplicas }}. It must be at least replicas ({{ int $v.replicas }}).
 {{- end }}
 {{- if and $v.certificates.existingSecret.caBundle (ne $v.certificates.source "secret") }}
 certificates.existingSecret.caBundle is set, but certificates.source is {{ $v.certificates.source | quote }}, which writes caBundle itself. Set the source to "secret", or caBundle to "".
 {{- end }}
 {{- if and $v.controller.nodeHealth.enabled (not $v.controller.enabled) }}
-controller.nodeHealth.enabled is true, but controller.enabled is false: nobody would do it. Enable both, or none.
+controller.nodeHealth.enabled is true, but controller.enabled is false. Node health runs in the controller: enable both or neither.
 {{- end }}
 {{- if and $v.controller.nodeHealth.dryRun (not $v.controller.nodeHealth.enabled) }}
-controller.nodeHealth.dryRun reports what controller.nodeHealth.enabled would do. Set both to true.
+controller.nodeHealth.dryRun requires controller.nodeHealth.enabled. Set both to true.
 {{- end }}
 {{- if and $v.surge.enabled (not $v.controller.enabled) }}
-surge.enabled is true, but controller.enabled is false: nobody would replace pods. Enable both, or none.
+surge.enabled is true, but controller.enabled is false. Surge runs in the controller: enable both or neither.
 {{- end }}
 {{- if and $v.surge.enabled $v.surge.pods (not (include "usher.registersResponders" .)) }}
-surge.pods is {{ $v.surge.pods | quote }}, but nobody registers responders by policies. Set registration.pods.policies to true, with "register-responders" among webhook.mutations; or surge.pods to "", and have pods declare surge.usher.dev/replace.
+surge.pods is {{ $v.surge.pods | quote }}, but policies are disabled. Set registration.pods.policies to true and keep "register-responders" in webhook.mutations. Or set surge.pods to "" and declare surge.usher.dev/replace on the pods.
 {{- end }}
 {{- if and $v.metrics.serviceMonitor.enabled (not $v.metrics.service) }}
-metrics.serviceMonitor.enabled needs the Service that it names. Set metrics.service to true.
+metrics.serviceMonitor.enabled requires the metrics Service. Set metrics.service to true.
 {{- end }}
 {{- if and $v.registration.pods.policies (not $v.registration.pods.enabled) }}
-registration.pods.policies is true, but registration.pods.enabled is false: policies would add responders that nobody judges. Set both to true.
+registration.pods.policies is true, but registration.pods.enabled is false, so added responders would not be validated. Set both to true.
 {{- end }}
 {{- if and $v.registration.pods.enabled (eq $v.registration.pods.failurePolicy "Fail") (lt (int $v.replicas) 2) }}
-registration.pods.failurePolicy is "Fail" with {{ int $v.replicas }} replica: while it is away, {{ ternary "no pod of the cluster" "no pod that declares responders" $v.registration.pods.policies }} could be created. Set replicas to 2 or more, or the policy to "Ignore".
+registration.pods.failurePolicy is "Fail" with {{ int $v.replicas }} replica: while it is down, {{ ternary "no pod of the cluster" "no pod that declares responders" $v.registration.pods.policies }} could be created. Set replicas to 2 or more, or the policy to "Ignore".
 {{- end }}
 {{- end -}}

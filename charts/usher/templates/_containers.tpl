@@ -1,4 +1,4 @@
-{{/* The containers: one for each part of the program. */}}
+{{/* One container per component ("part"): webhook, controller and certs. */}}
 
 {{- define "usher.image" -}}
 {{- $image := .Values.image -}}
@@ -7,7 +7,7 @@
 {{- if $image.digest }}@{{ $image.digest }}{{ else }}:{{ default .Chart.AppVersion $image.tag }}{{ end -}}
 {{- end -}}
 
-{{/* Names of Secrets with credentials for the registry, as a YAML list; parent charts have plain names. */}}
+{{/* Image pull Secrets as a YAML list. Parent charts may pass plain names. */}}
 {{- define "usher.pullSecrets" -}}
 {{- $secrets := default list .Values.image.pullSecrets -}}
 {{- range .Values.global.imagePullSecrets -}}
@@ -16,7 +16,7 @@
 {{ toYaml (uniq $secrets) }}
 {{- end -}}
 
-{{/* Where each part tells of its health, as a YAML list: the part, and the name and number of its port. */}}
+{{/* The health port of each component, as a YAML list. */}}
 {{- define "usher.healthPorts" -}}
 {{- $v := .Values -}}
 - {part: webhook, name: webhook-health, port: {{ int $v.webhook.healthPort }}}
@@ -28,32 +28,33 @@
 {{- end }}
 {{- end -}}
 
-{{/* A probe, from its path, the name of the port, and timings, of which the last count. */}}
+{{/* An HTTP probe. Takes (list path portName timings...); later timings override earlier ones. */}}
 {{- define "usher.probe" -}}
 {{- include "usher.merged" (append (slice . 2) (dict "httpGet" (dict "path" (index . 0) "port" (index . 1)))) -}}
 {{- end -}}
 
-{{/* What all containers have in common, those that only test as well. */}}
+{{/* Fields shared by all containers, including the test pod's. Takes (list root envVar...). */}}
 {{- define "usher.anyContainer" -}}
-image: {{ include "usher.image" . | quote }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
-{{- with .Values.securityContext }}
+{{- $root := first . -}}
+image: {{ include "usher.image" $root | quote }}
+imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+{{- with $root.Values.securityContext }}
 securityContext:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with .Values.extraEnv }}
+{{- with concat (rest .) (default list $root.Values.extraEnv) }}
 env:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
 
-{{/* Whether a part runs beside the webhook, from a list of root and part. A pod is out of service while one of
-     its containers does not run, so that such a part is started again inside of its own. */}}
+{{/* Not empty if a component is a sidecar of the webhook. Takes (list root part). A stopped
+     container makes the whole pod unready, so `usher supervise` restarts sidecars in place. */}}
 {{- define "usher.isBeside" -}}
 {{- if and (eq (first .).Values.topology "sidecar") (ne (last .) "webhook") }}true{{ end -}}
 {{- end -}}
 
-{{/* The container of a part, from a list of root and part. */}}
+{{/* The container of a component. Takes (list root part). */}}
 {{- define "usher.container" -}}
 {{- $root := first . -}}
 {{- $part := last . -}}
@@ -62,15 +63,20 @@ env:
 {{- $isBeside := include "usher.isBeside" . -}}
 {{- $startup := list "/livez" -}}
 {{- if eq $part "certs" -}}
-{{- /* Ready: the pair is there. Where the Secret was lost and no webhook is left, that takes --wait
-       and some seconds: a restart before would begin it anew. */ -}}
+{{- /* The agent is ready once the key pair exists. If the Secret and all webhook pods were lost,
+     that takes a little over --wait, and a restart would reset the wait. */ -}}
 {{- $waiting := divf (include "usher.seconds" $own.wait | int) (dig "periodSeconds" 10 (default dict $v.probes.startup)) | ceil | int -}}
 {{- $startup = list "/readyz" (dict "failureThreshold" (add 30 $waiting)) -}}
 {{- end -}}
 {{- $health := dict -}}
 {{- range include "usher.healthPorts" $root | fromYamlArray }}{{ if eq .part $part }}{{ $health = . }}{{ end }}{{ end -}}
+{{- $env := list -}}
+{{- if and (eq $part "webhook") $v.registration.gate.secret -}}
+{{- $key := dict "name" (printf "%s-gate" (include "usher.fullname" $root)) "key" "secret" -}}
+{{- $env = list (dict "name" "USHER_GATE_SECRET" "valueFrom" (dict "secretKeyRef" $key)) -}}
+{{- end -}}
 name: {{ $part }}
-{{ include "usher.anyContainer" $root }}
+{{ include "usher.anyContainer" (prepend $env $root) }}
 args:
   {{- if $isBeside }}
   - supervise
@@ -91,7 +97,7 @@ startupProbe:
   {{- include "usher.probe" (concat (list (first $startup) $health.name $v.probes.startup) (rest $startup)) | nindent 2 }}
 {{- end }}
 {{- if eq $part "webhook" }}
-# Of the webhook alone: who leads, and how certificates are, is no matter of endpoints.
+# Only the webhook decides readiness. Leadership and certificate renewal do not affect it.
 readinessProbe:
   {{- include "usher.probe" (list "/readyz" $health.name $v.probes.readiness) | nindent 2 }}
 {{- end }}
@@ -106,6 +112,7 @@ resources:
 {{- $mounts := default list $v.extraVolumeMounts -}}
 {{- if eq $part "webhook" }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs" "readOnly" true) }}{{ end -}}
 {{- if and (eq $part "certs") (eq $v.topology "sidecar") }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs") }}{{ end -}}
+{{- if and (eq $part "webhook") $v.webhook.clientCAConfigMap }}{{ $mounts = append $mounts (dict "name" "usher-client-ca" "mountPath" "/client-ca" "readOnly" true) }}{{ end -}}
 {{- with $mounts }}
 volumeMounts:
   {{- toYaml . | nindent 2 }}

@@ -1,7 +1,7 @@
-{{/* Names, labels, and the metadata that is made of them. */}}
+{{/* Object names, labels and metadata. */}}
 
-{{/* The name of almost everything. Short enough for "-metrics" and the like behind it (63). It begins
-     with a letter, as names of Services must: some call their releases after a date. */}}
+{{/* Prefix of object names. It leaves room for suffixes within 63 characters, and starts with
+     a letter, as Service names must, even if the release name starts with a digit. */}}
 {{- define "usher.fullname" -}}
 {{- $name := default .Chart.Name .Values.nameOverride -}}
 {{- $full := printf "%s-%s" .Release.Name $name -}}
@@ -13,15 +13,15 @@
 {{- default $full .Values.fullnameOverride | trunc 50 | trimSuffix "-" -}}
 {{- end -}}
 
-{{/* Several maps as one, in YAML; of keys that several have, the last counts. */}}
+{{/* Shallow merge of a list of maps, as YAML. Later maps win. */}}
 {{- define "usher.merged" -}}
 {{- $all := dict -}}
 {{- range . }}{{ range $key, $value := . }}{{ $_ := set $all $key $value }}{{ end }}{{ end -}}
 {{ toYaml $all }}
 {{- end -}}
 
-{{/* By what the pods of a workload are selected, from a list of root and workload. The webhook's has
-     no suffix, whatever runs beside it: the selector of a Deployment can't change. */}}
+{{/* Pod selector of a workload. Takes (list root workload). The webhook's selector is the same
+     in both topologies, because a Deployment's selector is immutable. */}}
 {{- define "usher.selectorLabels" -}}
 {{- $root := first . -}}
 {{- $name := default $root.Chart.Name $root.Values.nameOverride | trunc 52 | trimSuffix "-" -}}
@@ -29,13 +29,13 @@ app.kubernetes.io/name: {{ printf "%s%s" $name (last .).suffix | quote }}
 app.kubernetes.io/instance: {{ $root.Release.Name | quote }}
 {{- end -}}
 
-{{/* By what all pods of the release are selected, and no others. */}}
+{{/* Selector for the pods of all workloads. */}}
 {{- define "usher.podLabels" -}}
 app.kubernetes.io/part-of: usher
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
-{{/* What every object is labelled with. */}}
+{{/* Labels of every object. */}}
 {{- define "usher.ownLabels" -}}
 app.kubernetes.io/part-of: usher
 app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
@@ -43,9 +43,8 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | quote }}
 {{- end -}}
 
-{{/* The metadata of an object. `.root` is the root. If need be, `.suffix` is what its name ends with or
-     `.name` the whole of it, `.labels` and `.annotations` are more of these, and `.clusterWide` says that
-     it has no namespace. */}}
+{{/* Object metadata. Takes a dict with `root` and, optionally, `suffix` or `name`, `labels`,
+     `annotations` and `clusterWide`. */}}
 {{- define "usher.metadata" -}}
 {{- $selector := include "usher.selectorLabels" (list .root (dict "suffix" "")) | fromYaml -}}
 metadata:
@@ -61,7 +60,7 @@ metadata:
   {{- end }}
 {{- end -}}
 
-{{/* By what the pod of `helm test` is selected: not by what Service and Deployments select by. */}}
+{{/* Labels of the `helm test` pod. They must not match the Service or a Deployment. */}}
 {{- define "usher.testLabels" -}}
 app.kubernetes.io/name: {{ include "usher.fullname" . }}-test
 {{- end -}}

@@ -1,4 +1,4 @@
-{{/* How Usher is registered with API servers. */}}
+{{/* Shared parts of the webhook configurations. */}}
 
 {{/* Not empty if policies register responders for pods. */}}
 {{- define "usher.registersResponders" -}}
@@ -10,7 +10,7 @@
 {{- $name := include "usher.fullname" . -}}
 {{- $names := list $name (printf "%s-withdrawals" $name) (printf "%s-policies" $name) -}}
 {{- if .Values.registration.pods.enabled }}{{ $names = append $names (printf "%s-pods" $name) }}{{ end -}}
-{{- if ne .Values.gate "off" }}{{ $names = append $names (printf "%s-gate" $name) }}{{ end -}}
+{{- range include "usher.gateWebhooks" . | fromYamlArray }}{{ $names = append $names (print $name .suffix) }}{{ end -}}
 {{ toYaml $names }}
 {{- end -}}
 
@@ -23,15 +23,15 @@
 {{ toYaml $names }}
 {{- end -}}
 
-{{/* Head of a configuration, from a list of root, kind, and what its name ends with. What comes and
-     goes, with a value or with a version, must be an object: whoever injects a caBundle owns a part
-     of the webhook, so that one that helm takes out of a list would stay there with nothing but its
-     caBundle, and be refused. */}}
+{{/* Header of a webhook configuration. Takes (list root kind suffix). Each optional webhook
+     needs its own configuration: the caBundle injector co-owns the list entry, so an entry
+     that Helm removes would remain with only its caBundle, which is invalid. */}}
 {{- define "usher.configuration" -}}
 {{- $root := first . -}}
-{{- $annotations := deepCopy (default dict $root.Values.registration.annotations) -}}
+{{- /* Stops AKS from editing namespaceSelector, which would conflict with server-side apply. */ -}}
+{{- $annotations := mergeOverwrite (dict "admissions.enforcer/disabled" "true") (default dict $root.Values.registration.annotations) -}}
 {{- if eq $root.Values.certificates.source "cert-manager" -}}
-{{- /* Its injector goes by this. */ -}}
+{{- /* Read by cert-manager's CA injector. */ -}}
 {{- $_ := set $annotations "cert-manager.io/inject-ca-from" (printf "%s/%s" $root.Release.Namespace (include "usher.fullname" $root)) -}}
 {{- end -}}
 apiVersion: admissionregistration.k8s.io/v1
@@ -39,8 +39,8 @@ kind: {{ index . 1 }}WebhookConfiguration
 {{ include "usher.metadata" (dict "root" $root "suffix" (last .) "annotations" $annotations "clusterWide" true) }}
 {{- end -}}
 
-{{/* Where API servers find the path `.path`: by the Service, or by a URL. A caBundle only where nobody
-     but you looks after it. */}}
+{{/* The clientConfig for `.path`, by Service or URL. It has a caBundle only if the user gave
+     one. */}}
 {{- define "usher.clientConfig" -}}
 {{- $v := .root.Values -}}
 {{- if $v.webhook.url -}}
@@ -57,7 +57,7 @@ caBundle: {{ b64enc . }}
 {{- end }}
 {{- end -}}
 
-{{/* What every webhook of a configuration has in common; `.at` are its values. */}}
+{{/* Fields shared by all webhooks. `.at` holds the webhook's values. */}}
 {{- define "usher.webhook" -}}
 admissionReviewVersions: [v1]
 sideEffects: {{ default "None" .sideEffects }}
@@ -71,7 +71,7 @@ objectSelector:
 {{- end }}
 {{- end -}}
 
-{{/* Skips what the controller writes: it judges that by the same rules before it sends it. */}}
+{{/* Skips the controller's writes. It validates them with the same rules before sending them. */}}
 {{- define "usher.notByController" -}}
 {{- if .Values.controller.enabled }}
 - name: not-by-usher-controller
@@ -79,10 +79,9 @@ objectSelector:
 {{- end }}
 {{- end -}}
 
-{{/* Skips what Kubernetes does to objects that have lost their owner or their namespace: it deletes
-     them, and takes owner references and finalizers away before. These are the names of
-     rules/callers.py. kube-controller-manager may also be the controller of Evictions, which is
-     judged: what it creates, and what it writes into a status. */}}
+{{/* Skips garbage collection and namespace deletion, which remove owner references, finalizers
+     and objects. The user names match rules/callers.py. kube-controller-manager may also run
+     the upstream controller, so its creates and status updates are still validated. */}}
 {{- define "usher.notByCollectors" -}}
 - name: not-by-collectors
   expression: >-
@@ -101,9 +100,8 @@ objectSelector:
 && oldObject.?spec.?intent.orValue("") != "Withdrawn")
 {{- end -}}
 
-{{/* What a pod declares about its responders is new: in the pod itself, or in the template that a
-     workload makes its pods from. An absent list is compared as such: most pods have none, and
-     nobody is asked about them, least of all when kubelets write their status. */}}
+{{/* Matches writes that add or change the responders of a pod or pod template. Other writes,
+     such as kubelet status updates, never reach the webhook. */}}
 {{- define "usher.declaresResponders" -}}
 - name: declares-responders
   expression: >-
@@ -113,11 +111,18 @@ objectSelector:
     ].exists(declared, declared[0] != declared[1])
 {{- end -}}
 
-{{/* Pods of these namespaces are nobody's business here: a webhook that its own pods wait for. The
-     second of the list is the selector of the values. */}}
+{{/* Namespaces whose pods never wait for Usher, so that it cannot block its own recovery. */}}
+{{- define "usher.excludedNamespaces" -}}
+{{ toYaml (uniq (list "kube-system" .Release.Namespace)) }}
+{{- end -}}
+
+{{/* A namespaceSelector without those namespaces. Takes (list root selector kind suffix), where
+     kind and suffix identify the webhook configuration. */}}
 {{- define "usher.podNamespaces" -}}
-{{- $own := dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" (uniq (list "kube-system" (first .).Release.Namespace)) -}}
-{{- $selector := deepCopy (default dict (last .)) -}}
-{{- $_ := set $selector "matchExpressions" (prepend (default list $selector.matchExpressions) $own) -}}
+{{- $excluded := include "usher.excludedNamespaces" (first .) | fromYamlArray -}}
+{{- $own := dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" $excluded -}}
+{{- $selector := deepCopy (default dict (index . 1)) -}}
+{{- $aks := include "usher.aksExpressions" (prepend (slice . 2) (first .)) | fromYamlArray -}}
+{{- $_ := set $selector "matchExpressions" (concat (list $own) (default list $selector.matchExpressions) $aks | uniq) -}}
 {{ toYaml $selector }}
 {{- end -}}

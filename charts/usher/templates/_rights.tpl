@@ -1,17 +1,17 @@
-{{/* What the values make the program do, and no more: rules for each of its parts, in the whole cluster
-     and in the release's namespace. */}}
+{{/* RBAC rules of each component, cluster-wide and in the release namespace. Each rule is
+     granted only when a feature needs it. `make kustomize` generates docs/rbac.md from them. */}}
 
 {{- define "usher.webhookClusterRules" -}}
 {{- $enforce := .Values.enforce -}}
 {{- $mutations := .Values.webhook.mutations -}}
 {{- if or (ne (index $enforce "requester-identity") "off") (ne (index $enforce "eviction-right") "off") (ne (index $enforce "responder-identity") "off") }}
-# Guards of identity ask who may do what.
+# The identity guards check the caller's permissions.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
 {{- end }}
 {{- if or (ne (index $enforce "target-truth") "off") (ne (index $enforce "target-pair") "off") (ne (index $enforce "target-exists") "off") (ne (index $enforce "eviction-right") "off") }}
-# Guards look pods up, by the name of a target, and by its UID if that is another pod's.
+# Guards look up a target by name, and by UID if the name belongs to another pod.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list]
@@ -30,7 +30,7 @@
   resources: [responderpolicies, clusterresponderpolicies]
   verbs: [list]
 {{- if eq .Values.mode "auto" }}
-# Who serves the API shows in how the API server answers; there is no Eviction of that name.
+# Detects CRD or native mode from the error response. No such Eviction exists.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictions]
   resourceNames: [usher-probe]
@@ -39,7 +39,7 @@
 {{- end }}
 {{- $gate := include "usher.gate" . }}
 {{- if ne $gate "off" }}
-# The gate follows evictions, and looks at the pods that somebody evicts, of a drained node at once.
+# The gate watches evictions and reads the pods being evicted, a node at a time in a drain.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictions, evictionrequests]
   verbs: [list, watch]
@@ -51,7 +51,7 @@
   verbs: [create]
 {{- end }}
 {{- if eq $gate "hold" }}
-# It asks for their eviction, and notes whether their node is cordoned.
+# The gate creates EvictionRequests and checks whether the pod's node is cordoned.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequests]
   verbs: [create, patch]
@@ -59,7 +59,7 @@
   resources: [nodes]
   verbs: [get]
 {{- if ne (include "usher.accountOf" (list . "webhook")) (include "usher.accountOf" (list . "controller")) }}
-# The webhook is asked about these writes, and asks in turn who may make them.
+# The gate's own writes go through the identity guards, which check these permissions.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequesters]
   resourceNames: [gate.usher.dev/eviction]
@@ -110,7 +110,7 @@
   verbs: [get]
 {{- end }}
 {{- if .Values.controller.gatePatience }}
-# What drains don't call for any more is withdrawn, the sooner if the pod's node is not cordoned any more.
+# Withdraws the requests of abandoned drains, sooner if the node was uncordoned.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequests]
   verbs: [patch]
@@ -125,7 +125,7 @@
   verbs: [get, list, watch]
 {{- end }}
 {{- if $asks }}
-# No right to the requester's name or to pods/eviction: the webhook is not asked about these writes.
+# Needs no requester name or pods/eviction permission: the controller's writes skip the webhook.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequests]
   verbs: [create, patch]
@@ -137,7 +137,7 @@
 {{- end }}
 {{- $surge := .Values.surge }}
 {{- if $surge.enabled }}
-# One replica more for a while, and the pod that is to go marked as the first one.
+# Surge adds a replica, then marks the old pod so that the scale-down removes it.
 - apiGroups: [apps]
   resources: [deployments, replicasets]
   verbs: [get]
@@ -153,7 +153,7 @@
   verbs: [list, update]
 {{- end }}
 {{- end }}
-# The policy by which pods get the responder of surge; it goes when that is turned off.
+# The policy that assigns the surge responder. It is deleted when surge is disabled.
 {{- if and $surge.enabled $surge.pods }}
 - apiGroups: [usher.dev]
   resources: [clusterresponderpolicies]
@@ -176,7 +176,7 @@
 {{- end -}}
 
 {{- define "usher.certsClusterRules" -}}
-# The agent writes caBundle. Without "create" it can't bring back a configuration that was deleted.
+# The agent injects caBundle. Without "create", it cannot restore a deleted configuration.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
   resourceNames: [{{ include "usher.validatingNames" . | fromYamlArray | join ", " }}]
@@ -193,7 +193,7 @@
 {{- end -}}
 
 {{- define "usher.controllerNamespacedRules" -}}
-# The Lease of the controllers. "create" can't be restricted to a name.
+# Leader election. RBAC cannot restrict "create" to a name.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [create]
@@ -201,7 +201,7 @@
   resources: [leases]
   resourceNames: [{{ include "usher.fullname" . }}-controller]
   verbs: [get, update]
-# The numbers of replicas that are to be restored, also after surge is turned off.
+# Replica counts to restore, even after surge is disabled.
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [{{ include "usher.fullname" . }}-controller-surge]
@@ -214,7 +214,7 @@
 {{- end -}}
 
 {{- define "usher.certsNamespacedRules" -}}
-# The Secret of CA and serving certificate.
+# The Secret with the CA and the serving certificate.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [create]
@@ -224,7 +224,7 @@
   verbs: [get, update]
 {{- end -}}
 
-{{/* The rules of all parts of a workload, from a list of root, workload and "Cluster" or "Namespaced". */}}
+{{/* Rules of all components of a workload. Takes (list root workload "Cluster"|"Namespaced"). */}}
 {{- define "usher.rules" -}}
 {{- range (index . 1).parts }}
 {{ include (printf "usher.%s%sRules" . (last $)) (first $) | trim }}

@@ -1,7 +1,7 @@
-{{/* Which Deployments there are, what runs in each, and as whom. */}}
+{{/* The Deployments, their components and their ServiceAccounts. */}}
 
-{{/* A YAML list. Each has the `parts` that run in it, its number of `replicas`, and the `suffix` of all
-     its names: Deployment, ServiceAccount, roles, disruption budget. */}}
+{{/* The workloads, as a YAML list. Each has `parts` (its components), `replicas`, and the
+     `suffix` of its Deployment, ServiceAccount, roles and PDB. */}}
 {{- define "usher.workloads" -}}
 {{- $v := .Values -}}
 {{- $parts := list "webhook" -}}
@@ -17,13 +17,13 @@
 {{- end -}}
 {{- end -}}
 
-{{/* The ServiceAccount of a workload, from a list of root and workload. */}}
+{{/* The ServiceAccount of a workload. Takes (list root workload). */}}
 {{- define "usher.serviceAccountName" -}}
 {{- $root := first . -}}
 {{- printf "%s%s" (default (include "usher.fullname" $root) $root.Values.serviceAccount.name) (last .).suffix -}}
 {{- end -}}
 
-{{/* The ServiceAccount that a part runs as, from a list of root and part. */}}
+{{/* The ServiceAccount of a component. Takes (list root part). */}}
 {{- define "usher.accountOf" -}}
 {{- $root := first . -}}
 {{- $part := last . -}}
@@ -32,32 +32,41 @@
 {{- end -}}
 {{- end -}}
 
-{{/* The name by which API servers know a ServiceAccount, from a list of root and account. */}}
+{{/* The user name of a ServiceAccount. Takes (list root account). */}}
 {{- define "usher.user" -}}
 system:serviceaccount:{{ (first .).Release.Namespace }}:{{ last . }}
 {{- end -}}
 
-{{/* As whom the controller writes. */}}
+{{/* The controller's user name. */}}
 {{- define "usher.controllerUser" -}}
 {{- include "usher.user" (list . (include "usher.accountOf" (list . "controller"))) -}}
 {{- end -}}
 
-{{/* All users that are this release's, as a YAML list. */}}
+{{/* The user names of all workloads, as a YAML list. */}}
 {{- define "usher.users" -}}
 {{- range include "usher.workloads" . | fromYamlArray }}
 - {{ include "usher.user" (list $ (include "usher.serviceAccountName" (list $ .))) | quote }}
 {{- end }}
 {{- end -}}
 
-{{/* How a rollout goes: none goes before another one is ready. Where pods take ports of their node
-     (the context is true), there is no room for another one. */}}
+{{/* The user's Deployment strategy, merged with the default. Takes (list strategy hostNetwork).
+     By default a new pod is ready before an old one stops, but host ports leave no room for it. */}}
 {{- define "usher.strategy" -}}
+{{- $given := default dict (first .) -}}
+{{- if eq (toString $given.type) "Recreate" -}}
+type: Recreate
+{{- else -}}
+{{- $default := ternary (dict "maxUnavailable" 1 "maxSurge" 0) (dict "maxUnavailable" 0 "maxSurge" 1) (last .) -}}
+{{- $merged := include "usher.merged" (list $default $given.rollingUpdate) | fromYaml -}}
+{{- /* Kubernetes rejects two zeros. Let it default the field that the user did not set. */ -}}
+{{- $bothZero := empty (without (values $merged | toStrings) "0" "0%") -}}
 type: RollingUpdate
-rollingUpdate: {{ ternary "{maxUnavailable: 1, maxSurge: 0}" "{maxUnavailable: 0, maxSurge: 1}" (eq . true) }}
+rollingUpdate: {{ ternary $given.rollingUpdate $merged $bothZero | toJson }}
+{{- end -}}
 {{- end -}}
 
-{{/* Where the webhook reads its pair: written by the agent beside it, or out of the Secret, without
-     the key of the CA. */}}
+{{/* The volume with the webhook's key pair: written by the sidecar agent, or mounted from the
+     Secret without the CA key. */}}
 {{- define "usher.certsVolume" -}}
 name: certs
 {{- if and (eq .Values.certificates.source "own") (eq .Values.topology "sidecar") }}

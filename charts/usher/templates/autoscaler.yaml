@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.autoscaling }}
 {{- if $at.enabled }}
 apiVersion: autoscaling/v2

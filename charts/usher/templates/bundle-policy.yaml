@@ -1,6 +1,7 @@
+{{- include "usher.resolveValues" . -}}
 {{- if and .Values.rbac.onlyBundles (eq .Values.certificates.source "own") }}
-# RBAC lets the agent patch webhook configurations as a whole, or not at all. Whoever can patch them at will
-# can have every object of the cluster sent anywhere, and change it. This leaves caBundle.
+# RBAC cannot limit a patch to one field, and control of a webhook configuration allows reading and
+# changing any object that is written. This policy limits Usher to caBundle.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 {{ include "usher.metadata" (dict "root" . "suffix" "-only-bundles" "clusterWide" true) }}
@@ -16,7 +17,7 @@ spec:
     - name: by-usher
       expression: {{ printf "request.userInfo.username in %s" (include "usher.users" . | fromYamlArray | toJson) | quote }}
   variables:
-    # Untyped: the two kinds have not quite the same fields.
+    # dyn(), because the two kinds have different fields.
     - name: before
       expression: dyn(oldObject).?webhooks.orValue([])
     - name: after

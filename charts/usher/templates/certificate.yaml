@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- if eq .Values.certificates.source "cert-manager" }}
 {{- $name := include "usher.fullname" . }}
 {{- $at := .Values.certificates.certManager }}
@@ -14,7 +15,7 @@ kind: Issuer
 spec:
   selfSigned: {}
 ---
-# A CA between the two: a renewed certificate is trusted before caBundle is written.
+# A long-lived CA, so that a renewed certificate is trusted without a caBundle update.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 {{ include "usher.metadata" (dict "root" . "suffix" "-ca") }}

@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- if .Values.crds.enabled }}
 {{- range $path, $content := .Files.Glob "files/crds/*.yaml" }}
 {{- if not (and (eq $.Values.mode "native") (hasSuffix ".lifecycle.k8s.io.yaml" $path)) }}

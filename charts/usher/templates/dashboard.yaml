@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.metrics.dashboard }}
 {{- if $at.enabled }}
 apiVersion: v1

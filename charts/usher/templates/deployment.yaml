@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- $v := .Values }}
 {{- $isOwn := eq $v.certificates.source "own" }}
 {{- $isSidecar := eq $v.topology "sidecar" }}
@@ -14,7 +15,7 @@ spec:
   {{- end }}
   revisionHistoryLimit: {{ int $v.revisionHistoryLimit }}
   strategy:
-    {{- toYaml (default (include "usher.strategy" (and $isWebhook $v.hostNetwork) | fromYaml) $v.strategy) | nindent 4 }}
+    {{- include "usher.strategy" (list $v.strategy (and $isWebhook $v.hostNetwork)) | fromYaml | toYaml | nindent 4 }}
   selector:
     matchLabels:
       {{- $selector | nindent 6 }}
@@ -30,10 +31,13 @@ spec:
         ) | nindent 8 }}
       annotations:
         {{- include "usher.merged" (list (dict "kubectl.kubernetes.io/default-container" (first .parts)) $v.podAnnotations) | nindent 8 }}
+        {{- if and $isWebhook $v.registration.gate.secret }}
+        checksum/gate-secret: {{ sha256sum $v.registration.gate.secret | quote }}
+        {{- end }}
     spec:
       serviceAccountName: {{ include "usher.serviceAccountName" (list $ .) | quote }}
       automountServiceAccountToken: true
-      # A Service called usher would set USHER_PORT, which is what --port is called in the environment.
+      # A Service named usher would set USHER_PORT, which Usher reads as --port.
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
       {{- with include "usher.pullSecrets" $ | fromYamlArray }}
@@ -58,7 +62,7 @@ spec:
       {{- end }}
       {{- if and $isSidecar $isOwn }}
       initContainers:
-        # Runs beside the others for the life of the pod; they start when there is a certificate.
+        # A native sidecar. The other containers start once it has a certificate.
         - restartPolicy: Always
           {{- include "usher.container" (list $ "certs") | nindent 10 }}
       {{- end }}
@@ -68,6 +72,9 @@ spec:
         {{- end }}
       {{- $volumes := default list $v.extraVolumes }}
       {{- if $isWebhook }}{{ $volumes = prepend $volumes (include "usher.certsVolume" $ | fromYaml) }}{{ end }}
+      {{- if and $isWebhook $v.webhook.clientCAConfigMap }}
+      {{- $volumes = append $volumes (dict "name" "usher-client-ca" "configMap" (dict "name" $v.webhook.clientCAConfigMap)) }}
+      {{- end }}
       {{- with $volumes }}
       volumes:
         {{- toYaml . | nindent 8 }}

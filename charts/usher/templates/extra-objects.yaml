@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (ternary . (toYaml .) (kindIs "string" .)) $ }}

@@ -1,6 +1,7 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.flowSchema }}
 {{- if $at.enabled }}
-# Guards that deny ask API servers, and have a few seconds for it.
+# Usher's lookups must finish within the webhook timeout.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 {{ include "usher.metadata" (dict "root" . "clusterWide" true) }}

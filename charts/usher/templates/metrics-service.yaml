@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- if .Values.metrics.service }}
 apiVersion: v1
 kind: Service
@@ -5,13 +6,13 @@ kind: Service
 spec:
   type: ClusterIP
   clusterIP: None
-  # What is not ready has most to tell.
+  # Metrics of unready pods help with diagnosis.
   publishNotReadyAddresses: true
   selector:
     {{- include "usher.podLabels" . | nindent 4 }}
   ports:
-    # Kubernetes before 1.33 does not find ports of sidecars by name. Where each part has pods of its own, a
-    # number would find them all.
+    # Kubernetes before 1.33 cannot resolve named ports of native sidecars. Topology "separate"
+    # needs names, because a number would match every pod.
     {{- $isSidecar := eq .Values.topology "sidecar" }}
     {{- range include "usher.healthPorts" . | fromYamlArray }}
     - {name: {{ .name }}, port: {{ .port }}, targetPort: {{ ternary .port .name $isSidecar }}, protocol: TCP}

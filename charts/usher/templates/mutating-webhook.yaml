@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.registration.mutating }}
 {{- $pods := .Values.registration.pods }}
 {{- if $at.enabled }}
@@ -41,7 +42,7 @@ webhooks:
     failurePolicy: {{ include "usher.failurePolicy" (list . $pods.failurePolicy) }}
     reinvocationPolicy: IfNeeded
     namespaceSelector:
-      {{- include "usher.podNamespaces" (list . $pods.namespaceSelector) | nindent 6 }}
+      {{- include "usher.podNamespaces" (list . $pods.namespaceSelector "Mutating" "-pods") | nindent 6 }}
     {{- with $pods.matchConditions }}
     matchConditions:
       {{- toYaml . | nindent 6 }}

@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- if .Values.networkPolicy.enabled }}
 {{- $at := .Values.networkPolicy }}
 apiVersion: networking.k8s.io/v1
@@ -9,8 +10,8 @@ spec:
       {{- include "usher.podLabels" . | nindent 6 }}
   policyTypes: [Ingress, Egress]
   ingress:
-    # API servers, and the pod of `helm test`. Ports are numbers: not every network finds those of sidecars
-    # by name.
+    # API servers and the `helm test` pod. Some network plugins cannot resolve named ports of
+    # sidecars, so ports are numbers.
     - ports:
         - {port: {{ int .Values.webhook.port }}, protocol: TCP}
       {{- with $at.webhookFrom }}
@@ -20,7 +21,7 @@ spec:
             matchLabels:
               {{- include "usher.testLabels" $ | nindent 14 }}
       {{- end }}
-    # Prometheus. Kubelets probe from the pod's node, which is always let in.
+    # Prometheus. Kubelet probes come from the node and are always allowed.
     - ports:
         {{- range include "usher.healthPorts" . | fromYamlArray }}
         - {port: {{ .port }}, protocol: TCP}

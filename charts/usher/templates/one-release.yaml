@@ -1,5 +1,6 @@
-# Two controllers would fight, and each webhook refuse what the other's controller writes. So that
-# Helm refuses a second release, each has this object, which there can only be one of.
+{{- include "usher.resolveValues" . -}}
+# The fixed name makes Helm reject a second release. Two controllers would conflict, and each
+# webhook would deny the other controller's writes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 {{ include "usher.metadata" (dict "root" . "name" "usher.dev:one-release-in-a-cluster" "clusterWide" true) }}

@@ -1,6 +1,7 @@
+{{- include "usher.resolveValues" . -}}
 {{- if .Values.podDisruptionBudget.enabled }}
 {{- range include "usher.workloads" . | fromYamlArray }}
-{{- /* One of a single pod would protect nothing, or keep its node from being drained. */}}
+{{- /* A PDB for a single pod would either do nothing or block drains. */}}
 {{- if gt (int .replicas) 1 }}
 ---
 apiVersion: policy/v1

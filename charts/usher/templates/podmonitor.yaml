@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.metrics.podMonitor }}
 {{- if $at.enabled }}
 apiVersion: monitoring.coreos.com/v1
@@ -8,7 +9,7 @@ spec:
     matchLabels:
       {{- include "usher.podLabels" . | nindent 6 }}
   podMetricsEndpoints:
-    {{- /* The alerts and the dashboard know the job by the name that the Service would give it. */}}
+    {{- /* The alerts and the dashboard expect the job name that the ServiceMonitor sets. */}}
     {{- $job := dict "targetLabel" "job" "replacement" (printf "%s-metrics" (include "usher.fullname" .)) }}
     {{- range include "usher.healthPorts" . | fromYamlArray }}
     - {{ include "usher.merged" (list (dict "path" "/metrics") $at.endpoint (dict "port" .name "relabelings" (prepend (default list $at.endpoint.relabelings) $job))) | nindent 6 | trim }}

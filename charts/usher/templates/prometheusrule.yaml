@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.metrics.prometheusRule }}
 {{- if $at.enabled }}
 {{- $own := printf `namespace="%s",job="%s-metrics"` .Release.Namespace (include "usher.fullname" .) }}

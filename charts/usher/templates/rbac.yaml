@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- if .Values.rbac.create }}
 {{- range $workload := include "usher.workloads" . | fromYamlArray }}
 {{- range $scope, $kind := dict "Cluster" "ClusterRole" "Namespaced" "Role" }}

@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- if .Values.reports.enabled }}
 {{- $name := printf "%s-reports" (include "usher.fullname" .) }}
 {{- $labels := dict "app.kubernetes.io/name" $name }}
@@ -31,7 +32,7 @@ spec:
           {{- end }}
           containers:
             - name: audit
-              {{- include "usher.anyContainer" . | nindent 14 }}
+              {{- include "usher.anyContainer" (list .) | nindent 14 }}
               args:
                 - audit
                 - --report
@@ -79,7 +80,7 @@ rules:
   - apiGroups: [batch]
     resources: [cronjobs, jobs]
     verbs: [list]
-  # Reports are written where a cluster has them.
+  # The job writes whichever report kind the cluster serves.
   - apiGroups: [openreports.io]
     resources: [reports, clusterreports]
     verbs: [list, create, patch, delete]

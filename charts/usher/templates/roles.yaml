@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- if .Values.roles.enabled }}
 {{- $name := include "usher.fullname" . }}
 {{- $roles := .Values.roles }}
@@ -31,15 +32,15 @@ rules:
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionrequests]
     verbs: [create, list, patch, watch]
-  # Guards ask for these two: to speak in that name, and to evict the pod.
+  # The identity guards check these two permissions. --withdraw also uses the gate's name.
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionrequesters]
-    resourceNames: [drain.usher.dev/node]
+    resourceNames: [drain.usher.dev/node, gate.usher.dev/eviction]
     verbs: [request]
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
-  # Whether a controller leads.
+  # To check that a controller is the leader.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [{{ $name }}-controller]

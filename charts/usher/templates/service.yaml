@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 apiVersion: v1
 kind: Service
 {{ include "usher.metadata" (dict "root" . "annotations" .Values.service.annotations) }}

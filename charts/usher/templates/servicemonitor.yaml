@@ -1,3 +1,4 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.metrics.serviceMonitor }}
 {{- if $at.enabled }}
 apiVersion: monitoring.coreos.com/v1

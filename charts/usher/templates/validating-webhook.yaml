@@ -1,7 +1,7 @@
+{{- include "usher.resolveValues" . -}}
 {{- $at := .Values.registration.validating }}
 {{- $withdrawals := .Values.registration.withdrawals }}
 {{- $pods := .Values.registration.pods }}
-{{- $gate := .Values.registration.gate }}
 {{ include "usher.configuration" (list . "Validating" "") }}
 webhooks:
   - name: validate.usher.dev
@@ -16,7 +16,7 @@ webhooks:
       {{- . | nindent 6 }}
       {{- end }}
       {{- include "usher.notByCollectors" . | nindent 6 }}
-      # These are for the webhook of withdrawals, below.
+      # Withdrawals have their own webhook, below.
       - name: not-a-withdrawal
         expression: >-
           request.resource.resource != "evictionrequests" || request.operation != "UPDATE" ||
@@ -41,7 +41,7 @@ webhooks:
         resources: [evictions]
         scope: Namespaced
 ---
-# Policies that are broken do nothing, so that they may come before the webhook does.
+# Fails open, so that policies can be applied before Usher is ready. Invalid ones have no effect.
 {{ include "usher.configuration" (list . "Validating" "-policies") }}
 webhooks:
   - name: policies.validate.usher.dev
@@ -58,7 +58,7 @@ webhooks:
         resources: [responderpolicies, clusterresponderpolicies]
         scope: "*"
 ---
-# What stops an eviction: whoever judges that must not be in its way while it is away.
+# Has its own failurePolicy, so that evictions can be withdrawn while Usher is unavailable.
 {{ include "usher.configuration" (list . "Validating" "-withdrawals") }}
 webhooks:
   - name: withdrawals.validate.usher.dev
@@ -94,7 +94,7 @@ webhooks:
     {{- include "usher.webhook" (dict "root" . "at" (merge (dict "timeoutSeconds" $at.timeoutSeconds) $pods) "path" "/validate") | nindent 4 }}
     failurePolicy: {{ include "usher.failurePolicy" (list . $pods.failurePolicy) }}
     namespaceSelector:
-      {{- include "usher.podNamespaces" (list . $pods.namespaceSelector) | nindent 6 }}
+      {{- include "usher.podNamespaces" (list . $pods.namespaceSelector "Validating" "-pods") | nindent 6 }}
     matchConditions:
       {{- include "usher.declaresResponders" . | nindent 6 }}
       {{- with $pods.matchConditions }}
@@ -106,7 +106,7 @@ webhooks:
         operations: [CREATE, UPDATE]
         resources: [pods, podtemplates, replicationcontrollers]
         scope: Namespaced
-      # By which annotations can be changed as well.
+      # A status update can change annotations too.
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [UPDATE]
@@ -121,31 +121,5 @@ webhooks:
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [cronjobs, jobs]
-        scope: Namespaced
-{{- end }}
-{{- if ne .Values.gate "off" }}
----
-# Who evicts a pod waits for its responders. What it writes, a request for the eviction, a dry run does not.
-{{ include "usher.configuration" (list . "Validating" "-gate") }}
-webhooks:
-  - name: gate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" $gate "path" "/gate" "sideEffects" "NoneOnDryRun") | nindent 4 }}
-    failurePolicy: {{ include "usher.failurePolicy" (list . $gate.failurePolicy) }}
-    namespaceSelector:
-      {{- include "usher.podNamespaces" (list . $gate.namespaceSelector) | nindent 6 }}
-    {{- if or .Values.controller.enabled $gate.matchConditions }}
-    matchConditions:
-      {{- with include "usher.notByController" . | trim }}
-      {{- . | nindent 6 }}
-      {{- end }}
-      {{- with $gate.matchConditions }}
-      {{- toYaml . | nindent 6 }}
-      {{- end }}
-    {{- end }}
-    rules:
-      - apiGroups: [""]
-        apiVersions: [v1]
-        operations: [CREATE]
-        resources: [pods/eviction]
         scope: Namespaced
 {{- end }}

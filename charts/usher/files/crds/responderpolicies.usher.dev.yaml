@@ -130,6 +130,88 @@ spec:
                 description: What is registered for these pods when they are created, within the 10 places
                   that a pod has. A responder that the pod names itself, or a policy before this one,
                   stays as it is.
+              wait:
+                type: object
+                description: Delays the eviction of the selected pods with Usher's built-in wait responder.
+                required:
+                - atMost
+                properties:
+                  atMost:
+                    type: string
+                    description: Longest wait, such as 4h, counted from the start of the responder's turn.
+                      The cluster's administrator can set a lower limit. Required.
+                  while:
+                    type: object
+                    description: Hold the pod while its current labels match; {} holds it until it ends.
+                    properties:
+                      matchLabels:
+                        type: object
+                        additionalProperties:
+                          type: string
+                        description: Labels that must have exactly these values.
+                      matchExpressions:
+                        type: array
+                        items:
+                          type: object
+                          description: One condition on one label.
+                          required:
+                          - key
+                          - operator
+                          properties:
+                            key:
+                              type: string
+                              description: The label.
+                            operator:
+                              type: string
+                              enum:
+                              - In
+                              - NotIn
+                              - Exists
+                              - DoesNotExist
+                              description: In and NotIn compare with values, Exists and DoesNotExist ask
+                                for the label itself. NotIn holds where the label is missing, too.
+                            values:
+                              type: array
+                              items:
+                                type: string
+                              x-kubernetes-list-type: atomic
+                              description: What to compare with; none for Exists and DoesNotExist.
+                        x-kubernetes-list-type: atomic
+                        description: Conditions of other kinds.
+                    x-kubernetes-map-type: atomic
+                  minAge:
+                    type: string
+                    description: Hold the pod until it is this old, such as 30m.
+                  windows:
+                    type: array
+                    items:
+                      type: object
+                      description: A recurring period in which pods may be evicted.
+                      required:
+                      - from
+                      - for
+                      properties:
+                        days:
+                          type: array
+                          items:
+                            type: string
+                          maxItems: 7
+                          x-kubernetes-list-type: atomic
+                          description: 'Days on which the window opens: Mon, Tue, Wed, Thu, Fri, Sat or
+                            Sun. Defaults to every day.'
+                        from:
+                          type: string
+                          description: Local time at which the window opens, such as 02:00. Required.
+                        for:
+                          type: string
+                          description: Elapsed time for which the window stays open, such as 3h; at most
+                            168h. Required.
+                        timeZone:
+                          type: string
+                          description: IANA time zone, such as Europe/Berlin. Defaults to UTC.
+                    maxItems: 20
+                    x-kubernetes-list-type: atomic
+                    description: Hold the pod until one of these maintenance windows is open.
           status:
             type: object
             description: What has become of the policy. Written by the controller.

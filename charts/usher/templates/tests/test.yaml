@@ -1,7 +1,7 @@
+{{- include "usher.resolveValues" . -}}
 {{- $name := include "usher.fullname" . }}
 {{- $own := eq .Values.certificates.source "own" }}
-# Calls the webhook by its Service as an API server does, and looks at certificates and caBundles. It
-# changes nothing.
+# Connects to the webhook through its Service and checks certificates and caBundles. Read-only.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -28,7 +28,7 @@ spec:
   {{- end }}
   containers:
     - name: inspect
-      {{- include "usher.anyContainer" . | nindent 6 }}
+      {{- include "usher.anyContainer" (list .) | nindent 6 }}
       args:
         - certs
         - inspect
