@@ -1,8 +1,8 @@
-"""How to reach the API server and as whom: read from files, and again when they have changed.
+"""Load the API server's address and credentials, and reload them when their files change.
 
-A kubeconfig is read by kubernetes_asyncio, which knows exec plug-ins, OpenID Connect and the rest.
-The library is imported only then: its models take 35 MiB and 0.4 s of CPU. What a pod has are two
-variables and two files, see "Accessing the Kubernetes API from a Pod" in Kubernetes' documentation.
+kubernetes-asyncio is imported only for kubeconfigs, because its models take 35 MiB and 0.4 s of CPU
+time. A pod needs only two variables and two files; see "Accessing the Kubernetes API from a Pod" in
+the Kubernetes documentation.
 """
 
 import asyncio
@@ -11,10 +11,9 @@ import ssl
 from collections.abc import Mapping
 from pathlib import Path
 from time import monotonic
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
-import aiohttp
 import structlog
 
 from cluster.connections import Trust, context_of
@@ -28,30 +27,33 @@ from cluster.kubeconfig import (
     settings_of,
 )
 from cluster.proxies import environment_proxy
+from rules.texts import is_control
 
 _log = structlog.get_logger()
 
-_LOOK_SECONDS: Final = 60.0
-"""How often files are looked at. Kubelets take about as long until a change gets into a pod."""
+_RELOAD_SECONDS: Final = 60.0
+"""How often files are checked for changes. The kubelet updates mounted files about as often."""
 
 
 class Access(NamedTuple):
-    """What requests need to get there, and to be let in."""
+    """The address, credentials and TLS settings for a request."""
 
     server: str
     """The API server's URL, without a slash at its end."""
     authorization: str
-    """The header of that name; ``""`` if a certificate says who asks."""
+    """The Authorization header, or "" if there is none."""
     context: ssl.SSLContext | None
     """For TLS; None if the URL is plain HTTP."""
     server_name: str | None
-    """Whom the API server's certificate has to name, if not the host of the URL."""
+    """The name expected in the server's certificate, if it is not the host in the URL."""
     proxy: str | None
-    """URL of a proxy on the way."""
+    """The URL of an HTTP proxy."""
+    impersonation: tuple[tuple[str, str], ...] = ()
+    """The Impersonate-* headers."""
 
 
-class _Read(NamedTuple):
-    """What was read. ``files``: path → content, None if there was none."""
+class _Loaded(NamedTuple):
+    """A loaded configuration. ``files`` has the content of each source file, to detect changes."""
 
     server: str
     authorization: str
@@ -59,71 +61,78 @@ class _Read(NamedTuple):
     server_name: str | None
     proxy: str | None
     files: Mapping[Path, bytes | None]
+    user: Settings
 
 
 class Configuration:
-    """The present :class:`Access`. It looks at its files once a minute, and when it is told to."""
+    """Keeps :class:`Access` current, checking its files once a minute and on demand."""
 
     def __init__(self, kubeconfig: Kubeconfig | None) -> None:
-        """``kubeconfig`` None means the service account of the pod around us."""
-        self._kubeconfig = kubeconfig
+        """Use ``kubeconfig``, or the pod's service account if it is None."""
+        self._kubeconfig = kubeconfig or Kubeconfig((), "")
         self._lock = asyncio.Lock()
         self._access: Access
-        self._read: _Read | None = None
-        self._look_at = 0.0
-        self._complaint = ""
+        self._loaded: _Loaded | None = None
+        self._next_check = 0.0
+        self._last_error = ""
 
     async def load(self) -> Access:
-        """Read everything anew. Raises ConfigurationError; what was known stays as it was."""
+        """Reload everything. On ConfigurationError the previous credentials stay in use."""
         try:
-            if self._kubeconfig is None:
-                read = _of_pod(os.environ)
+            if not self._kubeconfig.files:
+                read = _load_in_cluster(os.environ)
             else:
-                read = await _of_kubeconfig(self._kubeconfig)
+                read = await _load_kubeconfig(self._kubeconfig)
             context = self._context_of(read)
-        except (OSError, ValueError) as error:  # of files, TLS, and how they are written
+        except (OSError, ValueError) as error:  # unreadable files, or invalid PEM or base64
             raise ConfigurationError(f"no usable configuration: {error}") from None
         proxy = read.proxy or environment_proxy(read.server, os.environ)
         _check_proxy(proxy)
-        self._access = Access(read.server, read.authorization, context, read.server_name, proxy)
-        self._read = read
-        self._look_at = monotonic() + _LOOK_SECONDS
+        impersonation = self._kubeconfig.impersonation.headers(read.user)
+        for header, value in (("Authorization", read.authorization), *impersonation):
+            if any(map(is_control, value)):
+                raise ConfigurationError(f"the {header} header would contain a control character")
+        self._access = Access(
+            read.server, read.authorization, context, read.server_name, proxy, impersonation
+        )
+        self._loaded = read
+        self._next_check = monotonic() + _RELOAD_SECONDS
         return self._access
 
-    def _context_of(self, read: _Read) -> ssl.SSLContext | None:
+    def _context_of(self, read: _Loaded) -> ssl.SSLContext | None:
         if not read.server.startswith("https:"):
             return None
-        if self._read is not None and self._access.context and self._read.trust == read.trust:
-            return self._access.context  # its connections can be used further
+        if self._loaded is not None and self._access.context and self._loaded.trust == read.trust:
+            return self._access.context  # Keep the pooled connections.
         return context_of(read.trust)
 
     async def access(self) -> Access:
-        """What is known, a minute old at most. Only the first time raises ConfigurationError."""
-        if self._read is None:
+        """Return credentials at most a minute old. The first load can raise ConfigurationError."""
+        if self._loaded is None:
             return await self.load()
-        if monotonic() >= self._look_at:
-            self._look_at = monotonic() + _LOOK_SECONDS
-            if contents_of(self._read.files) != self._read.files:
+        if monotonic() >= self._next_check:
+            self._next_check = monotonic() + _RELOAD_SECONDS
+            if contents_of(self._loaded.files) != self._loaded.files:
                 async with self._lock:
                     await self._load_if_usable()
         return self._access
 
     async def _load_if_usable(self) -> None:
-        """A file may be caught while it is written; what was read before may do for longer."""
-        complaint = ""
+        """Reload, but keep the old credentials on failure: a file may be half written."""
+        message = ""
         try:
             await self.load()
-            _log.info("the credentials have been read again")
+            _log.info("reloaded the credentials")
         except ConfigurationError as error:
-            complaint = str(error)
-            if complaint != self._complaint:
-                _log.warning("changed credentials can't be used", error=complaint)
-        self._complaint = complaint
+            message = str(error)
+            if message != self._last_error:
+                _log.warning("cannot load the changed credentials", error=message)
+        self._last_error = message
 
     async def renew(self, used: Access) -> bool:
-        """Read everything anew, as ``used`` did not do; whether there is anything new.
+        """Reload after ``used`` was rejected, and return whether anything changed.
 
-        Raises ConfigurationError. Whoever comes while another one reads takes what that one gets.
+        Concurrent callers share one reload. Raises ConfigurationError.
         """
         async with self._lock:
             if self._access is not used:
@@ -132,7 +141,7 @@ class Configuration:
 
 
 def _check_proxy(url: str | None) -> None:
-    """Raise ConfigurationError for what aiohttp can't use. Its password is nobody's business."""
+    """Reject a proxy that aiohttp cannot use, without printing a password in its URL."""
     if url is None:
         return
     try:
@@ -147,51 +156,55 @@ def _check_proxy(url: str | None) -> None:
         )
 
 
-# --- of a pod -----------------------------------------------------------------------------------
+# --- in-cluster ---------------------------------------------------------------------------------
 
 
-def _of_pod(environment: Mapping[str, str]) -> _Read:
+def _load_in_cluster(environment: Mapping[str, str]) -> _Loaded:
     host = environment.get(IN_POD)
     port = environment.get("KUBERNETES_SERVICE_PORT")
     if not host or not port:
         raise ConfigurationError("no usable configuration: the program does not run in a pod")
     token, authorities = SERVICE_ACCOUNT / "token", SERVICE_ACCOUNT / "ca.crt"
     files = {path: path.read_bytes() for path in (token, authorities)}
-    return _Read(
+    return _Loaded(
         server=f"https://{f'[{host}]' if ':' in host else host}:{port}",
-        authorization=f"Bearer {_filled(token, files[token]).strip()}",
-        trust=Trust(_filled(authorities, files[authorities])),
+        authorization=f"Bearer {_nonempty_text(token, files[token]).strip()}",
+        trust=Trust(_nonempty_text(authorities, files[authorities])),
         server_name=None,
         proxy=None,
         files=files,
+        user={},
     )
 
 
-def _filled(path: Path, content: bytes) -> str:
-    """``content`` as text, without the comments in other languages that files of CAs may have."""
+def _nonempty_text(path: Path, content: bytes) -> str:
+    """Decode a token or PEM file, dropping the non-ASCII comments that CA bundles can have."""
     if not content.strip():
         raise ConfigurationError(f"no usable configuration: {path} is empty")
     return content.decode("ascii", "ignore")
 
 
-# --- of a kubeconfig ----------------------------------------------------------------------------
+# --- kubeconfig ---------------------------------------------------------------------------------
 
 
-async def _of_kubeconfig(kubeconfig: Kubeconfig) -> _Read:
-    # Before the library reads others: what changes meanwhile has to be seen as a change.
+async def _load_kubeconfig(kubeconfig: Kubeconfig) -> _Loaded:
+    from cluster.credentials.loader import load_context  # noqa: PLC0415 - see the module docstring
+
+    # Read these first, so that a change during loading is detected later.
     own = contents_of(kubeconfig.files)
     settings = settings_of(own, kubeconfig.context)
-    tokens = [user["user"].get("tokenFile") for user in settings["users"]]
-    own |= contents_of(Path(file) for file in tokens if file)
-    found = await _load(settings)
+    user = settings["users"][0]["user"]
+    if "tokenFile" in user:
+        own |= contents_of([Path(user["tokenFile"])])
+    found = await load_context(settings, kubeconfig.files)
     chain = [Path(path) for path in (found.cert_file, found.key_file) if path]
     named = [Path(found.ssl_ca_cert)] if found.ssl_ca_cert else []
     others = contents_of([*named, *chain])
-    return _Read(
+    return _Loaded(
         server=found.host,
         authorization=found.api_key.get("BearerToken", ""),
         trust=Trust(
-            _filled(named[0], others[named[0]] or b"") if named else None,
+            _nonempty_text(named[0], others[named[0]] or b"") if named else None,
             found.verify_ssl,
             found.cert_file,
             found.key_file,
@@ -200,24 +213,5 @@ async def _of_kubeconfig(kubeconfig: Kubeconfig) -> _Read:
         server_name=found.tls_server_name,
         proxy=found.proxy,
         files=own | others,
+        user=user,
     )
-
-
-async def _load(settings: Settings) -> Any:
-    """The library's configuration: paths of files, also of what stands in the kubeconfig itself."""
-    from kubernetes_asyncio import client, config  # noqa: PLC0415 - see above
-
-    found = client.Configuration()
-    try:
-        await config.load_kube_config_from_dict(settings, client_configuration=found)
-    # It reads a kubeconfig as it comes, and stumbles over what is not as it should be.
-    except (
-        config.ConfigException,
-        aiohttp.ClientError,
-        AssertionError,
-        AttributeError,
-        TypeError,
-    ) as error:
-        words = str(error) or type(error).__name__
-        raise ConfigurationError(f"no usable configuration: {words}") from None
-    return found

@@ -1,26 +1,29 @@
-"""Which kubeconfig counts, and what the chosen context of it says: as for kubectl.
+"""Find and merge kubeconfig files, and select a context, as kubectl does.
 
-The files are that of ``--kubeconfig``, else those of the variable KUBECONFIG, else
-``~/.kube/config``. Several are merged: of what has a name, the first file that has it counts.
-Source: "Organizing Cluster Access Using kubeconfig Files" in Kubernetes' documentation.
+The order is ``--kubeconfig``, then the files in KUBECONFIG, then ``~/.kube/config``. When several
+files define the same name, the first wins. Source: "Organizing Cluster Access Using kubeconfig
+Files" in the Kubernetes documentation.
 """
 
 import os
 from collections.abc import Iterable, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
+from urllib.parse import quote
 
-import yaml
+from cluster.files.content import FileError, read_file
+from rules.texts import printable
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
-"""Where a kubelet puts token, CA and namespace of a pod, and replaces them."""
+"""Where the kubelet mounts and rotates a pod's token, CA and namespace."""
 IN_POD: Final = "KUBERNETES_SERVICE_HOST"
 """An environment variable that kubelets set in every container."""
 DEFAULT_NAMESPACE: Final = "default"
 _KINDS: Final = {"contexts": "context", "clusters": "cluster", "users": "user"}
-"""The lists of a kubeconfig → what each of their items has beside its name."""
-_FILES: Final = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
-"""What names files, from the folder of the kubeconfig on."""
+"""The lists in a kubeconfig, and the key that holds the content of each entry."""
+_PATH_FIELDS: Final = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
+"""Fields that hold a path, relative to the kubeconfig's directory."""
 
 Settings = dict[str, Any]
 
@@ -29,28 +32,58 @@ class ConfigurationError(Exception):
     """There is no usable configuration; the message says what is wrong."""
 
 
-class Kubeconfig(NamedTuple):
-    """One context of one or several files.
+class Impersonation(NamedTuple):
+    """The values of ``--as``, ``--as-group`` and ``--as-uid``."""
 
-    It is chosen when a program starts and stays: ``kubectl config use-context`` in another window
-    must not send anybody to another cluster.
+    user: str = ""
+    groups: tuple[str, ...] = ()
+    uid: str = ""
+
+    def headers(self, configured: Settings) -> tuple[tuple[str, str], ...]:
+        """Build the HTTP headers. Each flag overrides its field of the ``configured`` user.
+
+        Raises ConfigurationError.
+        """
+        user = self.user or configured.get("as", "")
+        uid = self.uid or configured.get("as-uid", "")
+        details = [("Impersonate-Uid", uid)] if uid else []
+        details += (
+            ("Impersonate-Group", each) for each in self.groups or configured.get("as-groups", ())
+        )
+        for key, values in configured.get("as-user-extra", {}).items():
+            details += ((f"Impersonate-Extra-{quote(key, safe='')}", each) for each in values)
+        if details and not user:
+            raise ConfigurationError(
+                "impersonating a group, UID or extra field needs a user (--as)"
+            )
+        if user.isspace():  # HTTP would trim it to nothing, which means no impersonation.
+            raise ConfigurationError("the user to impersonate is blank")
+        return (("Impersonate-User", user), *details) if user else ()
+
+
+class Kubeconfig(NamedTuple):
+    """The selected context and the files that define it.
+
+    The context is fixed at startup, so ``kubectl config use-context`` in another terminal cannot
+    redirect a running command to another cluster.
     """
 
     files: tuple[Path, ...]
+    """Empty for the service account of the current pod."""
     context: str
     namespace: str = DEFAULT_NAMESPACE
-    """Where a command looks that is told no namespace."""
+    """The default namespace for commands."""
+    impersonation: Impersonation = Impersonation()
 
 
 def find_kubeconfig(
     named: Path | None, context: str, environment: Mapping[str, str]
 ) -> Kubeconfig | None:
-    """What kubectl would take; None where there is nothing but the service account of a pod.
+    """Select the context that kubectl would use, or None for the pod's service account.
 
-    ``named`` and ``context`` are what the user asks for; ``""`` is the current one. Raises
-    ConfigurationError, whose message names a way out.
+    ``named`` and ``context`` are the values of the flags, if given. Raises ConfigurationError.
     """
-    files = (named,) if named else _usual_files(environment)
+    files = (named,) if named else _default_files(environment)
     if named and not named.exists():
         raise ConfigurationError(f"{named}: there is no such kubeconfig")
     lists, current = _merged(contents_of(files))
@@ -66,24 +99,28 @@ def find_kubeconfig(
     if chosen not in contexts:
         wrong = f"there is no context '{chosen}'" if chosen else "there is no current-context"
         names = f"with --context: {', '.join(contexts)}" if contexts else "in another --kubeconfig"
-        raise ConfigurationError(f"{where}: {wrong}. Choose one {names}.")
+        raise ConfigurationError(printable(f"{where}: {wrong}. Choose one {names}."))
     return Kubeconfig(files, chosen, contexts[chosen].get("namespace") or DEFAULT_NAMESPACE)
 
 
 def context_names(named: Path | None, environment: Mapping[str, str]) -> list[str]:
     """The contexts among which :func:`find_kubeconfig` chooses. Raises ConfigurationError."""
-    lists, _ = _merged(contents_of((named,) if named else _usual_files(environment)))
+    lists, _ = _merged(contents_of((named,) if named else _default_files(environment)))
     return list(lists["contexts"])
 
 
-def _usual_files(environment: Mapping[str, str]) -> tuple[Path, ...]:
+def _default_files(environment: Mapping[str, str]) -> tuple[Path, ...]:
     if named := environment.get("KUBECONFIG"):
         return tuple(Path(file) for file in named.split(os.pathsep) if file)
-    return (Path(environment.get("HOME", "/"), ".kube", "config"),)
+    # Windows has up to three home folders. client-go takes the first that has a kubeconfig.
+    drive = environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", "")
+    homes = [*filter(None, (environment.get("HOME"), drive, environment.get("USERPROFILE")))]
+    files = [Path(home, ".kube", "config") for home in homes or ["/"]]
+    return (next(filter(os.path.exists, files), files[0]),)
 
 
 def own_namespace() -> str:
-    """The namespace of the pod around us; "" where there is none."""
+    """Return the namespace of the current pod, or "" outside a pod."""
     try:
         return (SERVICE_ACCOUNT / "namespace").read_text().strip()
     except OSError:
@@ -91,62 +128,86 @@ def own_namespace() -> str:
 
 
 def contents_of(files: Iterable[Path]) -> dict[Path, bytes | None]:
-    """What is in ``files``, None for one that is not there. Raises ConfigurationError."""
+    """Read ``files``, with None for each that does not exist. Raises ConfigurationError."""
     try:
-        return {file: file.read_bytes() if file.is_file() else None for file in files}
+        return {file: _content_of(file) for file in files}
+    except FileError as error:
+        raise ConfigurationError(str(error)) from None
     except OSError as error:
         raise ConfigurationError(f"{error.filename}: {error.strerror}") from None
 
 
-def settings_of(contents: Mapping[Path, bytes | None], context: str) -> Settings:
-    """A kubeconfig with nothing but ``context``, whose files have whole paths.
+def _content_of(file: Path) -> bytes | None:
+    if file.is_file():
+        return read_file(file)
+    return _read_pipe(file) if file.exists() else None
 
-    Raises ConfigurationError.
-    """
+
+@cache
+def _read_pipe(file: Path) -> bytes:
+    """Read a pipe, such as ``<(command)``, and remember it: it can be read only once."""
+    return read_file(file)
+
+
+def settings_of(contents: Mapping[Path, bytes | None], context: str) -> Settings:
+    """Build a kubeconfig with only ``context`` and absolute paths. Raises ConfigurationError."""
     lists, _ = _merged(contents)
     if context not in lists["contexts"]:
-        raise ConfigurationError(f"the context '{context}' is gone")
+        raise ConfigurationError(f"the context {context!r} no longer exists")
     chosen = lists["contexts"][context]
     return {
         "current-context": context,
         "contexts": [{"name": context, "context": {"cluster": context, "user": context}}],
-        "clusters": [{"name": context, "cluster": _named(lists["clusters"], chosen, "cluster")}],
-        "users": [{"name": context, "user": _named(lists["users"], chosen, "user")}],
+        "clusters": [
+            {"name": context, "cluster": _referenced(lists["clusters"], chosen, "cluster")}
+        ],
+        "users": [{"name": context, "user": _referenced(lists["users"], chosen, "user")}],
     }
 
 
-def _named(items: Mapping[str, Settings], context: Settings, kind: str) -> Settings:
-    """The cluster or the user that ``context`` names; who names no user is nobody."""
+def _referenced(items: Mapping[str, Settings], context: Settings, kind: str) -> Settings:
+    """Return the cluster or user of ``context``. A context without a user is anonymous."""
     name = context.get(kind, "")
     if kind == "user" and not name:
         return {}
     if name not in items:
-        raise ConfigurationError(f"the context names a {kind} that is not there: '{name}'")
+        raise ConfigurationError(f"the context names a {kind} that does not exist: {name!r}")
     return items[name]
 
 
 def _merged(contents: Mapping[Path, bytes | None]) -> tuple[dict[str, dict[str, Settings]], str]:
-    """What the lists have, by name, and the current context; "" for none."""
+    """Return the merged entries by list and name, and the current context or ""."""
     lists: dict[str, dict[str, Settings]] = {name: {} for name in _KINDS}
     current = ""
     for file, content in contents.items():
-        try:
-            found = yaml.safe_load(content or b"") or {}
-            current = current or found.get("current-context") or ""
-            for name, kind in _KINDS.items():
-                for item in found.get(name) or ():
-                    lists[name].setdefault(item["name"], _placed(item.get(kind) or {}, file.parent))
-        except (AttributeError, KeyError, TypeError, ValueError, yaml.YAMLError) as error:
-            raise ConfigurationError(f"{file}: must be a kubeconfig: {error!r}") from None
+        found = _parse(file, content) if content else {}
+        current = current or found.get("current-context", "")
+        for name, kind in _KINDS.items():
+            for item in found.get(name, ()):
+                lists[name].setdefault(
+                    item["name"], _with_absolute_paths(item.get(kind, {}), file.parent)
+                )
     return lists, current
 
 
-def _placed(values: Settings, folder: Path) -> Settings:
-    """``values`` of a cluster or a user with the whole paths of the files that they name."""
-    placed: Settings = {
-        name: str(folder.absolute() / values[name]) for name in _FILES if values.get(name)
+def _parse(file: Path, content: bytes) -> Settings:
+    """Validate a kubeconfig, and return the fields that are set."""
+    from cluster.credentials.schema import KubeconfigFile  # noqa: PLC0415 - unused in pods
+    from cluster.files.models import load_model  # noqa: PLC0415
+
+    try:
+        parsed = load_model(KubeconfigFile, str(file), content, lenient=True)
+    except FileError as error:
+        raise ConfigurationError(f"invalid kubeconfig: {error}") from None
+    return parsed.model_dump(by_alias=True, exclude_defaults=True)
+
+
+def _with_absolute_paths(values: Settings, folder: Path) -> Settings:
+    """Resolve the relative paths of a cluster or user against ``folder``."""
+    absolute: Settings = {
+        name: str(folder.absolute() / values[name]) for name in _PATH_FIELDS if values.get(name)
     }
     command = (values.get("exec") or {}).get("command", "")
-    if os.sep in command:  # else it is looked for in PATH
-        placed["exec"] = {**values["exec"], "command": str(folder.absolute() / command)}
-    return values | placed
+    if os.sep in command:  # A bare name is looked up in PATH.
+        absolute["exec"] = {**values["exec"], "command": str(folder.absolute() / command)}
+    return values | absolute

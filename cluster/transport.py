@@ -170,7 +170,7 @@ class Transport:
         self._compare_clocks(response.headers.get("Date", ""), asked)
         return response
 
-    def _headers(self, access: Access, request: Request) -> dict[str, str]:
+    def _headers(self, access: Access, request: Request) -> list[tuple[str, str]]:
         headers = {
             "Accept": request.accept,
             "Content-Type": request.content_type,
@@ -178,7 +178,7 @@ class Transport:
         }
         if access.authorization:
             headers["Authorization"] = access.authorization
-        return headers
+        return [*headers.items(), *access.impersonation]
 
     @property
     def silent_seconds(self) -> float:

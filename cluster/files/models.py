@@ -25,15 +25,20 @@ _MESSAGES: Final = {
 """Replacements for pydantic's messages that speak of Python types, by error type."""
 
 
-def load_model(model: type[ModelT], name: str, data: bytes, *, as_text: bool = False) -> ModelT:
-    """Parse and validate the content of the file ``name``. Raises FileError with all errors."""
+def load_model(
+    model: type[ModelT], name: str, data: bytes, *, as_text: bool = False, lenient: bool = False
+) -> ModelT:
+    """Parse and validate the content of the file ``name``. Raises FileError with all errors.
+
+    ``as_text`` passes every scalar as a string. ``lenient`` tolerates YAML tags and duplicate keys.
+    """
     document = read_document(name, data, as_text=as_text)
     try:
         result = model.model_validate(document.value)
     except ValidationError as error:
         found = validation_problems(model, document, error)
         raise file_error(name, [*document.problems, *found]) from None
-    if document.problems:
+    if document.problems and not lenient:
         raise file_error(name, document.problems)
     return result
 

@@ -130,7 +130,7 @@ def client(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> C
 @pytest.fixture
 def curious(monkeypatch: pytest.MonkeyPatch) -> None:
     """A look at the files before each request, and not once a minute."""
-    monkeypatch.setattr(module, "_LOOK_SECONDS", 0.0)
+    monkeypatch.setattr(module, "_RELOAD_SECONDS", 0.0)
 
 
 def encoded(content: bytes) -> str:
@@ -464,7 +464,6 @@ async def test_what_a_kubeconfig_says(
 
 
 async def test_what_a_kubeconfig_says_no_more(client: Client, server: Server) -> None:
-    trusts_by_data(client, server.authority)
     client.cluster |= {"proxy-url": "http://other.example", "insecure-skip-tls-verify": True}
     client.write()
     configuration = Configuration(client.kubeconfig)

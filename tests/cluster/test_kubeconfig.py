@@ -110,10 +110,10 @@ def test_what_is_wrong_is_said_with_a_way_out(write: Write, tmp_path: Path) -> N
         (file, "", {}, "there is no current-context. Choose one with --context: x, y."),
         (file, "z", {}, "there is no context 'z'. Choose one with --context: x, y."),
         (None, "z", POD, "there is no context 'z'"),
-        (tmp_path / "broken", "", {}, "broken: must be a kubeconfig"),
-        (tmp_path / "list", "", {}, "list: must be a kubeconfig"),
-        (tmp_path / "nameless", "", {}, "nameless: must be a kubeconfig"),
-        (tmp_path, "", {}, "there is no current-context"),
+        (tmp_path / "broken", "", {}, "broken:1: must be valid YAML"),
+        (tmp_path / "list", "", {}, "list:2: must be valid YAML"),
+        (tmp_path / "nameless", "", {}, "nameless:1: contexts[0].name: is required"),
+        (tmp_path, "", {}, "Is a directory"),
     ):
         with pytest.raises(ConfigurationError) as caught:
             find_kubeconfig(named, context, environment)
@@ -122,8 +122,8 @@ def test_what_is_wrong_is_said_with_a_way_out(write: Write, tmp_path: Path) -> N
 
 def test_a_context_of_a_cluster_or_user_that_is_not_there(write: Write) -> None:
     for context, words in (
-        ({"cluster": "lost"}, "names a cluster that is not there: 'lost'"),
-        ({"user": "lost"}, "names a user that is not there: 'lost'"),
+        ({"cluster": "lost"}, "names a cluster that does not exist: 'lost'"),
+        ({"user": "lost"}, "names a user that does not exist: 'lost'"),
     ):
         file = write("config", "x", **context)
         with pytest.raises(ConfigurationError, match=words):

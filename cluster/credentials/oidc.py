@@ -1,0 +1,96 @@
+"""The ``oidc`` auth provider.
+
+kubernetes-asyncio's own refresh does not verify the issuer's certificate, and loses a rotated
+refresh token. Source: ``k8s.io/client-go/plugin/pkg/client/auth/oidc/oidc.go``.
+"""
+
+import json
+import re
+from base64 import b64decode, b64encode, urlsafe_b64decode
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Final
+from urllib.parse import quote_plus
+
+import aiohttp
+import structlog
+
+from cluster import clock
+from cluster.connections import Trust, context_of
+from cluster.files.content import read_file
+from cluster.kubeconfig import ConfigurationError, Settings
+
+_log = structlog.get_logger()
+
+_EXPIRY_MARGIN_SECONDS: Final = 10
+"""client-go's ``expiryDelta``."""
+_TIMEOUT: Final = aiohttp.ClientTimeout(total=30)
+
+
+async def id_token(config: Settings, files: Iterable[Path]) -> str:
+    """Return a valid ID token, saving refreshed tokens in ``files``. Raises ConfigurationError."""
+    token: str = config.get("id-token") or ""
+    if token and not _is_expired(token):
+        return token
+    for key in ("refresh-token", "idp-issuer-url", "client-id"):
+        if not config.get(key):
+            raise ConfigurationError(f"oidc: cannot refresh the id-token without {key}")
+    try:
+        response = await _refresh(config)
+        token = response["id_token"]
+    except (aiohttp.ClientError, TimeoutError) as error:
+        raise ConfigurationError(f"oidc: cannot refresh the id-token: {error}") from None
+    except (KeyError, TypeError):
+        raise ConfigurationError("oidc: the issuer did not return an id_token") from None
+    for file in filter(Path.is_file, files):
+        _save(file, config, {"id-token": token, "refresh-token": response.get("refresh_token")})
+    return token
+
+
+def _is_expired(token: str) -> bool:
+    try:
+        _, payload, _ = token.split(".")
+        expiry = float(json.loads(urlsafe_b64decode(payload + "==")).get("exp", "inf"))
+    except (ValueError, AttributeError, TypeError):
+        raise ConfigurationError("oidc: the id-token is not a JWT") from None
+    return expiry <= clock.now().timestamp() + _EXPIRY_MARGIN_SECONDS
+
+
+async def _refresh(config: Settings) -> Settings:
+    authority = b64decode(config.get("idp-certificate-authority-data") or "")
+    if not authority and (file := config.get("idp-certificate-authority")):
+        authority = read_file(Path(file))
+    tls = context_of(Trust(authority.decode("ascii", "ignore") or None))
+    discovery = f"{config['idp-issuer-url'].rstrip('/')}/.well-known/openid-configuration"
+    form = {"grant_type": "refresh_token", "refresh_token": config["refresh-token"]}
+    headers = {}
+    if secret := config.get("client-secret"):
+        login = f"{quote_plus(config['client-id'])}:{quote_plus(secret)}"  # RFC 6749 § 2.3.1
+        headers["Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
+    else:
+        form["client_id"] = config["client-id"]
+    async with aiohttp.ClientSession(
+        raise_for_status=True, trust_env=True, timeout=_TIMEOUT
+    ) as http:
+        async with http.get(discovery, ssl=tls) as response:
+            endpoint = (await response.json())["token_endpoint"]
+        async with http.post(endpoint, data=form, headers=headers, ssl=tls) as response:
+            return dict(await response.json())
+
+
+def _save(file: Path, old: Settings, new: Settings) -> None:
+    """Replace the tokens in the file's text, which keeps its comments and layout.
+
+    Some issuers accept a refresh token only once, so kubectl needs the new one too.
+    """
+    content = original = read_file(file)
+    for key, token in new.items():
+        if token and old.get(key):
+            field = rf"""({key}["']?:\s*)(["']?){re.escape(old[key])}\2(?![^\s,}}])"""
+            quoted = json.dumps(token).replace("\\", r"\\")
+            content = re.sub(field.encode(), rb"\1" + quoted.encode(), content)
+    if content != original:
+        try:
+            file.write_bytes(content)
+        except OSError as error:
+            _log.warning("cannot save the refreshed OIDC tokens", error=str(error))

@@ -1,0 +1,110 @@
+"""The kubeconfig format. Unknown fields are ignored, as in kubectl.
+
+Source: ``k8s.io/client-go/tools/clientcmd/api/v1/types.go``.
+"""
+
+from typing import Any, Literal
+
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, model_validator
+from pydantic.alias_generators import to_camel
+
+
+class _Section(BaseModel):
+    model_config = ConfigDict(
+        alias_generator=lambda name: name.replace("_", "-"), coerce_numbers_to_str=True
+    )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _drop_nulls(cls, value: Any) -> Any:
+        """Treat null as absent: kubectl itself writes ``env: null`` and ``users: null``."""
+        if isinstance(value, dict):
+            return {key: item for key, item in value.items() if item is not None}
+        return value
+
+
+class _Extension(_Section):
+    name: str
+    extension: Any = None
+
+
+class _Cluster(_Section):
+    server: str = ""
+    certificate_authority: str = ""
+    certificate_authority_data: str = ""
+    insecure_skip_tls_verify: StrictBool = False
+    tls_server_name: str = ""
+    proxy_url: str = ""
+    disable_compression: StrictBool = False
+    extensions: list[_Extension] = []
+
+
+class _Variable(_Section):
+    name: str
+    value: str = ""
+
+
+class ExecConfig(_Section):
+    """How to run a credential plugin."""
+
+    model_config = ConfigDict(alias_generator=to_camel)
+
+    api_version: str = ""
+    command: str = ""
+    args: list[str] = []
+    env: list[_Variable] = []
+    install_hint: str = ""
+    provide_cluster_info: StrictBool = False
+    interactive_mode: Literal["", "Never", "IfAvailable", "Always"] = ""
+
+
+class _AuthProvider(_Section):
+    name: str
+    config: dict[str, str | None] = {}
+
+
+class _User(_Section):
+    token: str = ""
+    token_file: str = Field(default="", alias="tokenFile")
+    username: str = ""
+    password: str = ""
+    client_certificate: str = ""
+    client_certificate_data: str = ""
+    client_key: str = ""
+    client_key_data: str = ""
+    as_user: str = Field(default="", alias="as")
+    as_uid: str = ""
+    as_groups: list[str] = []
+    as_user_extra: dict[str, list[str]] = {}
+    exec: ExecConfig | None = None
+    auth_provider: _AuthProvider | None = None
+
+
+class _Context(_Section):
+    cluster: str = ""
+    user: str = ""
+    namespace: str = ""
+
+
+class _NamedCluster(_Section):
+    name: str
+    cluster: _Cluster = _Cluster()
+
+
+class _NamedUser(_Section):
+    name: str
+    user: _User = _User()
+
+
+class _NamedContext(_Section):
+    name: str
+    context: _Context = _Context()
+
+
+class KubeconfigFile(_Section):
+    """One kubeconfig file, before it is merged with others."""
+
+    current_context: str = ""
+    clusters: list[_NamedCluster] = []
+    users: list[_NamedUser] = []
+    contexts: list[_NamedContext] = []
