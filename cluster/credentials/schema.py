@@ -3,10 +3,18 @@
 Source: ``k8s.io/client-go/tools/clientcmd/api/v1/types.go``.
 """
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, StrictBool, model_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, StrictBool, model_validator
 from pydantic.alias_generators import to_camel
+
+
+def _restore_letter(value: Any) -> Any:
+    """PyYAML writes the names y and n without quotes, and our reader takes them for booleans."""
+    return ("y" if value else "n") if isinstance(value, bool) else value
+
+
+_Name = Annotated[str, BeforeValidator(_restore_letter)]
 
 
 class _Section(BaseModel):
@@ -24,7 +32,7 @@ class _Section(BaseModel):
 
 
 class _Extension(_Section):
-    name: str
+    name: _Name
     extension: Any = None
 
 
@@ -40,7 +48,7 @@ class _Cluster(_Section):
 
 
 class _Variable(_Section):
-    name: str
+    name: _Name
     value: str = ""
 
 
@@ -59,7 +67,7 @@ class ExecConfig(_Section):
 
 
 class _AuthProvider(_Section):
-    name: str
+    name: _Name
     config: dict[str, str | None] = {}
 
 
@@ -81,30 +89,30 @@ class _User(_Section):
 
 
 class _Context(_Section):
-    cluster: str = ""
-    user: str = ""
-    namespace: str = ""
+    cluster: _Name = ""
+    user: _Name = ""
+    namespace: _Name = ""
 
 
 class _NamedCluster(_Section):
-    name: str
+    name: _Name
     cluster: _Cluster = _Cluster()
 
 
 class _NamedUser(_Section):
-    name: str
+    name: _Name
     user: _User = _User()
 
 
 class _NamedContext(_Section):
-    name: str
+    name: _Name
     context: _Context = _Context()
 
 
 class KubeconfigFile(_Section):
     """One kubeconfig file, before it is merged with others."""
 
-    current_context: str = ""
+    current_context: _Name = ""
     clusters: list[_NamedCluster] = []
     users: list[_NamedUser] = []
     contexts: list[_NamedContext] = []
