@@ -1,4 +1,4 @@
-"""Finds the controller's Lease, and pauses the controller by annotations of it."""
+"""Pause and resume the controller by annotating its Lease."""
 
 from collections.abc import Mapping, Sequence
 
@@ -13,7 +13,7 @@ from rules.times import format_time
 
 
 async def find_lease(cluster: Cluster, keys: Sequence[Key]) -> tuple[Key, Document]:
-    """The first Lease that there is. Raises InputError, and what the client raises."""
+    """Return the first of the Leases that exists. Raises InputError or ClusterFailure."""
     for key in keys:
         try:
             return key, await cluster.get(LEASES, key)
@@ -26,7 +26,10 @@ async def find_lease(cluster: Cluster, keys: Sequence[Key]) -> tuple[Key, Docume
 async def pause(
     cluster: Cluster, keys: Sequence[Key], reason: str | None
 ) -> tuple[Leadership, Leadership]:
-    """Pause it; returns how it stood and stands. ``reason`` None leaves one that is there."""
+    """Pause the controller and return its state before and after.
+
+    A ``reason`` of None keeps the stored reason.
+    """
     key, lease = await find_lease(cluster, keys)
     now = cluster.time.now()
     before = leadership_of(key, lease, now)
@@ -39,7 +42,7 @@ async def pause(
 
 
 async def resume(cluster: Cluster, keys: Sequence[Key]) -> tuple[Leadership, Leadership]:
-    """Let it go on; returns how it stood and stands."""
+    """Resume the controller and return its state before and after."""
     key, lease = await find_lease(cluster, keys)
     before = leadership_of(key, lease, cluster.time.now())
     return before, await _annotate(cluster, key, {PAUSED: None, PAUSED_TIME: None})

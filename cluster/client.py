@@ -247,8 +247,10 @@ class Cluster(Transport):
         }
         await self._send("DELETE", call, resource.path_of(key), None, body)
 
-    async def evict(self, pod: Key, uid: str) -> None:
-        """Call ``pods/<name>/eviction`` for the pod with that UID.
+    async def evict(
+        self, pod: Key, uid: str, options: Mapping[str, Any] | None = None, *, dry_run: bool = False
+    ) -> None:
+        """Call ``pods/<name>/eviction`` for the pod with that UID, with these ``deleteOptions``.
 
         Raises Busy with its causes if a PodDisruptionBudget refuses, Missing if there is no such
         pod, Conflict if it has another UID.
@@ -258,9 +260,9 @@ class Cluster(Transport):
             "apiVersion": "policy/v1",
             "kind": "Eviction",
             "metadata": {"name": pod.name, "namespace": pod.namespace},
-            "deleteOptions": {"preconditions": {"uid": uid}},
+            "deleteOptions": {**(options or {}), "preconditions": {"uid": uid}},
         }
-        await self._send("POST", call, PODS.path_of(pod, "eviction"), None, body)
+        await self._send("POST", call, PODS.path_of(pod, "eviction"), _dry(dry_run), body)
 
     # --- requests -------------------------------------------------------------------------------
 

@@ -28,6 +28,8 @@ POLICY_GROUP: Final = "usher.dev"
 POLICY_VERSION: Final = "v1alpha1"
 POLICY_API_VERSION: Final = f"{POLICY_GROUP}/{POLICY_VERSION}"
 
+SURGE_RESPONDER: Final = "surge.usher.dev/replace"
+"""The built-in responder that starts a replacement before the pod is removed."""
 WAIT_RESPONDER: Final = "wait.usher.dev/policy"
 """The built-in responder that a policy's ``wait`` registers."""
 WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")

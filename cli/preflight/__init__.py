@@ -1,1 +1,1 @@
-"""What would become of each pod if its node were drained now, and why. Pure."""
+"""Preflight checks: predict what a drain would do with each pod. No I/O."""

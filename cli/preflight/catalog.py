@@ -1,4 +1,4 @@
-"""Every reason, listed by hand in the order in which they are looked at: the only list."""
+"""The list of preflight checks, in the order in which they run."""
 
 from typing import Final
 
@@ -30,4 +30,4 @@ REASONS: Final[tuple[Reason, ...]] = (
     spent_budget.REASON,
     unheard_responders.REASON,
 )
-"""Those that end the look at a pod come first."""
+"""Checks that skip all later ones (``ends_look``) come first."""

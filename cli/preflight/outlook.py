@@ -1,4 +1,4 @@
-"""What would become of each pod if its node were drained now. Pure."""
+"""Run the preflight checks on a pod."""
 
 from collections.abc import Iterable, Iterator
 from datetime import timedelta
@@ -14,7 +14,7 @@ from rules.states import HEARTBEAT_DEADLINE, processing_order
 
 
 class NamedRemark(NamedTuple):
-    """A remark, and the reason that it comes from."""
+    """A remark with the name of the check that made it."""
 
     reason: str
     effect: Effect
@@ -22,32 +22,32 @@ class NamedRemark(NamedTuple):
 
 
 class Outlook(NamedTuple):
-    """What would become of one pod."""
+    """The preflight result for one pod."""
 
     pod: DrainedPod
     remarks: tuple[NamedRemark, ...] = ()
     responders: tuple[str, ...] = ()
     """In the order of their turns."""
     budgets: tuple[DisruptionBudget, ...] = ()
-    """Those that guard it."""
+    """The PDBs that apply to the pod's eviction."""
 
     @property
     def stays(self) -> bool:
-        """Whether the drain leaves it where it is."""
+        """Whether the drain skips the pod."""
         return self.has(Effect.LEAVE)
 
     def has(self, effect: Effect) -> bool:
-        """Whether anything about it has that effect."""
+        """Return whether any check reported ``effect``."""
         return any(remark.effect is effect for remark in self.remarks)
 
     @property
     def longest(self) -> timedelta:
-        """How long its responders hold it if all of them stay silent."""
+        """The total heartbeat timeout: how long the pod waits if no responder reports."""
         return len(self.responders) * HEARTBEAT_DEADLINE
 
 
 def outlook_of(pod: DrainedPod, surroundings: Surroundings) -> Outlook:
-    """What would become of ``pod``."""
+    """Run all preflight checks on ``pod``."""
     remarks = tuple(_remarks(pod, surroundings))
     outlook = Outlook(pod, remarks)
     if outlook.stays or pod.is_deleted:
@@ -72,9 +72,9 @@ def _remarks(pod: DrainedPod, surroundings: Surroundings) -> Iterator[NamedRemar
 
 
 def heard_responders(evictions: Iterable[Eviction]) -> frozenset[str]:
-    """The responders that have reported anything in ``evictions``.
+    """Return the responders that have sent a heartbeat or completed in ``evictions``.
 
-    The controller alone writes when a turn starts, so that this is no sign of life.
+    A start time does not count, because the controller writes it.
     """
     return frozenset(
         report.name

@@ -1,35 +1,36 @@
-"""Pods as a drain looks at them. Pure."""
+"""The pod fields that a drain reads."""
 
 from typing import Any
 
 from cluster.key import Key
 from rules.api import TERMINAL_PHASES, ApiType, Condition, OwnerReference, Pod, PodSpec
 from rules.budgets import READY, GuardedPod
+from rules.responders import declaration_of, responders_of
 from rules.states import is_true
 
 
 class Volume(ApiType):
-    """A volume of a pod, as far as it is lost with the pod."""
+    """A pod volume. Only emptyDir matters, because its data is deleted with the pod."""
 
     empty_dir: Any = None
 
 
 class DrainedSpec(PodSpec):
-    """The fields of a pod's spec that count."""
+    """The spec fields that a drain reads."""
 
     node_name: str = ""
     volumes: tuple[Volume, ...] = ()
 
 
 class DrainedStatus(ApiType):
-    """The fields of a pod's status that count."""
+    """The status fields that a drain reads."""
 
     phase: str = ""
     conditions: tuple[Condition, ...] = ()
 
 
 class DrainedPod(Pod):
-    """A pod, as the API serves it."""
+    """A pod, decoded for a drain."""
 
     spec: DrainedSpec = DrainedSpec()
     status: DrainedStatus = DrainedStatus()
@@ -41,22 +42,27 @@ class DrainedPod(Pod):
 
     @property
     def has_ended(self) -> bool:
-        """Whether its containers have ended for good."""
+        """Whether the phase is Succeeded or Failed."""
         return self.status.phase in TERMINAL_PHASES
 
     @property
     def is_deleted(self) -> bool:
-        """Whether somebody has deleted it, and it only takes its time."""
+        """Whether the pod is terminating."""
         return self.metadata.deletion_timestamp is not None
 
     @property
     def controller(self) -> OwnerReference | None:
-        """Who made it, and would replace it."""
+        """The owner that would replace the pod."""
         return next((owner for owner in self.metadata.owner_references if owner.controller), None)
 
     @property
+    def responders(self) -> tuple[str, ...]:
+        """The names of the pod's responders, in the order of their declaration."""
+        return tuple(responder.name for responder in responders_of(declaration_of(self)))
+
+    @property
     def guarded(self) -> GuardedPod:
-        """What its budgets depend on."""
+        """The fields that the PDB check reads."""
         return GuardedPod(
             self.metadata.namespace,
             self.metadata.labels,

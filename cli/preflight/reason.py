@@ -1,4 +1,4 @@
-"""What a reason is why a drain does not simply ask a pod to leave: a name, a document, a look."""
+"""The inputs and results of a preflight check. Output calls a check a "reason"."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -12,23 +12,23 @@ from rules.mutation import Mode
 
 
 class Effect(StrEnum):
-    """What a reason does to a pod, or to the drain."""
+    """How the result of a check affects the drain."""
 
     LEAVE = "leave"
-    """The pod stays where it is, and is not waited for."""
+    """The drain skips the pod."""
     WARN = "warn"
-    """The pod is asked to leave. There is something to know about it."""
+    """The drain evicts the pod and prints a warning."""
     BLOCK = "block"
-    """As things stand the pod would not get away, or not as its owner wants. A dry run ends with
-    exit code 1; a drain says so and goes on, because that may be mended while it waits."""
+    """The eviction would be blocked or would skip responders. A dry run exits with 1. A real drain
+    warns and continues, because the cause can be fixed while it waits.
+    """
     REFUSE = "refuse"
-    """The drain is refused before anything is written: the pod could not be asked, or more would be
-    lost than the flags allow."""
+    """The drain stops before it writes anything: the pod cannot be evicted, or a flag is needed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Permits:
-    """What the user accepts, by flags that kubectl drain has, too."""
+    """The risks that the user accepts, with the same flags as in kubectl drain."""
 
     ignore_daemonsets: bool = False
     delete_emptydir_data: bool = False
@@ -37,37 +37,36 @@ class Permits:
 
 @dataclass(frozen=True, slots=True)
 class Surroundings:
-    """What a look depends on besides the pod."""
+    """The flags and cluster state that the checks read."""
 
     now: datetime
     permits: Permits = field(default_factory=Permits)
     budgets: tuple[DisruptionBudget, ...] = ()
-    """All of the cluster, or of the pods' namespaces."""
+    """All PDBs of the pods' namespaces."""
     mode: Mode = Mode.AUTO
-    """Where the cluster has the API from; AUTO: that is not known."""
+    """Whether the API is native or served by CRDs; AUTO if unknown."""
     heard: frozenset[str] | None = None
-    """The responders that have ever reported anything; None: that is not known."""
+    """The responders that have reported in any stored Eviction; None if unknown."""
 
 
 class Remark(NamedTuple):
-    """What a reason has to say about one pod."""
+    """The finding of one check for one pod."""
 
     effect: Effect
     text: str
-    """What is the matter, after the pod's name, and the way out."""
+    """The problem and its remedy, worded to follow the pod's name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reason:
-    """One entry of the catalogue."""
+    """A preflight check."""
 
     name: str
     doc: str
-    """When it applies, why and source, as of a rule."""
+    """The text for ``usher explain``, in the format of a rule's docstring."""
     effects: tuple[Effect, ...]
-    """What it may do."""
+    """Every effect that the check can report."""
     look: Callable[[DrainedPod, Surroundings], Remark | None]
-    """What it has to say about a pod; None: nothing."""
+    """The check itself, which returns None if it finds nothing."""
     ends_look: bool = False
-    """Whether nothing else matters about a pod to which it applies, not even that somebody has
-    deleted it already: the pod is none that a drain could ask."""
+    """Whether a finding skips all later checks. Only these checks run on terminating pods."""

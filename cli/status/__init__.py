@@ -1,1 +1,1 @@
-"""What ``usher status`` shows: whose turn it is for which pod, and whether a controller runs."""
+"""``usher status``: what each eviction is waiting for, and whether a controller is running."""

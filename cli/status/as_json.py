@@ -1,4 +1,4 @@
-"""An overview, or a change, as JSON. All keys are always there; null means nothing. Pure."""
+"""JSON output of ``usher status``. Every key is always present, with null for no value."""
 
 from datetime import datetime
 from typing import Any
@@ -13,7 +13,7 @@ from rules.times import ZERO, format_time
 
 
 def overview_json(overview: Overview) -> dict[str, Any]:
-    """The object that ``usher status -o json`` prints."""
+    """Build the object that ``usher status -o json`` prints."""
     leadership = overview.leadership
     return {
         "now": format_time(overview.now),
@@ -24,7 +24,7 @@ def overview_json(overview: Overview) -> dict[str, Any]:
 
 
 def change_json(change: Change) -> dict[str, Any]:
-    """One line of ``usher status --watch -o json``."""
+    """Build one line of ``usher status --watch -o json``."""
     time = {"time": format_time(change.time)}
     if isinstance(change.about, Leadership):
         return time | {"controller": _leadership(change.about)}

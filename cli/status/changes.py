@@ -1,4 +1,4 @@
-"""What is new between two overviews, but for what changes by itself: ages, signs of life. Pure."""
+"""Compare two overviews, ignoring ages and heartbeats."""
 
 from collections.abc import Hashable, Iterator
 from datetime import datetime
@@ -9,39 +9,41 @@ from cli.status.overview import Overview, PodEviction
 
 
 class Change(NamedTuple):
-    """Something has happened to a pod, or to the controller."""
+    """A change to a pod's eviction or to the controller."""
 
     time: datetime
     about: PodEviction | Leadership
-    """How it is now; of a pod that is not shown any more, how it was."""
+    """The new state, or the last state of a pod that is no longer listed."""
     outcome: str = ""
-    """What has become of a pod that is not shown any more; "" for one that is."""
+    """GONE or STAYING for a pod that is no longer listed, otherwise empty."""
 
 
 GONE = "gone"
 STAYING = "staying"
-"""Nobody wants the pod gone any more."""
+"""The pod still exists, and its eviction is no longer requested."""
 
 
 def changes(before: Overview | None, after: Overview) -> Iterator[Change]:
-    """Everything that has changed; all of ``after`` if there was nothing before."""
-    led = before.leadership if before is not None else None
-    if after.leadership is not None and _leader(led) != _leader(after.leadership):
+    """Yield the differences, or everything in ``after`` if ``before`` is None."""
+    previous = before.leadership if before is not None else None
+    if after.leadership is not None and _leader_fingerprint(previous) != _leader_fingerprint(
+        after.leadership
+    ):
         yield Change(after.now, after.leadership)
     known = {each.uid: each for each in before.evictions} if before is not None else {}
     for eviction in after.evictions:
         old = known.pop(eviction.uid, None)
-        if old is None or _story(old) != _story(eviction):
+        if old is None or _pod_fingerprint(old) != _pod_fingerprint(eviction):
             yield Change(after.now, eviction)
     for eviction in known.values():
         yield Change(after.now, eviction, STAYING if eviction.uid in after.present else GONE)
 
 
-def _leader(leadership: Leadership | None) -> Hashable:
+def _leader_fingerprint(leadership: Leadership | None) -> Hashable:
     return leadership and (leadership.leader, leadership.pause, leadership.stood_down)
 
 
-def _story(eviction: PodEviction) -> Hashable:
+def _pod_fingerprint(eviction: PodEviction) -> Hashable:
     turn, refusal, failure = eviction.turn, eviction.refusal, eviction.failure
     return (
         eviction.phase,

@@ -1,4 +1,4 @@
-"""What the controller's Lease tells: who leads and is still heard, and whether it is paused."""
+"""Read the controller's leader and pause state from its Lease."""
 
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -9,21 +9,21 @@ from cluster.leader_election import Pause, instant_of, pause_of
 
 
 class Leadership(NamedTuple):
-    """How the controller stands."""
+    """The controller's state, according to its Lease."""
 
     lease: Key
     leader: str = ""
-    """The identity of the leader; "" if nobody leads."""
+    """The holder's identity; empty if there is no leader."""
     since: datetime | None = None
     heard: datetime | None = None
-    """When the last leader has renewed the Lease; None if nobody ever has."""
+    """The Lease's renewTime."""
     pause: Pause | None = None
     stood_down: str = ""
-    """Why Usher leaves the work to another controller; "" if it does not."""
+    """Why Usher leaves Evictions to the upstream controller; empty if it does not."""
 
 
 def leadership_of(key: Key, lease: Document, now: datetime) -> Leadership:
-    """What ``lease`` tells at ``now``, the API server's time. Who is silent leads no more."""
+    """Interpret ``lease`` at ``now`` (API server time). An expired Lease has no leader."""
     spec = lease.get("spec") or {}
     heard = instant_of(spec.get("renewTime"))
     duration = timedelta(seconds=spec.get("leaseDurationSeconds") or 0)

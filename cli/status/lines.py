@@ -1,4 +1,4 @@
-"""An overview as lines for a pipe: one for each pod, or one for each change. Pure."""
+"""Plain-text output for pipes: one line per pod or per change."""
 
 from collections.abc import Iterator
 
@@ -12,7 +12,7 @@ _OUTCOMES = {GONE: "gone", STAYING: "stays, nobody asks for it to go any more"}
 
 
 def overview_lines(overview: Overview) -> Iterator[str]:
-    """A line for the controller, and one for each pod."""
+    """Yield a line for the controller and one for each pod."""
     if overview.leadership is not None:
         yield f"controller: {words.leader(overview.leadership, overview.now)}"
         if pause := words.pause(overview.leadership, overview.now):
@@ -24,7 +24,7 @@ def overview_lines(overview: Overview) -> Iterator[str]:
 
 
 def change_line(change: Change) -> str:
-    """What has changed, with the time."""
+    """Format a change, with its timestamp."""
     about = change.about
     if isinstance(about, Leadership):
         text = f"controller: {words.leader(about, change.time)}"

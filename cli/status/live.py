@@ -1,4 +1,4 @@
-"""Watches what ``usher status`` shows: one watch for each kind, and a look at the Lease."""
+"""Watch the cluster state that ``usher status`` and ``usher drain`` show."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -28,13 +28,13 @@ ValueT = TypeVar("ValueT")
 PodT = TypeVar("PodT")
 
 _LEASE_SECONDS: Final = 5.0
-"""Between two looks at the Lease, which leaders renew every 2 s."""
-_ANSWER_SECONDS: Final = 0.05
-"""Between two looks whether the API server has let us watch."""
+"""The Lease polling interval. Leaders renew it every 2 s."""
+_WATCH_POLL_SECONDS: Final = 0.05
+"""How often to check whether all watches are established."""
 
 
 class Observer(Generic[PodT]):
-    """Sees pods, Evictions, EvictionRequests and the controller's Lease change."""
+    """Caches pods, Evictions, EvictionRequests and the controller's Lease."""
 
     def __init__(
         self,
@@ -47,17 +47,16 @@ class Observer(Generic[PodT]):
         pod_fields: Sequence[str] = ("",),
         pod_selector: str = "",
     ) -> None:
-        """``leases``: where the controller's may be; the first one that there is counts.
+        """Create the informers. The first of ``leases`` that exists is the controller's.
 
-        More may be known of pods than is shown, which ``place_of`` gives. They are those whose
-        fields fit one of ``pod_fields``, which takes a watch each, and whose labels fit
-        ``pod_selector``.
+        ``read_pod`` decodes a pod and ``place_of`` summarizes it for display. Each field selector
+        in ``pod_fields`` opens its own watch; the label selector ``pod_selector`` applies to all.
         """
         self._cluster = cluster
         self._leases = leases
         self._place_of = place_of
         self._leadership: Leadership | None = None
-        self._lease_trouble = ""
+        self._lease_error = ""
         self._changed = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
         self._other = OtherController(cluster, cluster.time.now)
@@ -100,13 +99,13 @@ class Observer(Generic[PodT]):
         return *self._pods, self._evictions, self._requests
 
     async def look(self) -> None:
-        """Read everything once. Raises ClusterFailure where the API server does not answer."""
+        """List everything once. Raises ClusterFailure if the API server is unavailable."""
         await asyncio.gather(*(informer.look() for informer in self._informers))
-        await self._look_at_lease()
+        await self._read_lease()
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """Watch as long as the block runs; after :meth:`look` from there on."""
+        """Keep the caches current while the block runs."""
         work = [self._follow_lease(), *(informer.run() for informer in self._informers)]
         self._tasks = [asyncio.create_task(each) for each in work]
         try:
@@ -117,69 +116,69 @@ class Observer(Generic[PodT]):
             await asyncio.gather(*self._tasks, return_exceptions=True)
 
     def check(self) -> None:
-        """Raise the ClusterFailure because of which something can't be read, if there is one."""
+        """Raise the ClusterFailure of the first informer that is failing, if any."""
         for informer in self._informers:
             if informer.failure is not None:
                 raise informer.failure
 
     async def watch_everything(self) -> None:
-        """Return when nothing escapes any more. Raises ClusterFailure."""
+        """Wait until every watch is established. Raises ClusterFailure."""
         while not all(informer.is_watching for informer in self._informers):
             self.check()
-            await self.change(_ANSWER_SECONDS)
+            await self.change(_WATCH_POLL_SECONDS)
 
     async def change(self, seconds: float | None = None) -> None:
-        """Return when something is new, or after so many seconds."""
-        news = asyncio.create_task(self._changed.wait())
+        """Wait for the next change, for at most ``seconds``."""
+        changed = asyncio.create_task(self._changed.wait())
         done, _ = await asyncio.wait(
-            [news, *self._tasks], timeout=seconds, return_when=asyncio.FIRST_COMPLETED
+            [changed, *self._tasks], timeout=seconds, return_when=asyncio.FIRST_COMPLETED
         )
-        news.cancel()
+        changed.cancel()
         self._changed.clear()
-        for task in done - {news}:
-            task.result()  # a bug in a watch must not pass for silence
+        for task in done - {changed}:
+            task.result()  # propagate a crashed watch
 
     async def _follow_lease(self) -> None:
         while True:
-            with suppress(ClusterFailure):  # the watches say what is wrong
-                await self._look_at_lease()
+            with suppress(ClusterFailure):  # the informers report the same failure
+                await self._read_lease()
             self._changed.set()
             await asyncio.sleep(_LEASE_SECONDS)
 
-    async def _look_at_lease(self) -> None:
+    async def _read_lease(self) -> None:
         leadership, trouble = None, ""
         try:
             key, lease = await find_lease(self._cluster, self._leases)
         except Unauthenticated:
-            raise  # which is true of everything
+            raise  # every other call would fail too
         except Denied as denied:
-            trouble = f"whether a controller runs: {denied.explanation}"
+            trouble = f"controller state: {denied.explanation}"
         except InputError as error:
-            trouble = f"whether a controller runs: {error.message}"
+            trouble = f"controller state: {error.message}"
         else:
             leadership = leadership_of(key, lease, self._cluster.time.now())
-            if not leadership.leader:  # because the cluster has a controller of its own?
+            if not leadership.leader:  # the upstream controller may have taken over
                 await self._other.look()
                 leadership = leadership._replace(stood_down=self._other.reason() or "")
-        self._leadership, self._lease_trouble = leadership, trouble
+        self._leadership, self._lease_error = leadership, trouble
 
     @property
     def sees_evictions(self) -> bool:
-        """Whether Evictions can be read, without which there is hardly anything to tell."""
+        """Whether Evictions were listed successfully."""
         return self._evictions.synced.is_set()
 
     def is_pod(self, key: Key) -> bool:
-        """Whether there is such a pod, or nobody can know."""
+        """Return False only if the pod is known not to exist."""
         is_known = key.namespace and all(informer.trouble is None for informer in self._pods)
         return not is_known or any(informer.store.get(key) for informer in self._pods)
 
     def overview(self, selection: Selection) -> Overview:
-        """Everything as it stands."""
+        """Build the overview of the selected pods from the caches."""
         pods = None
         if all(informer.synced.is_set() for informer in self._pods):
             pods = {key: self._place_of(pod) for key, pod in self.pods().items()}
         found = pod_evictions(pods, self.evictions(), self.requests().values())
-        troubles = [self._lease_trouble, *(informer.trouble for informer in self._informers)]
+        troubles = [self._lease_error, *(informer.trouble for informer in self._informers)]
         return Overview(
             now=self._cluster.time.now(),
             leadership=self._leadership,
@@ -189,17 +188,17 @@ class Observer(Generic[PodT]):
         )
 
     def pods(self) -> dict[Key, PodT]:
-        """The pods that can be seen."""
+        """Return the cached pods."""
         return {entry.key: entry.value for informer in self._pods for entry in informer.store}
 
     def evictions(self) -> list[Eviction]:
-        """All Evictions of the namespace."""
+        """Return the cached Evictions."""
         return [entry.value for entry in self._evictions.store]
 
     def requests(self) -> dict[Key, EvictionRequest]:
-        """All EvictionRequests of the namespace."""
+        """Return the cached EvictionRequests."""
         return {entry.key: entry.value for entry in self._requests.store}
 
     def learn(self, request: Encoded) -> None:
-        """Take over the answer to an own write, which the watch will only tell later."""
+        """Cache a request that this process wrote, ahead of its watch event."""
         self._requests.learn(request)

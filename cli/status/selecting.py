@@ -1,4 +1,4 @@
-"""Which pods the arguments of ``usher status`` mean."""
+"""Resolve the arguments of ``usher status`` to pods and nodes."""
 
 from typing import Final, NamedTuple
 
@@ -13,19 +13,19 @@ POD: Final = "pod/"
 
 
 class Question(NamedTuple):
-    """What the user wants to see."""
+    """The arguments of ``usher status``."""
 
     names: tuple[str, ...]
     namespace: str
-    """"" for all."""
+    """Empty for all namespaces."""
     is_explicit: bool
-    """Whether the user has chosen the namespace, and not the context."""
+    """Whether the namespace comes from a flag rather than from the context."""
     leases: tuple[Key, ...]
-    """Where the controller's Lease may be."""
+    """The candidates for the controller's Lease."""
 
 
 async def selection_of(cluster: Cluster, question: Question) -> Selection:
-    """The pods and nodes that are meant. The pods of a node are in many namespaces."""
+    """Split the names into pods and nodes. A node selects pods in all namespaces by default."""
     nodes = {name for name in question.names if await _is_node(cluster, name)}
     pods = frozenset(
         Key(question.namespace, name.removeprefix(POD))
@@ -37,7 +37,7 @@ async def selection_of(cluster: Cluster, question: Question) -> Selection:
 
 
 async def _is_node(cluster: Cluster, name: str) -> bool:
-    """Whether ``name`` is a node's; who may not read nodes has to say so by ``node/``."""
+    """Return whether ``name`` is a node. Users who cannot get nodes must write ``node/NAME``."""
     if name.startswith((NODE, POD)):
         return name.startswith(NODE)
     try:

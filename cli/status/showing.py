@@ -1,4 +1,4 @@
-"""Shows overviews: a table on a terminal, lines in a pipe, or JSON; once, or at each change."""
+"""Print the status as a table, lines or JSON, once or continuously."""
 
 import asyncio
 import json
@@ -16,22 +16,22 @@ from cli.status.overview import Overview, Selection
 from cli.status.table import render
 
 _TICK_SECONDS: Final = 1.0
-"""After which ages in a table are written anew."""
-_PAUSE_SECONDS: Final = 0.2
-"""Between two looks: a drain changes hundreds of objects at once."""
+"""How often the table is redrawn to update ages."""
+_DEBOUNCE_SECONDS: Final = 0.2
+"""The minimum time between updates, because a drain changes hundreds of objects at once."""
 
 
 async def show_once(observer: Observer[Any], selection: Selection, *, as_json: bool) -> None:
-    """Show how things stand."""
+    """Print the current status."""
     show(observer.overview(selection), as_json=as_json)
 
 
 def show(overview: Overview, *, as_json: bool) -> None:
-    """Show one overview."""
+    """Print one overview."""
     console = Console()
     if as_json:
         click.echo(json.dumps(overview_json(overview), indent=2))
-    elif _has_room(console):
+    elif _is_interactive(console):
         console.print(render(overview))
     else:
         click.echo("\n".join(overview_lines(overview)))
@@ -39,10 +39,10 @@ def show(overview: Overview, *, as_json: bool) -> None:
 
 
 async def follow(observer: Observer[Any], selection: Selection, *, as_json: bool) -> None:
-    """Show how things stand, and everything that changes, for ever."""
+    """Print the status and every change until cancelled."""
     console = Console()
     async with observer.running():
-        if _has_room(console) and not as_json:
+        if _is_interactive(console) and not as_json:
             await _follow_in_table(observer, selection, console)
         else:
             await _follow_in_lines(observer, selection, as_json=as_json)
@@ -52,7 +52,7 @@ async def _follow_in_table(observer: Observer[Any], selection: Selection, consol
     with Live(console=console, auto_refresh=False, vertical_overflow="ellipsis") as live:
         while True:
             live.update(render(observer.overview(selection), console.height), refresh=True)
-            await asyncio.sleep(_PAUSE_SECONDS)
+            await asyncio.sleep(_DEBOUNCE_SECONDS)
             await observer.change(_TICK_SECONDS)
 
 
@@ -65,14 +65,14 @@ async def _follow_in_lines(observer: Observer[Any], selection: Selection, *, as_
         if before is None or before.unknown != after.unknown:
             _warn(after)
         before = after
-        await asyncio.sleep(_PAUSE_SECONDS)
+        await asyncio.sleep(_DEBOUNCE_SECONDS)
         await observer.change()
 
 
-def _has_room(console: Console) -> bool:
+def _is_interactive(console: Console) -> bool:
     return console.is_terminal and not console.is_dumb_terminal
 
 
 def _warn(overview: Overview) -> None:
     for reason in overview.unknown:
-        click.echo(f"not known: {reason}", err=True)
+        click.echo(f"unknown: {reason}", err=True)

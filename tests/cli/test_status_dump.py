@@ -49,7 +49,7 @@ def test_a_dump_says_who_is_waited_for(usher: Usher, write: Any, names: tuple[st
         f'db/db-0 on node-1: waiting for {RESPONDER} (1 of 1): "syncing"; '
         "asked by ops.acme.io/drain; since 10m\n"
     )
-    assert run.stderr == "not known: whether a controller runs: a dump does not say\n"
+    assert run.stderr == "unknown: whether a controller runs: a dump does not say\n"
 
 
 def test_what_is_not_in_the_dump(usher: Usher) -> None:

@@ -1,1 +1,1 @@
-"""Why a drain leaves a pod alone, warns of it, or is refused for its sake: one module for each."""
+"""The preflight checks, one per module."""

@@ -1,23 +1,23 @@
-"""A drain is refused for a pod that no controller has made unless ``--force`` is given.
+"""A pod without a controller stops the drain, unless ``--force`` is given.
 
-Why: nobody would start another one in its place.
+Why: nothing would recreate the pod.
 Source: pkg/drain/filters.go of kubectl 1.37.2.
 Admitted: a pod of a StatefulSet
-Refused: a pod by kubectl run, without --force
+Refused: a pod created by kubectl run, without --force
 """
 
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect, Reason, Remark, Surroundings
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     if pod.controller is not None:
         return None
     if surroundings.permits.force:
-        return Remark(Effect.WARN, "has no controller: nobody will replace it")
+        return Remark(Effect.WARN, "has no controller and will not be recreated")
     return Remark(
-        Effect.REFUSE, "has no controller: nobody would replace it; accept that with --force"
+        Effect.REFUSE, "has no controller and would not be recreated; use --force to evict it"
     )
 
 
-REASON = Reason("bare-pod", __doc__, (Effect.WARN, Effect.REFUSE), _look)
+REASON = Reason("bare-pod", __doc__, (Effect.WARN, Effect.REFUSE), _check)

@@ -1,9 +1,9 @@
-"""A pod of a DaemonSet stays, and the drain is refused unless ``--ignore-daemonsets`` is given.
+"""A DaemonSet pod stops the drain, unless ``--ignore-daemonsets`` is given to skip it.
 
-kubectl also asks whether the DaemonSet still exists. Here its name in the pod is enough: the
-garbage collector removes the one or the other.
+kubectl also checks that the DaemonSet exists. Usher reads only the owner reference: when a
+DaemonSet is deleted, the garbage collector removes either the pod or the reference.
 
-Why: a DaemonSet does not care whether a node is cordoned, and would start the pod again at once.
+Why: a DaemonSet tolerates the cordon and would recreate the pod at once.
 Source: pkg/drain/filters.go of kubectl 1.37.2.
 Admitted: a pod of a Deployment
 Refused: a pod of a DaemonSet, without --ignore-daemonsets
@@ -13,7 +13,7 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect, Reason, Remark, Surroundings
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     owner = pod.controller
     if owner is None or (owner.kind, owner.api_version) != ("DaemonSet", "apps/v1"):
         return None
@@ -21,9 +21,9 @@ def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
         return Remark(Effect.LEAVE, f"belongs to the DaemonSet {owner.name}")
     return Remark(
         Effect.REFUSE,
-        f"belongs to the DaemonSet {owner.name}, which would start it again; leave such pods where "
-        "they are with --ignore-daemonsets",
+        f"belongs to the DaemonSet {owner.name}, which would recreate it; "
+        "use --ignore-daemonsets to skip it",
     )
 
 
-REASON = Reason("daemon-set-pod", __doc__, (Effect.LEAVE, Effect.REFUSE), _look, ends_look=True)
+REASON = Reason("daemon-set-pod", __doc__, (Effect.LEAVE, Effect.REFUSE), _check, ends_look=True)

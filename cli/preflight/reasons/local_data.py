@@ -1,6 +1,6 @@
-"""A drain is refused for a pod with an emptyDir unless ``--delete-emptydir-data`` is given.
+"""A pod with an emptyDir volume stops the drain, unless ``--delete-emptydir-data`` is given.
 
-Why: what is in that volume is deleted with the pod.
+Why: the data in the volume is deleted with the pod.
 Source: pkg/drain/filters.go of kubectl 1.37.2.
 Admitted: {volumes: [{name: data, persistentVolumeClaim: {claimName: db-0}}]}
 Refused: {volumes: [{name: data, emptyDir: {}}]}, without --delete-emptydir-data
@@ -10,15 +10,15 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect, Reason, Remark, Surroundings
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     if all(volume.empty_dir is None for volume in pod.spec.volumes):
         return None
     if surroundings.permits.delete_emptydir_data:
-        return Remark(Effect.WARN, "loses what is in its emptyDir volumes")
+        return Remark(Effect.WARN, "will lose its emptyDir data")
     return Remark(
         Effect.REFUSE,
-        "would lose what is in its emptyDir volumes; accept that with --delete-emptydir-data",
+        "would lose its emptyDir data; use --delete-emptydir-data to evict it",
     )
 
 
-REASON = Reason("local-data", __doc__, (Effect.WARN, Effect.REFUSE), _look)
+REASON = Reason("local-data", __doc__, (Effect.WARN, Effect.REFUSE), _check)

@@ -1,9 +1,9 @@
-"""A mirror pod stays: it is the picture of a pod that the kubelet runs from a file.
+"""A drain skips mirror pods, which represent static pods in the API.
 
-Why: no API can end such a pod. To be rid of it remove the file on its node.
+Why: the API cannot stop a static pod. Remove its manifest from the node instead.
 Source: pkg/drain/filters.go of kubectl 1.37.2; ``MirrorPodAnnotationKey`` in core/v1.
-Admitted: a pod that was created by the API
-Refused: a pod with the annotation kubernetes.io/config.mirror, which is not asked
+Admitted: a pod created through the API
+Refused: a pod with the annotation kubernetes.io/config.mirror, which is skipped
 """
 
 from cli.preflight.pods import DrainedPod
@@ -11,10 +11,10 @@ from cli.preflight.reason import Effect, Reason, Remark, Surroundings
 from rules.api import MIRROR_ANNOTATION
 
 
-def _look(pod: DrainedPod, _: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, _: Surroundings) -> Remark | None:
     if MIRROR_ANNOTATION not in pod.metadata.annotations:
         return None
-    return Remark(Effect.LEAVE, "is run by its kubelet from a file")
+    return Remark(Effect.LEAVE, "is a static pod")
 
 
-REASON = Reason("mirror-pod", __doc__, (Effect.LEAVE,), _look, ends_look=True)
+REASON = Reason("mirror-pod", __doc__, (Effect.LEAVE,), _check, ends_look=True)

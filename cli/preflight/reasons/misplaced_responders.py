@@ -1,13 +1,13 @@
-"""A pod should list its responders where the cluster's API has them.
+"""A pod should declare its responders in the place that the cluster's API mode uses.
 
-That is ``spec.evictionResponders`` where the API is native, and the annotation
-``usher.dev/eviction-responders`` where it comes from definitions. Usher's controller reads both
-unless its flag ``--mode`` says otherwise; others pass such responders over.
+That is ``spec.evictionResponders`` in native mode, and the annotation
+``usher.dev/eviction-responders`` in CRD mode. Usher's controller reads both unless ``--mode`` is
+set. Other controllers ignore the wrong one.
 
-Why: a pod whose responders are passed over goes without their help.
+Why: the pod could be evicted without its responders.
 Source: Usher's own; docs/modes.md.
-Admitted: spec.evictionResponders where the API is native
-Refused: the annotation alone where the API is native
+Admitted: spec.evictionResponders in native mode
+Refused: only the annotation in native mode
 """
 
 from cli.preflight.pods import DrainedPod
@@ -21,10 +21,10 @@ _PLACES = {
     Mode.NATIVE: (_FIELD, f"the annotation {RESPONDERS_ANNOTATION}"),
     Mode.CRD: (f"the annotation {RESPONDERS_ANNOTATION}", _FIELD),
 }
-"""Where the API comes from → the right place, and the wrong one."""
+"""The right and the wrong place for each API mode."""
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     mode = surroundings.mode
     if mode is Mode.AUTO or responders_of(declaration_of(pod, mode)):
         return None
@@ -33,9 +33,8 @@ def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     right, wrong = _PLACES[mode]
     return Remark(
         Effect.BLOCK,
-        f"lists its responders in {wrong}, where this cluster may not look for them; recreate it "
-        f"with {right}",
+        f"lists its responders in {wrong}, which this cluster may ignore; recreate it with {right}",
     )
 
 
-REASON = Reason("misplaced-responders", __doc__, (Effect.BLOCK,), _look)
+REASON = Reason("misplaced-responders", __doc__, (Effect.BLOCK,), _check)

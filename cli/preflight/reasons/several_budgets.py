@@ -1,9 +1,8 @@
-"""A pod that more than one PodDisruptionBudget selects is never evicted.
+"""A pod that matches more than one PodDisruptionBudget cannot be evicted.
 
-Why: the API server answers every such eviction with an error (500), whatever the budgets allow,
-until one of them is gone or selects other pods.
+Why: the API server fails such an eviction with HTTP 500, whatever the PDBs allow.
 Source: pkg/registry/core/pod/storage/eviction.go of Kubernetes 1.37.2.
-Admitted: one budget for {app: db}
+Admitted: one PDB for {app: db}
 Refused: one for {app: db} and one for {tier: data}, and a pod with both labels
 """
 
@@ -12,16 +11,16 @@ from cli.preflight.reason import Effect, Reason, Remark, Surroundings
 from rules.budgets import guards_of
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     guards = guards_of(pod.guarded, surroundings.budgets)
     if len(guards) < 2:  # noqa: PLR2004 - "several"
         return None
     names = " and ".join(budget.metadata.name for budget in guards)
     return Remark(
         Effect.BLOCK,
-        f"has the PodDisruptionBudgets {names}: with more than one it is never evicted; delete "
-        "one, or change what it selects",
+        f"has the PodDisruptionBudgets {names}: a pod with more than one cannot be evicted; "
+        "delete one or change its selector",
     )
 
 
-REASON = Reason("several-budgets", __doc__, (Effect.BLOCK,), _look)
+REASON = Reason("several-budgets", __doc__, (Effect.BLOCK,), _check)

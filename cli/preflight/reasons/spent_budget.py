@@ -1,10 +1,10 @@
-"""A pod does not get away while its PodDisruptionBudget allows nothing.
+"""A pod cannot be evicted while its PodDisruptionBudget allows no disruption.
 
-A pod that is not ready may go all the same, as the budget's ``unhealthyPodEvictionPolicy`` has it.
-The budget counts when the responders have had their turns: one of them may start a replacement
-first.
+An unready pod may be exempt, depending on ``unhealthyPodEvictionPolicy``. A Deployment's pod with
+the surge responder gets only a warning, because surge starts a replacement first.
 
-Why: the API server refuses to evict it. A budget that wants all of its pods never allows anything.
+Why: the API server rejects the eviction. A PDB that requires all of its pods blocks it
+indefinitely.
 Source: pkg/registry/core/pod/storage/eviction.go of Kubernetes 1.37.2.
 Admitted: {disruptionsAllowed: 1}
 Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
@@ -12,23 +12,33 @@ Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
 
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect, Reason, Remark, Surroundings
-from rules.budgets import guards_of, refusal_of
+from rules.budgets import DisruptionBudget, guards_of, refusal_of
+from rules.policies import SURGE_RESPONDER
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     guarded = pod.guarded
     guards = guards_of(guarded, surroundings.budgets)
     if len(guards) != 1 or (refusal := refusal_of(guarded, guards)) is None:
         return None
     (budget,) = guards
+    problem = f"is held by the PodDisruptionBudget {budget.metadata.name}: {refusal.reason}"
+    if _surge_unblocks(pod, budget):
+        return Remark(Effect.WARN, f"{problem}; surge will try to start a replacement first")
     if budget.wants_all:
-        way_out = "that is all there are: run more of them, or change the budget"
-    else:
-        way_out = "the drain waits until it allows one more"
-    return Remark(
-        Effect.BLOCK,
-        f"is held by the PodDisruptionBudget {budget.metadata.name}: {refusal.reason}; {way_out}",
+        return Remark(Effect.BLOCK, f"{problem}; add a replica or change the PDB")
+    return Remark(Effect.BLOCK, f"{problem}; the drain waits until it allows a disruption")
+
+
+def _surge_unblocks(pod: DrainedPod, budget: DisruptionBudget) -> bool:
+    """Return whether surge applies to the pod, and one more healthy pod would satisfy the PDB."""
+    owner = pod.controller
+    return (
+        SURGE_RESPONDER in pod.responders
+        and owner is not None
+        and owner.kind == "ReplicaSet"
+        and budget.status.current_healthy >= budget.status.desired_healthy
     )
 
 
-REASON = Reason("spent-budget", __doc__, (Effect.BLOCK,), _look)
+REASON = Reason("spent-budget", __doc__, (Effect.WARN, Effect.BLOCK), _check)

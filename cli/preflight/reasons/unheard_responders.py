@@ -1,34 +1,34 @@
-"""A responder that has never reported anything in this cluster may not exist.
+"""A responder that has not reported in any stored Eviction may not be running.
 
-All Evictions that are stored count, those that have ended included. In a cluster that has drained
-nothing yet nobody has been heard from.
+Finished Evictions count too. Expect this warning on a cluster's first drain. The built-in surge and
+wait responders are exempt.
 
-Why: each responder that stays silent holds a pod for 20 minutes.
+Why: each responder that sends no heartbeat delays the eviction by 20 minutes.
 Source: Usher's own; ``state`` in v1alpha1/types.go for the 20 minutes.
 Admitted: a responder that has completed an eviction
-Refused: one whose name is misspelt
+Refused: a responder whose name is misspelled
 """
 
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect, Reason, Remark, Surroundings
-from rules.responders import declaration_of, responders_of
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.states import HEARTBEAT_DEADLINE
 from rules.times import format_duration
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     if surroundings.heard is None:
         return None
-    names = [responder.name for responder in responders_of(declaration_of(pod))]
-    unheard = [name for name in names if name not in surroundings.heard]
+    known = surroundings.heard | {SURGE_RESPONDER, WAIT_RESPONDER}
+    unheard = [name for name in pod.responders if name not in known]
     if not unheard:
         return None
     cost = format_duration(len(unheard) * HEARTBEAT_DEADLINE)
     return Remark(
         Effect.WARN,
-        f"waits for {', '.join(unheard)}, never heard from in this cluster: {cost} if they stay "
-        "silent",
+        f"has responders with no earlier report in this cluster ({', '.join(unheard)}); "
+        f"it waits {cost} if they are not running",
     )
 
 
-REASON = Reason("unheard-responders", __doc__, (Effect.WARN,), _look)
+REASON = Reason("unheard-responders", __doc__, (Effect.WARN,), _check)

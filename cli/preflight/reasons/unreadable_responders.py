@@ -1,8 +1,8 @@
-"""A drain is refused for a pod whose list of responders the rules would not admit.
+"""A pod with an invalid responder list stops the drain.
 
-Such a pod is older than Usher's webhook, or was created while that was away.
+Such a pod was created before Usher's webhook was installed, or while it was unavailable.
 
-Why: its owner wanted help for it, and nobody knows whose. A request for it is invalid (ADR 33).
+Why: the pod's responders are unknown, so an EvictionRequest for it would be invalid.
 Source: Usher's own.
 Admitted: [{name: db.acme.io/failover, priority: 10000}]
 Refused: [{name: failover}]
@@ -13,15 +13,15 @@ from cli.preflight.reason import Effect, Reason, Remark, Surroundings
 from rules.responders import broken_declaration, declaration_of
 
 
-def _look(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
     problem = broken_declaration(declaration_of(pod), surroundings.now)
     if problem is None:
         return None
     return Remark(
         Effect.REFUSE,
-        f"lists eviction responders that are not valid ({problem}); recreate it with a valid list, "
-        "or leave it out with --pod-selector",
+        f"has an invalid responder list ({problem}); recreate it with a valid list, "
+        "or exclude it with --pod-selector",
     )
 
 
-REASON = Reason("unreadable-responders", __doc__, (Effect.REFUSE,), _look)
+REASON = Reason("unreadable-responders", __doc__, (Effect.REFUSE,), _check)

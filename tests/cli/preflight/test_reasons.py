@@ -18,6 +18,7 @@ from cli.preflight.reason import Effect, Permits, Surroundings
 from rules.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
 from rules.decode import decode_model
 from rules.mutation import Mode
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.cli.preflight.objects import (
     FAILOVER,
     NOW,
@@ -132,10 +133,10 @@ def test_budgets() -> None:
     assert (spent.reason, spent.effect) == ("spent-budget", Effect.BLOCK)
     assert spent.text == (
         "is held by the PodDisruptionBudget web: it has 1 healthy of 1 that it needs; the drain "
-        "waits until it allows one more"
+        "waits until it allows a disruption"
     )
     (for_good,) = looked(budget(expectedPods=1)).remarks
-    assert for_good.text.endswith("run more of them, or change the budget")
+    assert for_good.text.endswith("add a replica or change the PDB")
     (several,) = looked(budget("b", allowed=1), budget("a", allowed=1)).remarks
     assert several.reason == "several-budgets"
     assert "has the PodDisruptionBudgets a and b:" in several.text
@@ -149,10 +150,26 @@ def test_responders_that_nobody_has_heard_from() -> None:
     (remark,) = outlook_of(one, known).remarks
     assert (remark.reason, remark.effect) == ("unheard-responders", Effect.WARN)
     assert remark.text == (
-        f"waits for {FAILOVER}, never heard from in this cluster: 20m if they stay silent"
+        f"has responders with no earlier report in this cluster ({FAILOVER}); "
+        "it waits 20m if they are not running"
     )
     (both,) = outlook_of(one, replace(STRICT, heard=frozenset())).remarks
-    assert ": 40m if" in both.text
+    assert "waits 40m if" in both.text
+
+
+def test_built_in_responders_are_known() -> None:
+    one = pod(annotations=annotated(SURGE_RESPONDER, WAIT_RESPONDER))
+    assert remarks(outlook_of(one, replace(STRICT, heard=frozenset()))) == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "desired", "effect"),
+    [("ReplicaSet", 1, "warn"), ("ReplicaSet", 2, "block"), ("StatefulSet", 1, "block")],
+)
+def test_surge_unblocks_a_pdb(kind: str, desired: int, effect: str) -> None:
+    one = pod(annotations=annotated(SURGE_RESPONDER), ownerReferences=[owner(kind)])
+    surroundings = replace(STRICT, budgets=(budget(expectedPods=1, desiredHealthy=desired),))
+    assert remarks(outlook_of(one, surroundings)) == [("spent-budget", effect)]
 
 
 def test_a_started_turn_is_no_sign_of_life() -> None:
