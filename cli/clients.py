@@ -1,33 +1,18 @@
-"""How commands find their cluster: as kubectl does.
+"""Find the cluster as kubectl does, and turn its failures into command errors.
 
-A command opens its client so::
-
-    @click.command(name="drain", context_settings=CONTEXT_SETTINGS, epilog=_EPILOG)
-    @cluster_options    # --kubeconfig, --context
-    @namespace_options  # -n/--namespace, -A/--all-namespaces
-    @common_options
-    def command(**flags: Any) -> int:
-        kubeconfig = kubeconfig_from(flags)
-        namespace = namespace_from(flags, kubeconfig)  # "" means all
-        return run(_work(kubeconfig, namespace), page="docs/drain.md")
-
-    async def _work(kubeconfig: Kubeconfig | None, namespace: str) -> int:
-        async with connect(kubeconfig, "usher-drain") as cluster:
-            ...
-
-What is wrong with the configuration ends with exit code 2, a cluster that fails with 3.
+A bad kubeconfig exits with code 2 and a failing cluster with code 3.
 """
 
 import asyncio
 import os
-from collections.abc import Callable, Coroutine
+from collections.abc import Coroutine
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 import click
 
 from cli.exits import ClusterError, InputError
-from cli.options import CommandT, combined
+from cli.settings.model import Option, Options
 from cluster.failures import ClusterFailure, Denied, Gone, Missing, Unauthenticated
 from cluster.kubeconfig import (
     DEFAULT_NAMESPACE,
@@ -47,7 +32,7 @@ ResultT = TypeVar("ResultT")
 
 
 def _context_names(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
-    """What a shell may complete; nothing where no kubeconfig can be read."""
+    """Complete context names, if the kubeconfig is readable."""
     try:
         names = context_names(ctx.params.get("kubeconfig"), os.environ)
     except ConfigurationError:
@@ -55,51 +40,48 @@ def _context_names(ctx: click.Context, _: click.Parameter, incomplete: str) -> l
     return [name for name in names if name.startswith(incomplete)]
 
 
-cluster_options: Final = combined(
-    click.option(
-        "--kubeconfig",
-        type=click.Path(dir_okay=False, path_type=Path),
-        help="How to reach the API server, and as whom.  [default: what KUBECONFIG names, else "
-        "~/.kube/config, else the pod's service account]",
-    ),
-    click.option(
-        "--context",
-        metavar="NAME",
-        shell_complete=_context_names,
-        help="Which context of the kubeconfig to use.  [default: its current one]",
-    ),
-)
-"""``--kubeconfig`` and ``--context``; see :func:`kubeconfig_from`."""
+class ClusterOptions(Options):
+    kubeconfig: Annotated[
+        Path | None,
+        Option(
+            "Path to the kubeconfig.  "
+            "[default: $KUBECONFIG, else ~/.kube/config, else the pod's service account]"
+        ),
+    ] = None
+    context: Annotated[
+        str | None,
+        Option(
+            "The kubeconfig context to use.  [default: the current context]",
+            metavar="NAME",
+            shell_complete=_context_names,
+        ),
+    ] = None
+
+    def load_kubeconfig(self) -> Kubeconfig | None:
+        """Return the kubeconfig, or None for the pod's service account. Raises InputError."""
+        try:
+            return find_kubeconfig(self.kubeconfig, self.context or "", os.environ)
+        except ConfigurationError as error:
+            raise InputError(str(error)) from None
 
 
-def namespace_option(text: str) -> Callable[[CommandT], CommandT]:
-    """``--namespace``, with ``text`` as its help; see :func:`namespace_from`."""
-    return click.option("-n", "--namespace", metavar="NAMESPACE", help=text)
+class NamespaceOptions(ClusterOptions):
+    namespace: Annotated[
+        str | None,
+        Option("The namespace.  [default: the context's namespace]", "-n", metavar="NAMESPACE"),
+    ] = None
+
+    def resolve_namespace(self, kubeconfig: Kubeconfig | None) -> str:
+        """Return the namespace to work in. An empty string means all namespaces."""
+        own = kubeconfig.namespace if kubeconfig else own_namespace() or DEFAULT_NAMESPACE
+        return self.namespace or own
 
 
-namespace_options: Final = combined(
-    namespace_option("Where to look.  [default: the namespace of the context]"),
-    click.option("-A", "--all-namespaces", is_flag=True, help="Look at all namespaces."),
-)
-"""``--namespace`` and ``--all-namespaces``; see :func:`namespace_from`."""
+class AllNamespacesOptions(NamespaceOptions):
+    all_namespaces: Annotated[bool, Option("Include all namespaces.", "-A")] = False
 
-
-def kubeconfig_from(flags: dict[str, Any]) -> Kubeconfig | None:
-    """What :func:`cluster_options` chose, None for a pod's service account; out of ``flags``."""
-    named, context = flags.pop("kubeconfig"), flags.pop("context")
-    try:
-        return find_kubeconfig(named, context or "", os.environ)
-    except ConfigurationError as error:
-        raise InputError(str(error)) from None
-
-
-def namespace_from(flags: dict[str, Any], kubeconfig: Kubeconfig | None) -> str:
-    """The namespace that :func:`namespace_options` chose, "" for all; out of ``flags``."""
-    namespace, everywhere = flags.pop("namespace"), flags.pop("all_namespaces", False)
-    if everywhere:
-        return ""
-    own = kubeconfig.namespace if kubeconfig else own_namespace() or DEFAULT_NAMESPACE
-    return namespace or own
+    def resolve_namespace(self, kubeconfig: Kubeconfig | None) -> str:
+        return "" if self.all_namespaces else super().resolve_namespace(kubeconfig)
 
 
 def connect(kubeconfig: Kubeconfig | None, agent: str) -> "Cluster":

@@ -88,3 +88,9 @@ def _flags(command: click.Command) -> dict[str, click.Parameter]:
         for flag in parameter.opts
         if flag.startswith("--") and flag != "--config"
     }
+
+
+def location_of(ctx: click.Context, key: str) -> str | None:
+    """Return ``file:line`` if the value in force for ``key`` comes from the configuration file."""
+    place: str | None = ctx.meta.get("usher.locations", {}).get(key)
+    return place

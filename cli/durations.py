@@ -1,22 +1,15 @@
-"""Spans of time on the command line: ``90`` and ``90s``, ``15m``, ``1h30m``, ``365d``."""
+"""Durations on the command line: Go's syntax (``1h30m``), plus days and bare seconds."""
 
-import re
 from datetime import timedelta
-from itertools import chain
-from typing import Any, Final
+from typing import Any
 
 import click
 
-_SECONDS: Final = {"d": 86400, "h": 3600, "m": 60, "s": 1}
-"""Units, the longest first, in seconds."""
-_NUMBER: Final = r"[0-9]{1,9}(?:\.[0-9]{1,6})?"
-_parts = re.compile(
-    "".join(f"(?:({_NUMBER}){unit})?" for unit in _SECONDS) + rf"|({_NUMBER})", re.ASCII
-).fullmatch
+from rules.times import duration_seconds, format_duration
 
 
 class Duration(click.ParamType[timedelta]):
-    """A span of time, from ``least`` to ``most``. A number alone counts seconds."""
+    """A duration between ``least`` and ``most``, inclusive."""
 
     name = "duration"
 
@@ -27,7 +20,6 @@ class Duration(click.ParamType[timedelta]):
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> timedelta:
-        """Parse text; fail with what is wanted."""
         try:
             span = value if isinstance(value, timedelta) else parse_duration(str(value))
         except ValueError as error:
@@ -36,11 +28,15 @@ class Duration(click.ParamType[timedelta]):
             self.fail(f"'{value}' must be {self._limits}", param, ctx)
         return span
 
+    def format(self, span: timedelta) -> str:
+        rounded = format_duration(span)
+        return rounded if parse_duration(rounded) == span else f"{span.total_seconds()}s"
+
 
 def parse_duration(text: str) -> timedelta:
-    """The span that ``text`` names. Raises ValueError."""
-    found = _parts(text)
-    if found is None or not text:
+    """Parse a flag's duration. Raises ValueError."""
+    has_unit = any(map(str.isalpha, text))
+    seconds = duration_seconds(text if has_unit else f"{text}s", days=True)
+    if seconds is None or seconds >= timedelta.max.total_seconds():
         raise ValueError("must be a duration such as 90 (seconds), 90s, 15m, 1h30m or 7d")
-    numbers = zip(found.groups(), chain(_SECONDS.values(), [1]), strict=True)
-    return timedelta(seconds=sum(float(number) * unit for number, unit in numbers if number))
+    return timedelta(seconds=seconds)

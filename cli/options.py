@@ -62,6 +62,22 @@ common_options: Final = combined(
 """``--config``, ``--log-format`` and ``--log-level``, which every command has."""
 
 
+def deprecation_notice(flag: str, advice: str) -> None:
+    click.echo(f"Warning: {flag} is deprecated. {advice}", err=True)
+
+
+def ignored_option(flag: str, advice: str) -> Callable[[CommandT], CommandT]:
+    """Accept a released flag that no longer has an effect, hidden and with one notice."""
+
+    def notify(_: click.Context, __: click.Parameter, value: str | None) -> None:
+        if value is not None:
+            deprecation_notice(flag, f"It has no effect. {advice}")
+
+    return click.option(
+        flag, hidden=True, expose_value=False, callback=notify, metavar="VALUE", help=advice
+    )
+
+
 def output_option(text: str, *formats: str) -> Callable[[CommandT], CommandT]:
     """``--output``, one of ``formats``, of which the first is the default; ``text`` is its help."""
     return click.option("-o", "--output", type=click.Choice(formats), default=formats[0], help=text)

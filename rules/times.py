@@ -63,7 +63,7 @@ def format_time(instant: datetime) -> str:
 
 
 _MAX_DURATION: Final = 64
-"""In characters; nobody writes a longer one."""
+"""In characters."""
 _UNITS: Final = {
     "ns": 1e-9,
     "us": 1e-6,
@@ -73,6 +73,7 @@ _UNITS: Final = {
     "s": 1,
     "m": 60,
     "h": 3600,
+    "d": 86400,
 }
 _PART: Final = rf"(\d+(?:\.\d*)?|\.\d+)({'|'.join(_UNITS)})"
 _is_duration = re.compile(rf"\+?(?:{_PART})+", re.ASCII).fullmatch
@@ -80,9 +81,17 @@ _parts = re.compile(_PART, re.ASCII).findall
 
 
 def parse_duration(text: str) -> float:
-    """Seconds of ``text`` as Go's ``time.ParseDuration`` reads it; 0 where that isn't positive."""
-    if len(text) > _MAX_DURATION or not _is_duration(text):
-        return 0
+    """Return the seconds of a Go duration, or 0 if it is invalid or negative."""
+    return duration_seconds(text) or 0
+
+
+def duration_seconds(text: str, *, days: bool = False) -> float | None:
+    """Parse like Go's ``time.ParseDuration``. Return None if ``text`` is invalid or negative.
+
+    ``days`` also allows the unit ``d``, which Go lacks.
+    """
+    if len(text) > _MAX_DURATION or not _is_duration(text) or ("d" in text and not days):
+        return None
     return sum(float(number) * _UNITS[unit] for number, unit in _parts(text))
 
 

@@ -1,113 +1,106 @@
-"""Options that say what guards and mutations do."""
+"""Options that configure guards and mutations."""
 
-from typing import Any, Final
+from typing import Annotated, Final, Literal, TypeAlias
 
 import click
+from pydantic import AfterValidator, Field
 
-from cli.exits import InputError
-from cli.options import combined
+from cli.settings.model import Option, Options
 from cli.suggestions import nearest
 from rules.catalog import GUARDS, RULES
 from rules.evaluate import Policy
 from rules.mutate import MUTATIONS
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement
 
+_ALL_USERS: Final = frozenset({"system:authenticated", "system:unauthenticated"})
 
-def _enforceable(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
+
+def _complete_guard(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
     return [setting for guard in GUARDS if (setting := f"{guard}=").startswith(incomplete)]
 
 
-policy_options: Final = combined(
-    click.option(
-        "--enforce",
-        multiple=True,
-        shell_complete=_enforceable,
-        metavar="GUARD=MODE",
-        help="Enforce a guard as deny, warn, audit or off. May be repeated; in the "
-        "configuration file a map. See 'usher explain' for the guards and their defaults.",
-    ),
-    click.option(
-        "--audit-only",
-        is_flag=True,
-        help="Admit everything; record in logs, metrics and audit annotations what would "
-        "have been denied.",
-    ),
-    click.option(
-        "--response-budget",
-        type=click.IntRange(min=0),
-        default=DEFAULT_RESPONSE_BUDGET,
-        help="How many silent responders (20 minutes each) a pod may make a drain wait for.",
-    ),
-    click.option(
-        "--controllers",
-        multiple=True,
-        metavar="USER",
-        help="A user that is a controller, beside those of Kubernetes: Usher's own, for one. "
-        "May be repeated.",
-    ),
-    click.option(
-        "--break-glass",
-        multiple=True,
-        metavar="GROUP",
-        help="A group whose members no guard stops: what they do is audited. May be repeated.",
-    ),
-)
-"""``--enforce``, ``--audit-only`` and what guards go by; see :func:`policy_from`."""
+def _check_enforcement(setting: str) -> str:
+    name, _, mode = setting.partition("=")
+    if name in RULES and name not in GUARDS:
+        raise ValueError(f"'{name}' is Kubernetes' own rule and always denies; name a guard")
+    if name not in GUARDS:
+        raise ValueError(f"no guard '{name}'{nearest(name, GUARDS)}")
+    if mode not in tuple(Enforcement):
+        raise ValueError(f"{setting}: mode must be one of {', '.join(Enforcement)}")
+    return setting
 
 
-guards_option: Final = click.option(
-    "--guards",
-    type=click.Choice(["on", "off"]),
-    default="on",
-    help="Off: judge by the built-in rules alone, as an API server that serves the API itself.",
-)
-"""Turns all guards off for the commands that work offline; see :func:`policy_from`."""
-
-mutations_option: Final = click.option(
-    "--mutations",
-    multiple=True,
-    type=click.Choice(list(MUTATIONS)),
-    default=tuple(MUTATIONS),
-    metavar="MUTATION",
-    help="What /mutate may do. May be repeated.",
-)
-"""The mutations that act where the objects are going."""
-
-_EVERYBODY: Final = frozenset({"system:authenticated", "system:unauthenticated"})
-"""The groups in one of which every caller is."""
+def _check_break_glass(group: str) -> str:
+    if group in _ALL_USERS:
+        raise ValueError(f"{group} would exempt every user; use your own group or --audit-only")
+    return group
 
 
-def policy_from(flags: dict[str, Any]) -> Policy:
-    """What :func:`policy_options` and :data:`guards_option` chose; the former out of ``flags``.
+class PolicyOptions(Options):
+    enforce: Annotated[
+        tuple[Annotated[str, AfterValidator(_check_enforcement)], ...],
+        Option(
+            "Set a guard to deny, warn, audit or off. May be repeated; a map in the configuration "
+            "file. 'usher explain' lists the guards and their defaults.",
+            metavar="GUARD=MODE",
+            shell_complete=_complete_guard,
+        ),
+    ] = ()
+    audit_only: Annotated[
+        bool, Option("Allow everything, and record denials in logs, metrics and audit annotations.")
+    ] = False
+    response_budget: Annotated[
+        int,
+        Field(ge=0),
+        Option("How many unresponsive responders (20 minutes each) may delay a pod's eviction."),
+    ] = DEFAULT_RESPONSE_BUDGET
+    controllers: Annotated[
+        tuple[str, ...],
+        Option(
+            "Treat this user as an eviction controller, besides Kubernetes' own. May be repeated.",
+            metavar="USER",
+        ),
+    ] = ()
+    break_glass: Annotated[
+        tuple[Annotated[str, AfterValidator(_check_break_glass)], ...],
+        Option(
+            "Let this group bypass guards. Its writes are audited. May be repeated.",
+            metavar="GROUP",
+        ),
+    ] = ()
 
-    Raises InputError for an unknown guard or mode.
-    """
-    audit_only, response_budget = flags.pop("audit_only"), flags.pop("response_budget")
-    controllers, break_glass = flags.pop("controllers"), flags.pop("break_glass")
-    guards_are_off = flags.get("guards") == "off"
-    enforcement = dict.fromkeys(GUARDS, Enforcement.OFF) if guards_are_off else {}
-    for setting in flags.pop("enforce"):
-        name, _, mode = setting.partition("=")
-        if name in RULES and name not in GUARDS:
-            raise InputError(
-                f"--enforce {setting}: '{name}' is Kubernetes' own rule and always denies; only "
-                "guards can be set"
-            )
-        if name not in GUARDS:
-            raise InputError(f"--enforce {setting}: no guard '{name}'{nearest(name, GUARDS)}")
-        if mode not in tuple(Enforcement):
-            modes = ", ".join(Enforcement)
-            raise InputError(f"--enforce {setting}: mode must be one of {modes}")
-        enforcement[name] = Enforcement(mode)
-    if everybody := _EVERYBODY.intersection(break_glass):
-        raise InputError(
-            f"--break-glass {min(everybody)}: that is everybody, whom no guard would stop; "
-            "name a group of your own, or use --audit-only"
+    def policy(self) -> Policy:
+        return Policy(
+            self._enforcement(),
+            audit_only=self.audit_only,
+            response_budget=self.response_budget,
+            controllers=frozenset(self.controllers),
+            break_glass=frozenset(self.break_glass),
         )
-    return Policy(
-        enforcement,
-        audit_only=audit_only,
-        response_budget=response_budget,
-        controllers=frozenset(controllers),
-        break_glass=frozenset(break_glass),
-    )
+
+    def _enforcement(self) -> dict[str, Enforcement]:
+        pairs = (setting.split("=") for setting in self.enforce)
+        return {name: Enforcement(mode) for name, mode in pairs}
+
+
+class GuardOptions(PolicyOptions):
+    """Adds ``--guards``, for offline commands. ``--enforce`` overrides it per guard."""
+
+    guards: Annotated[
+        Literal["on", "off"],
+        Option("off applies only the built-in rules, like an API server that serves the API."),
+    ] = "on"
+
+    def _enforcement(self) -> dict[str, Enforcement]:
+        disabled = dict.fromkeys(GUARDS if self.guards == "off" else (), Enforcement.OFF)
+        return disabled | super()._enforcement()
+
+
+Mutations: TypeAlias = Annotated[
+    tuple[str, ...],
+    Option(
+        "Mutation that /mutate may apply. May be repeated.",
+        type=click.Choice(list(MUTATIONS)),
+        metavar="MUTATION",
+    ),
+]

@@ -86,7 +86,7 @@ def test_help_mentions_every_option_and_has_an_example(usher: Usher, name: str) 
     assert run.exit_code == 0
     for parameter in _command(name).params:
         for option in parameter.opts if isinstance(parameter, click.Option) else ():
-            assert option in run.stdout
+            assert parameter.hidden or option in run.stdout
     assert "Example" in run.stdout
     assert f"\n    usher {name}" in run.stdout
 

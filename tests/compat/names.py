@@ -62,7 +62,7 @@ def record(path):
         value = getattr(module, name)
         if type(value).__name__ in {"TypeVar", "ParamSpec", "Logger", "BoundLoggerLazyProxy"}:
             continue
-        call = parameters(value)
+        call = "" if isinstance(node, ast.Assign | ast.AnnAssign) else parameters(value)
         yield name + call
         if isinstance(node, ast.ClassDef):
             fields = call.strip("()").replace("=", "").split(",")

@@ -42,4 +42,4 @@ def test_a_dry_run_of_node_health_needs_node_health(usher: Usher) -> None:
 def test_a_requester_must_be_one(usher: Usher, requester: str) -> None:
     run = usher("controller", "--node-health", "--node-health-requester", requester)
     assert run.exit_code == 2
-    assert "--node-health-requester: " in run.stderr
+    assert "'--node-health-requester': " in run.stderr

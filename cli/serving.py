@@ -1,0 +1,113 @@
+"""Start the webhook from its command-line settings, and explain start-up failures."""
+
+import asyncio
+import tempfile
+from collections.abc import Callable
+from contextlib import nullcontext
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import click
+import structlog
+
+from cli.exits import InputError
+from cli.judgement.unanswered import NEEDS, USER
+from cli.settings.serve import ServeOptions
+from cluster.clock import now
+from cluster.facts import Connect
+from cluster.kubeconfig import ConfigurationError
+from cluster.listening import AddressError
+from rules.mutate import MUTATIONS
+from webhook.handler import PATH
+from webhook.launch import launch
+from webhook.recording.recorder import RecordingError
+from webhook.tls import CertificateError
+
+_log = structlog.get_logger()
+
+_LOCAL_NAMES: Final = ("localhost", "127.0.0.1", "::1")
+_OFFLINE_HINT: Final = "Use --offline to run without a cluster and the guards that need one."
+_SAMPLE_REVIEW: Final = (
+    '{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"1",'
+    '"operation":"CREATE","kind":{"group":"lifecycle.k8s.io","version":"v1alpha1",'
+    '"kind":"EvictionRequest"},"name":"drain-web-0","object":{"metadata":{"name":"drain-web-0"}}}}'
+)
+
+
+def serve(options: ServeOptions) -> None:
+    """Serve until SIGTERM or SIGINT. Raises InputError if the server cannot start."""
+    if options.tls_cert and options.tls_key:
+        _launch(options, options.tls_cert, options.tls_key, lambda _: None)
+        return
+    with tempfile.TemporaryDirectory(prefix="usher-") as name:  # readable only by this user
+        folder = Path(name)
+        _write_self_signed(folder)
+        print_example = partial(_print_example, folder / "ca.crt")
+        _launch(options, folder / "tls.crt", folder / "tls.key", print_example)
+
+
+def _launch(
+    options: ServeOptions, certificate: Path, key: Path, bound: Callable[[int], None]
+) -> None:
+    try:
+        launch(options.settings(certificate, key), options.policy(), _connector(options), bound)
+    except RecordingError as error:
+        raise InputError(f"--record {error}. Choose a writable path.") from None
+    except CertificateError as error:
+        raise InputError(f"{error}. Give a PEM pair, or try --self-signed.") from None
+    except AddressError as error:
+        flag = "--health-port" if error.port == options.health_port else "--port"
+        if error.in_use:
+            remedy = f"Another program listens there; choose another {flag}."
+        else:
+            remedy = f"Choose an address of this machine and a {flag} that you may use."
+        raise InputError(f"{error.strerror}. {remedy}") from None
+
+
+def _connector(options: ServeOptions) -> Connect:
+    """Return the function that connects to the cluster, after checking its credentials load."""
+    mode = options.mode.value
+    if options.offline:
+        disabled = [name for name, needs in NEEDS.items() if needs != (USER,)]
+        disabled += [name for name, mutation in MUTATIONS.items() if mutation.asks]
+        _log.info("cluster", mode=mode, offline=True, off=[*disabled, "gate"])
+        return nullcontext
+    try:
+        kubeconfig = options.load_kubeconfig()
+    except InputError as error:
+        raise InputError(f"{error.message} {_OFFLINE_HINT}") from None
+    context = kubeconfig.context if kubeconfig else ""
+    _log.info("cluster", mode=mode, context=context, offline=False, off=[])
+    from cluster.questions import connected  # noqa: PLC0415 - offline servers need no client
+
+    connect = partial(connected, kubeconfig)
+
+    async def load_credentials() -> None:
+        async with connect():
+            pass
+
+    try:
+        asyncio.run(load_credentials())
+    except ConfigurationError as error:
+        raise InputError(f"{error}. {_OFFLINE_HINT}") from None
+    return connect
+
+
+def _write_self_signed(folder: Path) -> None:
+    from certs.issue import issue_authority, issue_serving  # noqa: PLC0415 - only for trials
+
+    issued = now()
+    authority = issue_authority(issued)
+    serving = issue_serving(authority, _LOCAL_NAMES, issued)
+    (folder / "ca.crt").write_bytes(authority.pair.certificate)
+    (folder / "tls.crt").write_bytes(serving.certificate)
+    (folder / "tls.key").write_bytes(serving.key)
+
+
+def _print_example(ca: Path, port: int) -> None:
+    click.echo(
+        f"CA of the throwaway certificate: {ca}\n"
+        f"Try it:\n  curl --cacert {ca} -H 'Content-Type: application/json' "
+        f"-d '{_SAMPLE_REVIEW}' https://localhost:{port}{PATH}"
+    )

@@ -1,0 +1,1 @@
+"""Typed command settings: pydantic models from which flags and configuration keys are derived."""

@@ -1,0 +1,88 @@
+"""Released option decorators and their readers, on top of the settings models.
+
+Each ``*_from`` function removes its values from ``flags``.
+"""
+
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any, Final
+
+import click
+from pydantic import ValidationError
+
+from cli.clients import AllNamespacesOptions, ClusterOptions
+from cli.exits import InputError
+from cli.judgement.options import GuardOptions, Mutations, PolicyOptions
+from cli.leases import LeaseHolderOptions, LeaseOptions
+from cli.nodes.rates import NodeRateOptions
+from cli.options import CommandT
+from cli.settings.model import Options, OptionsT
+from cluster.key import Key
+from cluster.kubeconfig import Kubeconfig
+from controller.node_health.planning.zones import Limits
+from rules.evaluate import Policy
+from rules.mutate import MUTATIONS
+
+
+class _SingleOptions(Options):
+    mutations: Mutations = tuple(MUTATIONS)
+
+
+_RATES: Final = (
+    "node_eviction_rate",
+    "secondary_node_eviction_rate",
+    "unhealthy_zone_threshold",
+    "large_cluster_size_threshold",
+)
+
+cluster_options: Final = ClusterOptions.click_options("kubeconfig", "context")
+namespace_options: Final = AllNamespacesOptions.click_options("namespace", "all_namespaces")
+lease_options: Final = LeaseHolderOptions.click_options()
+lease_option: Final = LeaseOptions.click_options()
+policy_options: Final = PolicyOptions.click_options()
+guards_option: Final = GuardOptions.click_options("guards")
+mutations_option: Final = _SingleOptions.click_options("mutations")
+node_rate_options: Final = NodeRateOptions.click_options(*_RATES)
+lead_option: Final = NodeRateOptions.click_options("node_health_lead")
+
+
+def namespace_option(text: str) -> Callable[[CommandT], CommandT]:
+    return click.option("-n", "--namespace", metavar="NAMESPACE", help=text)
+
+
+def _take(model: type[OptionsT], flags: dict[str, Any], *only: str) -> OptionsT:
+    names = only or model.model_fields.keys() - Options.model_fields.keys()
+    try:
+        return model(**{name: flags.pop(name) for name in names if name in flags})
+    except ValidationError as error:
+        raise InputError(error.errors()[0]["msg"].removeprefix("Value error, ")) from None
+
+
+def kubeconfig_from(flags: dict[str, Any]) -> Kubeconfig | None:
+    return _take(ClusterOptions, flags, "kubeconfig", "context").load_kubeconfig()
+
+
+def namespace_from(flags: dict[str, Any], kubeconfig: Kubeconfig | None) -> str:
+    options = _take(AllNamespacesOptions, flags, "namespace", "all_namespaces")
+    return options.resolve_namespace(kubeconfig)
+
+
+def lease_from(flags: dict[str, Any]) -> Key:
+    return _take(LeaseHolderOptions, flags).lease_key()
+
+
+def leases_from(flags: dict[str, Any]) -> tuple[Key, ...]:
+    return _take(LeaseOptions, flags).leases()
+
+
+def policy_from(flags: dict[str, Any]) -> Policy:
+    values = dict(_take(PolicyOptions, flags))
+    return GuardOptions(guards=flags.get("guards", "on"), **values).policy()
+
+
+def limits_from(flags: dict[str, Any]) -> Limits:
+    return _take(NodeRateOptions, flags, *_RATES).limits()
+
+
+def lead_from(flags: dict[str, Any]) -> timedelta:
+    return _take(NodeRateOptions, flags, "node_health_lead").node_health_lead

@@ -1,0 +1,239 @@
+"""The settings of ``usher controller``: one model per add-on, and one for the core."""
+
+import socket
+import uuid
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import timedelta
+from typing import Annotated, Final, Literal
+
+from pydantic import AfterValidator, Field
+
+from cli.clients import ClusterOptions
+from cli.durations import Duration
+from cli.exits import InputError
+from cli.leases import LeaseHolderOptions
+from cli.nodes.rates import NodeRateOptions
+from cli.settings.model import Option, Options
+from cli.settings.values import HealthBind, HealthPort, Labels
+from cluster.event import Level
+from cluster.key import Key
+from cluster.leader_election import Terms
+from controller.eviction.planning.extras import Extras
+from controller.gate.planning import UNCORDONED_PATIENCE
+from controller.node_health.planning.plan import Timing
+from controller.node_health.reconciler import NodeHealth, requester_error
+from controller.settings import Settings
+from controller.surge.reconciler import Surges
+from rules.mutation import Mode
+from rules.times import format_duration
+
+_TERMS: Final = Terms()
+_TERM: Final = Duration("0.1s", "1h")
+_DURATION: Final = Duration()
+
+
+class ElectionOptions(LeaseHolderOptions):
+    leader_elect: Annotated[bool, Option("Let only the replica that holds the Lease write.")] = True
+    lease_duration: Annotated[
+        timedelta, Option("How long a standby waits for a renewal before taking over.", type=_TERM)
+    ] = timedelta(seconds=_TERMS.duration)
+    renew_deadline: Annotated[
+        timedelta, Option("How long the leader keeps writing without a renewal.", type=_TERM)
+    ] = timedelta(seconds=_TERMS.renew)
+    retry_period: Annotated[
+        timedelta, Option("Interval between attempts to acquire or renew the Lease.", type=_TERM)
+    ] = timedelta(seconds=_TERMS.retry)
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if not self.retry_period < self.renew_deadline < self.lease_duration:
+            yield "leader election requires --retry-period < --renew-deadline < --lease-duration"
+
+    def terms(self) -> Terms:
+        return Terms(
+            duration=self.lease_duration.total_seconds(),
+            renew=self.renew_deadline.total_seconds(),
+            retry=self.retry_period.total_seconds(),
+        )
+
+
+def _check_requester(name: str) -> str:
+    if error := requester_error(name):
+        raise ValueError(error)
+    return name
+
+
+class NodeHealthOptions(NodeRateOptions):
+    node_health: Annotated[
+        bool,
+        Option(
+            "Request the eviction of pods on failed nodes, rate-limited per zone, and withdraw "
+            "the requests when nodes recover.",
+            "--node-health/--no-node-health",
+        ),
+    ] = False
+    node_health_dry_run: Annotated[
+        bool, Option("Only report what --node-health would do, in logs and metrics.")
+    ] = False
+    node_health_requester: Annotated[
+        str,
+        AfterValidator(_check_requester),
+        Option("Requester name for evictions from failed nodes.", metavar="NAME"),
+    ] = NodeHealth.requester
+    node_health_deadline: Annotated[
+        timedelta,
+        Option(
+            "Delete a pod on a failed node this long after requesting its eviction, regardless of "
+            "PDBs and responders. 0 disables.",
+            type=_DURATION,
+        ),
+    ] = timedelta()
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if self.node_health_dry_run and not self.node_health:
+            yield "--node-health-dry-run needs --node-health"
+
+    def node_health_settings(self) -> NodeHealth | None:
+        if not self.node_health:
+            return None
+        timing = Timing(self.node_health_lead, self.node_health_deadline or None)
+        return NodeHealth(
+            self.limits(), self.node_health_requester, self.node_health_dry_run, timing
+        )
+
+
+class SurgeOptions(Options):
+    surge: Annotated[
+        bool,
+        Option(
+            "Run the responder surge.usher.dev/replace, which starts a replacement before a "
+            "Deployment's pod is evicted.",
+            "--surge/--no-surge",
+        ),
+    ] = False
+    surge_timeout: Annotated[
+        timedelta,
+        Option(
+            "How long to wait for an available replacement before the next responder's turn.",
+            type=Duration("1s", "15m"),  # Stay below the 20-minute heartbeat timeout.
+        ),
+    ] = Surges.patience
+    surge_pods: Annotated[
+        dict[str, str],
+        Option(
+            "Register the responder for pods with these labels, through a "
+            "ClusterResponderPolicy. Leave empty to register it yourself.",
+            type=Labels(),
+        ),
+    ] = {"usher.dev/surge": "true"}
+    surge_autoscalers: Annotated[
+        bool, Option("Temporarily raise an HPA's minReplicas, so that it keeps the replacement.")
+    ] = Surges.has_autoscalers
+
+    def surge_settings(self, lease: Key) -> Surges:
+        """Return settings even without ``--surge``: earlier surges must still be undone."""
+        settings = Surges(
+            memory=Key(lease.namespace, f"{lease.name}-surge"),
+            patience=self.surge_timeout,
+            has_autoscalers=self.surge_autoscalers,
+        )
+        if not self.surge:
+            return settings
+        try:
+            from controller.surge import responder  # noqa: PLC0415 - the SDK is optional
+        except ModuleNotFoundError:
+            raise InputError(
+                "--surge needs the package usher-responder. Usher's image includes it; in a "
+                "checkout, run: pip install ./sdk"
+            ) from None
+        return replace(settings, respond=responder.run, pods=self.surge_pods or None)
+
+
+def _check_gate_patience(patience: timedelta) -> timedelta:
+    if timedelta() < patience < UNCORDONED_PATIENCE:
+        least = format_duration(UNCORDONED_PATIENCE)
+        raise ValueError(f"must be 0 or at least {least}: the gate does not record every retry")
+    return patience
+
+
+class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, ClusterOptions):
+    mode: Annotated[
+        Mode,
+        Option(
+            "Where pods list their responders: in the spec (native) or in an annotation (crd). "
+            "auto reads the spec, then the annotation."
+        ),
+    ] = Settings.mode
+    concurrency: Annotated[
+        int, Field(ge=1, le=64), Option("Number of targets to reconcile in parallel.")
+    ] = Settings.workers
+    evictor: Annotated[
+        bool, Option("Run the default responder, which evicts pods through pods/eviction.")
+    ] = Settings.evictor
+    events: Annotated[
+        Literal["none", "notable", "all"],
+        Option(
+            "Which Events to record on Evictions and their pods. notable covers failures, and the "
+            "progress of pods that have their own responders."
+        ),
+    ] = "notable"
+    stand_down: Annotated[
+        bool, Option("Defer to the upstream controller if the cluster runs it (1.38 and newer).")
+    ] = Settings.stand_down
+    damping: Annotated[
+        timedelta,
+        Option("Delay before a new Eviction after all responders failed.", type=_DURATION),
+    ] = timedelta()
+    eviction_deadline: Annotated[
+        timedelta,
+        Option("Fail an unfinished Eviction after this long. 0 disables.", type=_DURATION),
+    ] = timedelta()
+    request_ttl: Annotated[
+        timedelta,
+        Option("Delete a finished EvictionRequest after this long. 0 disables.", type=_DURATION),
+    ] = timedelta()
+    orphan_ttl: Annotated[
+        timedelta,
+        Option(
+            "Delete a finished Eviction without requests after this long. 0 disables.",
+            type=_DURATION,
+        ),
+    ] = timedelta()
+    gate_patience: Annotated[
+        timedelta,
+        AfterValidator(_check_gate_patience),
+        Option(
+            "Withdraw a drain's EvictionRequest after this long without a retry. 0 disables.",
+            type=_DURATION,
+        ),
+    ] = Settings.gate_patience
+    health_bind: HealthBind = Settings.health_bind
+    health_port: HealthPort = Settings.health_port
+
+    def settings(self) -> Settings:
+        """Return the controller's settings. Reads the kubeconfig, and raises InputError."""
+        lease = self.lease_key()
+        return Settings(
+            identity=f"{socket.gethostname()}_{uuid.uuid4()}",
+            lease=lease if self.leader_elect else None,
+            terms=self.terms(),
+            mode=self.mode,
+            workers=self.concurrency,
+            evictor=self.evictor,
+            events=Level[self.events.upper()],
+            stand_down=self.stand_down,
+            extras=Extras(
+                damping=self.damping,
+                request_ttl=self.request_ttl,
+                orphan_ttl=self.orphan_ttl,
+                deadline=self.eviction_deadline,
+            ),
+            gate_patience=self.gate_patience,
+            node_health=self.node_health_settings(),
+            surges=self.surge_settings(lease),
+            kubeconfig=self.load_kubeconfig(),
+            health_bind=self.health_bind,
+            health_port=self.health_port,
+        )
