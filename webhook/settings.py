@@ -1,7 +1,7 @@
 """What the webhook server can be told, and the bounds it keeps: each number once, with a source."""
 
 import ssl
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
@@ -93,3 +93,7 @@ class Settings:
     """What a recording may take: some 20,000 requests about Evictions. Our own choice."""
     gate: GateMode = GateMode.OFF
     """What to do with evictions of pods that have responders; needs a cluster unless off."""
+    gate_secret: str = field(default="", repr=False)
+    """If set, only calls to ``/gate/<secret>`` start responders."""
+    gate_excluded_namespaces: tuple[str, ...] = ()
+    """Namespaces in which the gate admits every eviction."""
