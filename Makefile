@@ -116,8 +116,9 @@ docs: setup ## Generate the documents that come from code
 chart: setup ## Generate what the chart has from elsewhere: definitions, README, descriptions
 	$(BIN)/python -m tools.generate.chart
 
-kustomize: setup ## Generate the base and overlays of charts/kustomize from the chart
+kustomize: setup ## Generate charts/kustomize and docs/rbac.md from the chart
 	$(BIN)/python -m tools.generate.kustomize
+	$(BIN)/python -m tools.generate.rbac > docs/rbac.md
 
 site: setup ## Build the documentation into site/; broken links are errors
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --quiet --strict

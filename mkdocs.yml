@@ -31,6 +31,7 @@ nav:
       - Judge what is stored: audit.md
       - From audit to deny: rollout.md
       - Troubleshooting: troubleshooting.md
+      - Upgrade and uninstall: upgrade-and-uninstall.md
       - Alerts: alerts.md
       - Security model: security.md
       - The image: image.md
@@ -46,6 +47,7 @@ nav:
       - Commands: commands.md
       - API: api.md
       - Values of the chart: values.md
+      - RBAC permissions: rbac.md
       - Without Helm: kustomize.md
       - Decisions: decisions.md
       - Changelog: changelog.md

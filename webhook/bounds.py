@@ -190,7 +190,8 @@ class Bounds:
     def _check(self, request: web.Request) -> None:
         if request.version not in (HttpVersion11, HttpVersion10):
             raise web.HTTPBadRequest(text="must be HTTP/1.1\n")
-        if request.raw_path.partition("?")[0] not in self.paths:  # aiohttp would decode it first
+        # Compare fixed paths before aiohttp decodes them. Only /gate/{secret} has a match_info.
+        if request.raw_path.partition("?")[0] not in self.paths and not request.match_info:
             raise web.HTTPNotFound(text=f"only {', '.join(self.paths)} are served\n")
 
     def _refuse(self, refusal: web.HTTPException) -> web.Response:

@@ -19,6 +19,7 @@ from rules.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
 from rules.texts import cut, printable
 from rules.times import parse_duration
+from webhook.access import GateAccess
 from webhook.bounds import UID, Bounds
 from webhook.endpoints import Mutating, Pending, Validating
 from webhook.gate.endpoint import Gate, OpenGate
@@ -32,7 +33,7 @@ PATH: Final = "/validate"
 MUTATE_PATH: Final = "/mutate"
 GATE_PATH: Final = "/gate"
 _JSON: Final = "application/json"
-Endpoint: TypeAlias = Validating | Mutating | Gate | OpenGate
+Endpoint: TypeAlias = Validating | Mutating | GateAccess
 
 _log = structlog.get_logger()
 
@@ -55,10 +56,12 @@ class Reviews:
         recorder: Recorder | None = None,
     ) -> None:
         self._timeout = settings.timeout
+        access = GateAccess(gate, settings, metrics)
         self._endpoints: dict[str, Endpoint] = {
             PATH: Validating(policy, metrics),
             MUTATE_PATH: Mutating(MutationPolicy(settings.mutations, settings.mode), metrics),
-            GATE_PATH: gate,
+            GATE_PATH: access,
+            GATE_PATH + "/{secret:[a-z0-9]+}": access,
         }
         self._clock = clock
         self._finder = finder
@@ -81,7 +84,10 @@ class Reviews:
         try:
             review = decode(body, instant)
             request[UID] = review.uid
-            pending = endpoint.take(review, began)
+            if isinstance(endpoint, GateAccess):
+                pending = endpoint.take(review, began, request.match_info.get("secret", ""))
+            else:
+                pending = endpoint.take(review, began)
         except DecodeError as error:
             _log.info("refused", code=400, error=str(error))
             raise web.HTTPBadRequest(text=f"{cut(printable(str(error)), _MAX_DETAIL)}\n") from None

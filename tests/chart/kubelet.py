@@ -167,6 +167,9 @@ class Kubelet:
             await self._delete(body)
             return
         if not body["spec"].get("nodeName"):
+            _, node = await self._api.call("GET", f"nodes/{self._node}")
+            if node.get("spec", {}).get("unschedulable"):
+                return
             target = {"target": {"kind": "Node", "name": self._node}}
             status, _ = await self._api.call(
                 "POST",

@@ -260,7 +260,8 @@ class Pod:
         environment = {"PATH": IMAGE_PATH, "HOME": "/", **self._cluster}
         for variable in spec.get("env", []):
             environment[variable["name"]] = expand(self._value(variable), environment)
-        command = spec.get("command") or _ENTRYPOINT
+        entrypoint = ("sleep", "infinity") if "/pause:" in spec["image"] else _ENTRYPOINT
+        command = spec.get("command") or entrypoint
         user = context.get("runAsUser", IMAGE_USER)
         group = context.get("fsGroup")
         return Container(

@@ -56,7 +56,8 @@ def _built(kubectl: str, folder: Path) -> list[Object]:
 
 def test_it_is_up_to_date() -> None:
     made = files()
-    assert {str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*.yaml")} == set(made)
+    found = {str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*.yaml")}
+    assert found == {*made, "gate-secret/kustomization.yaml"}
     for name, text in made.items():
         assert (FOLDER / name).read_text(encoding="utf-8") == text, f"{name}: run 'make kustomize'"
 
@@ -97,6 +98,7 @@ def test_the_overlay_of_the_readme(kubectl: str, tmp_path: Path) -> None:
     (tmp_path / "mine").mkdir()
     (overlay,) = blocks(README, "yaml")
     (tmp_path / "mine" / "kustomization.yaml").write_text(overlay)
+    subprocess.run(["sh", "-ec", blocks(README, "sh")[0]], cwd=tmp_path / "mine", check=True)
     objects = _built(kubectl, tmp_path / "mine")
     spec = next(each["spec"] for each in objects if each["kind"] == "Deployment")
     pod = spec["template"]["spec"]
@@ -107,6 +109,14 @@ def test_the_overlay_of_the_readme(kubectl: str, tmp_path: Path) -> None:
         webhook["failurePolicy"] for each in objects for webhook in each.get("webhooks", ())
     }
     assert policies == {"Ignore"}
+
+    # The component does what the chart does with the same secret.
+    built = {_key(each): each for each in objects}
+    chart = render({"registration": {"gate": built["Secret", "usher-gate"]["stringData"]}})
+    gate = ("ValidatingWebhookConfiguration", "usher-gate")
+    assert built[gate]["webhooks"] == chart.one(*gate)["webhooks"]
+    webhook, _ = chart.one("Deployment")["spec"]["template"]["spec"]["containers"]
+    assert pod["containers"][0]["env"] == webhook["env"]
 
 
 # --- a cluster -----------------------------------------------------------------------------------

@@ -32,6 +32,7 @@ from tests.chart.rendering import (
 )
 from tests.chart.values import CHART, DEFAULTS, Values, leaves
 from tests.examples.shell import page
+from tools.generate import rbac
 from webhook.review import plural
 
 pytestmark = pytest.mark.e2e
@@ -698,6 +699,14 @@ def test_without_controller_and_gate_only_the_guards_rights_are_left() -> None:
         *_BUNDLES,
         *_SECRETS,
     }
+
+
+def test_the_rbac_page_lists_every_permission() -> None:
+    by_feature = rbac.grants_by_feature()
+    assert page("rbac.md") == rbac.page(by_feature), "run 'make kustomize'"
+    listed = {(each.resource, each.verb) for granted in by_feature.values() for each in granted}
+    for case in MATRIX.keys() - {"roles"}:
+        assert {(each.resource, each.verb) for each in rbac.grants(rendered(case))} <= listed, case
 
 
 def test_rights_for_others_are_bound_to_nobody_and_aggregated_nowhere() -> None:

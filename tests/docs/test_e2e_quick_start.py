@@ -1,6 +1,7 @@
 """docs/quick-start.md, command by command: real helm and kubectl, the chart's pods as processes."""
 
 import re
+import time
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -8,11 +9,9 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-import yaml
 
 from tests.chart.cluster import Cluster, running_cluster
 from tests.controlplane import Mode, binary_path
-from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT, blocks, page, run_shell
 
 pytestmark = pytest.mark.e2e
@@ -49,15 +48,9 @@ def _written(folder: Path) -> None:
     for name in ("helm", "kubectl"):
         (folder / "bin" / name).symlink_to(binary_path(name))
     (folder / "charts").symlink_to(ROOT / "charts")
-    (manifest,) = map(yaml.safe_load, blocks(PAGE, "yaml"))
-    # There are no images here: their programs stand in.
-    manifest["spec"]["template"]["spec"]["containers"][0]["command"] = ["sleep", "infinity"]
-    (folder / "db.yaml").write_text(yaml.safe_dump(manifest))
-    (program,) = blocks(PAGE, "python")
-    # It takes its time until somebody has seen it.
-    waiting = f"while not __import__('pathlib').Path('{folder}/seen').exists(): await sleep(0.1)"
-    assert "await sleep(20)" in program
-    (folder / "failover.py").write_text(program.replace("await sleep(20)", waiting))
+    for name, language in (("db.yaml", "yaml"), ("failover.py", "python")):
+        (text,) = blocks(PAGE, language)
+        (folder / name).write_text(text)
 
 
 def test_from_installing_to_uninstalling(cluster: Cluster, tmp_path: Path) -> None:
@@ -68,21 +61,19 @@ def test_from_installing_to_uninstalling(cluster: Cluster, tmp_path: Path) -> No
     with ThreadPoolExecutor() as threads:
         # One terminal: what it has started and named is there until the end.
         terminal = threads.submit(_run, cluster, tmp_path, f"{register}\n{drain}\n{clean_up}")
-        waits = "waiting for db.example.com/failover (1 of 1)"
-
-        def seen() -> bool:
-            return terminal.done() or waits in _run(cluster, tmp_path, status)
-
-        try:
-            eventually(seen, "another terminal shows whom the pod waits for")
-        finally:
-            (tmp_path / "seen").touch()
+        shown = ""
+        while not terminal.done() and "db.example.com/failover" not in shown:
+            if cluster.call("GET", _EVICTIONS)["items"]:
+                shown = _run(cluster, tmp_path, status)
+            time.sleep(0.5)
         printed = terminal.result()
-    assert "Eviction triggered evacuation: waiting for" in printed
-    assert re.search(r"^node/\S+ drained$", printed, re.MULTILINE)
-    assert not cluster.exists("/apis/apps/v1/namespaces/default/deployments/db")
+    assert "db.example.com/failover" in shown
+    (output,) = blocks(PAGE, "text")
+    for line in output.splitlines():
+        assert re.search(".*".join(map(re.escape, line.split("…"))), printed), printed
+    assert not cluster.exists("/apis/apps/v1/namespaces/default/statefulsets/db")
     assert _policies(cluster) == {}
-    assert cluster.call("GET", _EVICTIONS)["items"], "objects stay with their definitions"
+    assert len(cluster.call("GET", _EVICTIONS)["items"]) == 1, "one drain, one eviction"
 
 
 def _policies(cluster: Cluster) -> dict[str, str]:

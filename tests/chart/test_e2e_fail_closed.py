@@ -1,0 +1,91 @@
+"""``registration.gate.failClosed`` while Usher is down: the chart is installed, but no pod runs."""
+
+import json
+from collections.abc import Iterator
+
+import pytest
+
+from rules.api import RESPONDERS_ANNOTATION
+from tests.chart.cluster import Cluster
+from tests.chart.release import MERGE_PATCH, Release
+from tests.controlplane import ControlPlane, Mode, NoToolchainError
+from tests.controlplane.availability import skip_or_fail
+from tests.e2e.waiting import eventually
+
+pytestmark = pytest.mark.e2e
+
+_RESPONDERS = [{"name": "db.acme.io/failover", "priority": 10_000}]
+_SECRET = "s3cret" * 6
+
+
+@pytest.fixture(params=[Mode.NATIVE, Mode.CRD_1_30], ids=str)
+def cluster(request: pytest.FixtureRequest, tmp_path) -> Iterator[Cluster]:
+    try:
+        with ControlPlane(request.param) as plane:
+            yield Cluster(plane, tmp_path)
+    except NoToolchainError as error:
+        skip_or_fail(str(error))
+
+
+def _create_pod(cluster: Cluster, namespace, name, annotation=None, phase="Running", **spec):
+    path = f"/api/v1/namespaces/{namespace}/pods"
+    annotations = {} if annotation is None else {RESPONDERS_ANNOTATION: json.dumps(annotation)}
+    spec |= {"nodeName": "node-1", "containers": [{"name": "app", "image": "app"}]}
+    cluster.call(
+        "POST", path, {"metadata": {"name": name, "annotations": annotations}, "spec": spec}
+    )
+    status = {"status": {"phase": phase}}
+    cluster.call("PATCH", f"{path}/{name}/status", status, content_type=MERGE_PATCH)
+
+
+def _try_evict(cluster: Cluster, namespace, name, **metadata):
+    path = f"/api/v1/namespaces/{namespace}/pods/{name}/eviction?dryRun=All"
+    status, answer = cluster.plane.request("POST", path, {"metadata": {"name": name, **metadata}})
+    assert _SECRET not in json.dumps(answer)
+    return status
+
+
+def _remaining(cluster: Cluster) -> set[str]:
+    return {pod["metadata"]["name"] for pod in cluster.call("GET", "/api/v1/pods")["items"]}
+
+
+def test_pods_with_responders_stay_and_others_drain(cluster: Cluster) -> None:
+    release, kubectl = Release(cluster), cluster.plane.kubectl
+    cluster.call("POST", "/api/v1/nodes", {"metadata": {"name": "node-1"}})
+    labels = {} if cluster.plane.mode is Mode.NATIVE else {"usher.dev/fail-closed": "true"}
+    cluster.call("POST", "/api/v1/namespaces", {"metadata": {"name": "shop", "labels": labels}})
+    _create_pod(cluster, "shop", "annotated", _RESPONDERS)
+    _create_pod(cluster, "kube-system", "excluded", _RESPONDERS)
+    _create_pod(cluster, "default", "elsewhere")
+    protected = {"annotated"}
+    if not labels:
+        _create_pod(cluster, "shop", "plain")
+        _create_pod(cluster, "shop", "empty-list", [])
+        _create_pod(cluster, "shop", "pending", _RESPONDERS, phase="Pending")
+        _create_pod(cluster, "shop", "native", evictionResponders=_RESPONDERS)
+        protected.add("native")
+
+    values = {"registration.gate.secret": _SECRET, "webhook.breakGlass": ["on call"]}
+    release.install({**values, "crds.enabled": False})
+    assert _try_evict(cluster, "shop", "annotated") == 201, "the default fails open"
+
+    release.upgrade({"registration.gate.failClosed": True})
+    eventually(
+        lambda: (
+            _try_evict(cluster, "shop", "annotated") == 500
+            and _try_evict(cluster, "default", "elsewhere") == 201
+        ),
+        "the API server fails closed for protected pods only",
+    )
+    assert _try_evict(cluster, "shop", "annotated", labels={"a": "b"}) == 500
+    drain = ("drain", "node-1", "--force", "--grace-period=0", "--timeout=120s")
+    failed = kubectl(*drain)
+    assert 'failed calling webhook "closed.gate.usher.dev"' in failed.stderr
+    assert _remaining(cluster) == protected
+
+    kubectl(*drain, "--as=admin", "--as-group=system:masters", "--as-group=on call", check=True)
+    assert _remaining(cluster) == set()
+
+    _create_pod(cluster, "default", "any")
+    release.upgrade({"registration.gate.failurePolicy": "Fail"})
+    eventually(lambda: _try_evict(cluster, "default", "any") == 500, "Fail applies to all pods")

@@ -1,0 +1,87 @@
+"""``helm upgrade`` from both released charts, on an API server that runs no pods."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster, documents
+from tests.chart.release import Release, flags
+from tests.chart.released import FIRST, SECOND, default_values
+from tests.controlplane import ControlPlane, Mode, NoToolchainError
+from tests.controlplane.availability import skip_or_fail
+
+pytestmark = pytest.mark.e2e
+
+_AKS = (
+    {"key": "control-plane", "operator": "NotIn", "values": ["true"]},
+    {"key": "kubernetes.azure.com/managedby", "operator": "NotIn", "values": ["aks"]},
+)
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    try:
+        with ControlPlane(Mode.CRD_1_30) as plane:
+            plane.kubectl("create", "namespace", NAMESPACE, check=True)
+            yield Cluster(plane, tmp_path_factory.mktemp("upgrade"))
+    except NoToolchainError as error:
+        skip_or_fail(str(error))
+
+
+@pytest.fixture
+def release(cluster: Cluster, request: pytest.FixtureRequest) -> Iterator[Release]:
+    release = Release(cluster, getattr(request, "param", "helm"))
+    yield release
+    release.clear()
+    cluster.plane.kubectl("delete", "crd", "--all", check=True)
+
+
+@pytest.mark.parametrize(
+    ("release", "chart"),
+    [("helm", FIRST), ("helm", SECOND), ("helm-3", FIRST)],
+    indirect=["release"],
+    ids=lambda each: Path(each).stem,
+)
+def test_reused_and_unchanged_values(release: Release, chart: Path, tmp_path: Path) -> None:
+    values = {"registration.pods.enabled": True, "nodeSelector": {"kubernetes.io/os": "linux"}}
+    release.helm("install", RELEASE, str(chart), *flags(values))
+    before = release.webhooks().keys()
+
+    values["reports.enabled"] = True  # one key of a group that the first release lacks
+    release.upgrade(values)
+    reused = documents(release.helm("get", "manifest", RELEASE).output)
+    assert release.webhooks().keys() >= before
+    assert ("pods.mutate.usher.dev" in release.webhooks()) == (chart == FIRST)
+    assert release.webhooks()["gate.usher.dev"]["clientConfig"]["service"]["path"] != "/gate"
+
+    # Here Helm supplies the new defaults. The result is the same, gate secret included.
+    file = tmp_path / "values.json"
+    file.write_text(json.dumps(default_values(chart)))
+    notes = release.helm("upgrade", RELEASE, str(CHART), "-f", str(file), *flags(values)).output
+    assert documents(release.helm("get", "manifest", RELEASE).output) == reused
+    assert notes.count("Deprecated: webhook.workers") == (chart == FIRST)
+
+
+def test_upgrade_after_aks_edited_the_webhooks(release: Release) -> None:
+    release.helm("install", RELEASE, str(SECOND), *flags({}))
+    assert _enforce_like_aks(release) > 0
+    control = release.helm("upgrade", RELEASE, str(SECOND), "--reuse-values", check=False)
+    assert "admissionsenforcer" in control.errors
+    for _ in range(2):
+        release.upgrade({})
+        assert _enforce_like_aks(release) == 0
+
+
+def _enforce_like_aks(release: Release) -> int:
+    """Edit the configurations that have not opted out; return how many."""
+    edited = 0
+    for path in release.configurations():
+        found = release.cluster.call("GET", path)
+        if found["metadata"]["annotations"].get("admissions.enforcer/disabled") != "true":
+            for hook in found["webhooks"]:
+                hook["namespaceSelector"].setdefault("matchExpressions", []).extend(_AKS)
+            release.cluster.call("PUT", f"{path}?fieldManager=admissionsenforcer", found)
+            edited += 1
+    return edited

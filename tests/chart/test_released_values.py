@@ -1,0 +1,75 @@
+"""Values of both released charts keep their meaning."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.chart.parameters import parsed
+from tests.chart.released import FIRST, RELEASED, default_values
+from tests.chart.rendering import REGISTRY, containers, render
+from tests.chart.values import Values
+
+pytestmark = pytest.mark.e2e
+
+
+@pytest.mark.parametrize("chart", RELEASED, ids=lambda path: path.stem)
+def test_a_released_values_file_is_accepted_whole(chart: Path) -> None:
+    values = default_values(chart)
+    values["image"]["registry"] = REGISTRY
+    found = containers(render(values).all("Deployment"))
+    settings = {each["name"]: parsed(each["args"])[1] for each in found}
+    assert settings.keys() == {"certs", "webhook", "controller"}
+    assert bool(settings["controller"]["request_ttl"]) == (chart != FIRST)
+
+
+def test_workers_is_ignored() -> None:
+    assert render({"webhook": {"workers": 1}}).objects == render({}).objects
+
+
+@pytest.mark.parametrize(("endpoint", "wanted"), [({}, "30s"), ({"interval": "5s"}, "5s")])
+def test_interval_moves_to_the_endpoints(endpoint: Values, wanted: str) -> None:
+    monitor = {"enabled": True, "interval": "30s", "endpoint": endpoint}
+    spec = render({"metrics": {"serviceMonitor": monitor}}).one("ServiceMonitor")["spec"]
+    assert {each["interval"] for each in spec["endpoints"]} == {wanted}
+
+
+@pytest.mark.parametrize(
+    ("pods", "wanted"),
+    [
+        ({}, {"validate"}),
+        ({"enabled": True}, {"validate", "mutate"}),
+        ({"enabled": True, "policies": False}, {"validate"}),
+        ({"enabled": False}, set()),
+    ],
+)
+def test_explicitly_enabling_pods_enables_policies(pods: Values, wanted: set[str]) -> None:
+    objects = render({"registration": {"pods": pods}}).objects
+    names = [hook["name"] for each in objects for hook in each.get("webhooks", ())]
+    assert {name.split(".")[1] for name in names if name.startswith("pods.")} == wanted
+
+
+@pytest.mark.parametrize(
+    ("strategy", "wanted"),
+    [
+        ({"rollingUpdate": {"maxSurge": 2}}, {"maxSurge": 2, "maxUnavailable": 0}),
+        ({"rollingUpdate": {"maxSurge": 0}}, {"maxSurge": 0}),
+        ({"type": "Recreate"}, None),
+    ],
+)
+def test_strategy_is_merged_with_the_default(strategy: Values, wanted: Values | None) -> None:
+    spec = render({"replicas": 4, "strategy": strategy}).one("Deployment")["spec"]
+    assert spec["strategy"].get("rollingUpdate") == wanted
+
+
+def test_filling_in_defaults_keeps_nulls_and_zeros() -> None:
+    found = render(
+        {
+            "reports": {"enabled": True, "resources": None},
+            "rbac": {"onlyBundles": False},
+            "controller": {"gatePatience": 0},
+        }
+    )
+    job = found.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+    assert "resources" not in job["containers"][0]
+    assert found.all("ValidatingAdmissionPolicy") == []
+    assert '"--gate-patience=0"' in found.text

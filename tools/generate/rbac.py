@@ -1,0 +1,103 @@
+"""Prints docs/rbac.md: the permissions that the chart grants, read from its rendered roles."""
+
+from collections import defaultdict
+from typing import Final, NamedTuple
+
+from tests.chart.rendering import Rendered, render
+from tests.chart.values import Values
+
+_POLICIES: Final = {"registration": {"pods": {"policies": True}}}
+_FEATURES: Final[dict[str, tuple[str, Values]]] = {
+    "registration.pods.policies": ("", _POLICIES),
+    "surge.enabled": ("registration.pods.policies", {"surge": {"enabled": True}, **_POLICIES}),
+    "controller.nodeHealth.enabled": ("", {"controller": {"nodeHealth": {"enabled": True}}}),
+    "controller.nodeHealth.deadline": (
+        "controller.nodeHealth.enabled",
+        {"controller": {"nodeHealth": {"enabled": True, "deadline": 3600}}},
+    ),
+    "reports.enabled": ("", {"reports": {"enabled": True}}),
+}
+"""Value → the feature that it builds on, and the values that turn it on."""
+_HEADER: Final = """\
+# RBAC permissions
+
+<!-- Generated from the chart by `make kustomize`. Do not edit. -->
+
+These are the permissions of a release named `usher`. With `topology: separate`, each component has
+its own ServiceAccount. With the default `topology: sidecar`, the webhook, the controller and the
+certificate agent share one. Disabling a feature removes the permissions that only it needs.
+[Security](security.md#if-ushers-serviceaccount-is-compromised) describes the risks.
+
+The certificate agent may patch exactly the webhook configurations of the release, so that list of
+names also includes `usher-gate-start` and `usher-gate-closed` when they exist.
+"""
+_ROLES: Final = {
+    "usher": "Webhook",
+    "usher-controller": "Controller",
+    "usher-certs": "Certificate agent",
+    "usher-reports": "Reports CronJob",
+}
+
+
+class Grant(NamedTuple):
+    """One verb on one resource."""
+
+    role: str
+    resource: str
+    limit: str
+    verb: str
+
+
+def grants(chart: Rendered) -> set[Grant]:
+    """Every grant of the chart's Roles and ClusterRoles."""
+    found = set()
+    for kind, scope in (("ClusterRole", []), ("Role", ["release namespace"])):
+        for role in chart.all(kind):
+            for rule in role["rules"]:
+                limit = ", ".join(scope + [f"`{name}`" for name in rule.get("resourceNames", ())])
+                found |= {
+                    Grant(role["metadata"]["name"], _resource(group, resource), limit, verb)
+                    for group in rule["apiGroups"]
+                    for resource in rule["resources"]
+                    for verb in rule["verbs"]
+                }
+    return found
+
+
+def _resource(group: str, resource: str) -> str:
+    return f"`{resource}` ({group})" if group else f"`{resource}`"
+
+
+def grants_by_feature() -> dict[str, set[Grant]]:
+    """The default grants under "", and those that each feature adds."""
+    separate = {"topology": "separate"}
+    found = {"": grants(render(separate))}
+    for name, (base, values) in _FEATURES.items():
+        found[name] = grants(render(separate | values)) - found[""] - found[base]
+    return found
+
+
+def page(by_feature: dict[str, set[Grant]]) -> str:
+    """The text of docs/rbac.md."""
+    parts = [_HEADER]
+    parts += [f"## {title}\n\n{_table(role, by_feature)}" for role, title in _ROLES.items()]
+    parts.append("## ClusterRoles for users\n\nThe chart creates these but does not bind them.\n")
+    offered = sorted({each.role for each in by_feature[""]} - _ROLES.keys())
+    parts += [f"### {role}\n\n{_table(role, by_feature)}" for role in offered]
+    return "\n".join(parts)
+
+
+def _table(role: str, by_feature: dict[str, set[Grant]]) -> str:
+    rows = defaultdict(list)
+    for feature, granted in by_feature.items():
+        for each in sorted(each for each in granted if each.role == role):
+            when = f"with `{feature}`" if feature else "by default"
+            rows[each.resource, each.limit, when].append(each.verb)
+    return "| Resource | Verbs | Limited to | Granted |\n|---|---|---|---|\n" + "".join(
+        f"| {resource} | {', '.join(verbs)} | {limit} | {when} |\n"
+        for (resource, limit, when), verbs in rows.items()
+    )
+
+
+if __name__ == "__main__":
+    print(page(grants_by_feature()), end="")

@@ -1,0 +1,47 @@
+"""Which calls to the gate may start responders.
+
+API servers send no credentials to webhooks by default, so they identify themselves with a secret
+in the registered path. A call without it is answered as a dry run. An HTTP error would be unsafe:
+under ``failurePolicy: Ignore`` it would admit evictions while the secret is added or rotated.
+"""
+
+from hmac import compare_digest
+
+import structlog
+from msgspec.structs import replace
+
+from webhook.endpoints import Pending
+from webhook.gate.decision import GateMode
+from webhook.gate.endpoint import Gate, OpenGate
+from webhook.metrics import Metrics
+from webhook.review import Review
+from webhook.settings import Settings
+
+_log = structlog.get_logger()
+
+
+class GateAccess:
+    """Checks the namespace and the secret of a call before passing it to the gate."""
+
+    def __init__(self, gate: Gate | OpenGate, settings: Settings, metrics: Metrics) -> None:
+        self._gate = gate
+        self._open_gate = OpenGate(metrics)
+        self._excluded = frozenset(settings.gate_excluded_namespaces)
+        self._secret = settings.gate_secret
+        self._logged_mismatch = False
+        if settings.gate is GateMode.HOLD and not (self._secret or settings.client_ca):
+            _log.warning(
+                "the gate has no secret; any client that reaches this port can start responders",
+                hint="set USHER_GATE_SECRET (chart: registration.gate.secret) or --client-ca",
+            )
+
+    def take(self, review: Review, began: float, secret: str) -> Pending:
+        """Start answering ``review``. ``secret`` is the part of the path after ``/gate/``."""
+        if review.namespace in self._excluded:
+            return self._open_gate.take(review, began)
+        if not self._secret or compare_digest(secret, self._secret):
+            return self._gate.take(review, began)
+        if secret and not self._logged_mismatch:
+            self._logged_mismatch = True  # once, so that clients cannot flood the log
+            _log.warning("gate call with a wrong secret; such calls do not start responders")
+        return self._gate.take(replace(review, dry_run=True), began)
