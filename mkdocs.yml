@@ -23,11 +23,10 @@ nav:
       - Manifests in CI: ci.md
   - Operations:
       - Operations: operations.md
-      - Drain a node: drain.md
+      - Drain a node: draining.md
       - Drain with what you have: drain-tools.md
       - The gate: gate.md
       - Drain single replicas without an outage: surge.md
-      - Who waits for whom: status.md
       - Judge what is stored: audit.md
       - From audit to deny: rollout.md
       - Troubleshooting: troubleshooting.md

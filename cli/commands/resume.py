@@ -1,45 +1,38 @@
-"""``usher resume``: the end of ``usher pause``."""
+"""``usher resume``: undo ``usher pause``."""
 
-from collections.abc import Sequence
-from typing import Any, Final
+from typing import Final
 
 import click
 
-from cli import logs
-from cli.clients import cluster_options, kubeconfig_from, run
-from cli.leases import lease_option, leases_from
-from cli.options import CONTEXT_SETTINGS, common_options
+from cli.clients import ClusterOptions, connect, run
+from cli.leases import LeaseOptions
 from cli.pausing import resume
+from cli.settings.model import typed_command
 from cli.status.leadership import Leadership
-from cluster.client import Cluster
-from cluster.key import Key
-from cluster.kubeconfig import Kubeconfig
 
 _EPILOG: Final = """\b
 Examples:
   usher resume
   usher resume --lease platform/usher-controller --context production
 
-Exit codes: 0 not paused any more, 2 bad usage or no such Lease, 3 the cluster does not answer.
+Exit codes: 0 resumed or not paused, 2 usage error or no such Lease, 3 the API server is
+unavailable.
 """
 
 
-@click.command(name="resume", context_settings=CONTEXT_SETTINGS, epilog=_EPILOG)
-@lease_option
-@cluster_options
-@common_options
-def command(**flags: Any) -> None:
-    """Let a paused controller go on. May be repeated."""
-    logs.configure_beside(flags)
-    leases = leases_from(flags)
-    before, after = run(_resume(kubeconfig_from(flags), leases), page="docs/status.md")
-    lease = "/".join(after.lease)
-    was = "goes on" if before.pause else "was not paused"
-    click.echo(f"the controller with the Lease {lease} {was}")
+class ResumeOptions(LeaseOptions, ClusterOptions):
+    pass
 
 
-async def _resume(
-    kubeconfig: Kubeconfig | None, leases: Sequence[Key]
-) -> tuple[Leadership, Leadership]:
-    async with Cluster(kubeconfig, "usher-resume") as cluster:
-        return await resume(cluster, leases)
+@typed_command("resume", ResumeOptions, epilog=_EPILOG)
+def command(options: ResumeOptions) -> None:
+    """Resume evictions after 'usher pause'."""
+    options.configure_logs(quiet=True)
+    before, after = run(_resume(options), page="docs/draining.md")
+    state = "resumed" if before.pause else "was not paused"
+    click.echo(f"controller {'/'.join(after.lease)} {state}")
+
+
+async def _resume(options: ResumeOptions) -> tuple[Leadership, Leadership]:
+    async with connect(options.load_kubeconfig(), "usher-resume") as cluster:
+        return await resume(cluster, options.leases())

@@ -1,32 +1,36 @@
-"""``usher status``: who waits for whom."""
+"""``usher status``: show the evictions in progress."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Final
+from typing import Annotated, Final, Literal
 
 import click
 
-from cli import logs
-from cli.clients import cluster_options, kubeconfig_from, namespace_from, namespace_options, run
+from cli.clients import (
+    AllNamespacesOptions,
+    connect,
+    run,
+)
 from cli.dumps import COMMAND
 from cli.exits import CLEAN, INTERNAL, InputError
-from cli.leases import lease_option, leases_from
+from cli.leases import LeaseOptions
 from cli.manifests.sources import Source
-from cli.options import CONTEXT_SETTINGS, PATH, common_options, now_option, output_option
+from cli.options import PATH
+from cli.settings.model import Option, typed_command
+from cli.settings.values import Now
 from cli.status.dumped import overview_of_dump
 from cli.status.live import Observer
-from cli.status.overview import PlacedPod, Selection, place_of
-from cli.status.selecting import Question, selection_of
+from cli.status.overview import Selection, StatusPod, place_of
+from cli.status.selecting import StatusQuery, selection_of
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
-from cluster.client import Cluster
 from cluster.kubeconfig import Kubeconfig
 from rules.decode import decode
 
-Show = Callable[[Observer[PlacedPod], Selection], Awaitable[None]]
+Show = Callable[[Observer[StatusPod], Selection], Awaitable[None]]
 
-_PAGE: Final = "docs/status.md"
+_PAGE: Final = "docs/draining.md"
 _EPILOG: Final = """\b
 Examples:
   usher status
@@ -34,65 +38,59 @@ Examples:
   usher status db-0 -n db -o json
   usher status -f dump.yaml --now 2026-07-01T12:00:00Z
 
-State: whose turn it is, or what the pod waits for otherwise. Since: when that began. A responder
-that is not heard from for 20 minutes is passed over.
+AGE is the time since the current step began. A responder that sends no heartbeat for 20 minutes
+loses its turn.
 
-Exit codes: 0 shown, 2 bad usage, 3 the cluster does not answer, or Evictions can't be read.
+Exit codes: 0 shown, 2 usage error, 3 the API server is unavailable or Evictions cannot be listed.
 """
 
 
-@click.command(name="status", context_settings=CONTEXT_SETTINGS, epilog=_EPILOG)
+class StatusOptions(LeaseOptions, AllNamespacesOptions):
+    names: tuple[str, ...] = ()
+    watch: Annotated[bool, Option("Show changes until Ctrl-C.", "-w")] = False
+    output: Annotated[Literal["text", "json"], Option("Output format.", "-o")] = "text"
+    filename: Annotated[
+        str | None,
+        Option(f"Read a dump instead of a cluster: {COMMAND}.", "-f", metavar="FILE|-", type=PATH),
+    ] = None
+    now: Now = None
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if self.watch and self.filename is not None:
+            yield "--watch needs a cluster: a dump does not change"
+
+
+@typed_command("status", StatusOptions, epilog=_EPILOG)
 @click.argument("names", metavar="[NODE|POD]...", nargs=-1)
-@click.option("-w", "--watch", is_flag=True, help="Go on, and show what changes, until Ctrl-C.")
-@output_option("How to show it.", "text", "json")
-@click.option(
-    "-f",
-    "--filename",
-    metavar="FILE|-",
-    type=PATH,
-    help=f"Read a dump instead of a cluster: {COMMAND}.",
-)
-@now_option
-@namespace_options
-@lease_option
-@cluster_options
-@common_options
-def command(
-    *,
-    names: tuple[str, ...],
-    watch: bool,
-    output: str,
-    filename: str | None,
-    now: datetime | None,
-    **flags: Any,
-) -> int:
-    """Show which pods are to go, and whom each waits for.
+def command(options: StatusOptions) -> int:
+    """Show what each eviction is waiting for.
 
-    Also who asks for it, and whether a controller runs. Without a name: all pods of the namespace.
-    A NODE stands for its pods, in all namespaces unless --namespace is given; node/NAME and
-    pod/NAME tell one from the other. Nothing is written.
+    Also shows the requesters and the controller's state. Without names, it lists the namespace's
+    pods. A node selects its pods in all namespaces, unless --namespace is given. Write node/NAME or
+    pod/NAME if a name is ambiguous.
     """
-    logs.configure_beside(flags)
-    if filename is not None:
-        if watch:
-            raise click.UsageError("--watch needs a cluster: a dump does not change")
-        present = now or datetime.now(UTC)  # noqa: TID251 - the rim: read once
-        namespace = flags["namespace"] or ""
-        overview = overview_of_dump(Source(filename), names, namespace, present)
-        show_overview(overview, as_json=output == "json")
+    options.configure_logs(quiet=True)
+    as_json = options.output == "json"
+    if options.filename is not None:
+        now = options.now or datetime.now(UTC)  # noqa: TID251 - offline, so no API server time
+        source, namespace = Source(options.filename), options.namespace or ""
+        show_overview(overview_of_dump(source, options.names, namespace, now), as_json=as_json)
         return CLEAN
-    is_explicit = bool(flags["namespace"] or flags["all_namespaces"])
-    kubeconfig = kubeconfig_from(flags)
-    question = Question(names, namespace_from(flags, kubeconfig), is_explicit, leases_from(flags))
-    show = follow if watch else show_once
-    return run(_observe(kubeconfig, question, partial(show, as_json=output == "json")), page=_PAGE)
+    kubeconfig = options.load_kubeconfig()
+    is_explicit = bool(options.namespace or options.all_namespaces)
+    query = StatusQuery(
+        options.names, options.resolve_namespace(kubeconfig), is_explicit, options.leases()
+    )
+    show = partial(follow if options.watch else show_once, as_json=as_json)
+    return run(_observe(kubeconfig, query, show), page=_PAGE)
 
 
-async def _observe(kubeconfig: Kubeconfig | None, question: Question, show: Show) -> int:
-    async with Cluster(kubeconfig, "usher-status") as cluster:
-        selection = await selection_of(cluster, question)
+async def _observe(kubeconfig: Kubeconfig | None, query: StatusQuery, show: Show) -> int:
+    async with connect(kubeconfig, "usher-status") as cluster:
+        selection = await selection_of(cluster, query)
         observer = Observer(
-            cluster, selection.namespace, question.leases, partial(decode, PlacedPod), place_of
+            cluster, selection.namespace, query.leases, partial(decode, StatusPod), place_of
         )
         await observer.look()
         for pod in selection.pods:

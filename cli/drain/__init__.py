@@ -1,1 +1,1 @@
-"""Draining nodes and evicting pods: looking, asking, and waiting."""
+"""``usher drain`` and ``usher evict``: check pods, request their eviction, and wait."""

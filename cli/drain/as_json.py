@@ -1,16 +1,16 @@
-"""A preflight, and what is left of a drain, as JSON. All keys are always there. Pure."""
+"""JSON output of ``usher drain``. Every key is always present."""
 
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from cli.drain.standing import Left
+from cli.drain.planning import RemainingPod
 from cli.preflight.outlook import Outlook
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect
 
 
 def preflight_json(outlooks: Sequence[Outlook]) -> dict[str, Any]:
-    """The object that a dry run prints."""
+    """Build the object that a dry run prints."""
     return {
         "isRefused": any(outlook.has(Effect.REFUSE) for outlook in outlooks),
         "isBlocked": any(outlook.has(Effect.BLOCK) for outlook in outlooks),
@@ -18,8 +18,8 @@ def preflight_json(outlooks: Sequence[Outlook]) -> dict[str, Any]:
     }
 
 
-def left_json(left: Iterable[Left]) -> dict[str, Any]:
-    """The last object of a drain: what is left."""
+def left_json(left: Iterable[RemainingPod]) -> dict[str, Any]:
+    """Build the last object of a drain, which lists the remaining pods."""
     return {
         "left": [
             {**each.pod._asdict(), "uid": each.uid, "node": each.node, "reason": each.reason}

@@ -1,4 +1,4 @@
-"""What the commands ``usher drain`` and ``usher evict`` do with their flags."""
+"""The shared body of ``usher drain`` and ``usher evict``."""
 
 import shlex
 from collections.abc import Awaitable, Callable
@@ -7,48 +7,48 @@ from typing import Final
 import click
 from click.core import ParameterSource
 
-from cli.clients import run
-from cli.drain.running import Course
-from cli.drain.taking_back import take_back
+from cli.clients import ClusterOptions, connect, run
+from cli.drain.running import DrainRun
 from cli.drain.targets import Targets
-from cli.exits import CLEAN
 from cluster.client import Cluster
 from cluster.kubeconfig import Kubeconfig
-from rules.texts import counted
 
 Find = Callable[[Cluster], Awaitable[Targets]]
 
-_PAGE: Final = "docs/drain.md"
-_AGENT: Final = "usher-drain"
+_SCOPE: Final = {"namespace", "selector", "pod_selector", *ClusterOptions.model_fields}
+"""The options that choose the cluster, the identity and the pods."""
 
 
-def carry_out(kubeconfig: Kubeconfig | None, find: Find, course: Course, *, withdraw: bool) -> int:
-    """Drain, evict, or take back what ``find`` gives; the exit code."""
+def run_drain(
+    kubeconfig: Kubeconfig | None, find: Find, course: DrainRun, *, withdraw: bool
+) -> int:
+    """Evict the targets that ``find`` returns, or withdraw their requests. Return the exit code."""
 
     async def work() -> int:
-        async with Cluster(kubeconfig, _AGENT) as cluster:
-            targets = await find(cluster)
-            if not withdraw:
-                return await course.run(cluster, targets)
-            count = await take_back(cluster, targets, course.namespace)
-            click.echo(f"{counted(count, 'request')} withdrawn; pods that are still there stay")
-            return CLEAN
+        async with connect(kubeconfig, "usher-drain") as cluster:
+            action = course.withdraw if withdraw else course.run
+            return await action(cluster, await find(cluster))
 
     try:
-        return run(work(), page=_PAGE)
-    except KeyboardInterrupt:
-        if course.has_written:
-            click.echo("\nThe pods go on leaving. To watch again run the same command.", err=True)
-            click.echo(f"To take it back: {_taking_back()}", err=True)
-        raise
+        return run(work(), page="docs/draining.md")
+    finally:
+        if course.has_written and not course.is_finished:  # --timeout, Ctrl-C or an error
+            click.echo(
+                "\nThe evictions already requested will still happen.\n"
+                "To keep waiting and start queued pods, run the same command again.\n"
+                f"To stop: {_withdraw_command()}",
+                err=True,
+            )
 
 
-def _taking_back() -> str:
-    """The command line that takes back what this one has asked for, on the same cluster."""
+def _withdraw_command() -> str:
+    """Build the command line that undoes the current one."""
     ctx = click.get_current_context()
     words = [*ctx.command_path.split(), "--withdraw"]
     for option in ctx.command.params:
-        is_given = ctx.get_parameter_source(option.name or "") is ParameterSource.COMMANDLINE
-        if is_given and option.name in ("kubeconfig", "context", "namespace", "selector"):
-            words += [option.opts[-1], str(ctx.params[option.name])]
+        name = option.name or ""
+        source = ctx.get_parameter_source(name)
+        if name in _SCOPE and source in (ParameterSource.COMMANDLINE, ParameterSource.DEFAULT_MAP):
+            for value in ctx.params[name] if option.multiple else [ctx.params[name]]:
+                words += [option.opts[-1], str(value)]
     return shlex.join([*words, *ctx.params.get("nodes", ()), *ctx.params.get("pods", ())])

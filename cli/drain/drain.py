@@ -1,42 +1,54 @@
-"""Drains nodes, or evicts single pods: looks, cordons, asks, and waits."""
+"""Execute a drain: cordon the nodes, request evictions, and wait."""
 
 import asyncio
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from datetime import timedelta
+from itertools import islice
 from typing import Final
 
 from cli.drain.order import Order
-from cli.drain.standing import Memory, Progress, progress_of, standing_of
+from cli.drain.planning import DrainMemory, DrainProgress, plan_drain, progress_of
+from cli.drain.slots import SlotChecker
+from cli.drain.targets import list_pods
 from cli.preflight.outlook import Outlook, outlook_of
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Surroundings
 from cli.status.live import Observer
 from cli.status.overview import Selection
 from cluster.client import Cluster
-from cluster.failures import Busy, ClusterFailure, Conflict, Denied, Missing, Refused
+from cluster.failures import (
+    Busy,
+    BusySource,
+    ClusterFailure,
+    Conflict,
+    Denied,
+    Missing,
+    Refused,
+    ServerFailure,
+)
 from cluster.key import Key
 from cluster.pauses import TRANSIENT
 from cluster.resources import EVICTION_REQUESTS, NODES
 from rules.texts import printable
 from rules.times import ZERO
 
-Show = Callable[[Progress], None]
+Show = Callable[[DrainProgress], None]
 
 MANAGER: Final = "usher-drain"
 """The field manager of the requests."""
 _BATCH: Final = 100
-"""Pods that are asked before progress is shown again: less than a second. Our own choice."""
+"""The most requests between two progress updates. A batch takes less than a second."""
 _TICK_SECONDS: Final = 1.0
-"""After which progress is shown anew though nothing has happened: ages grow."""
-_PAUSE_SECONDS: Final = 0.2
-"""Between two looks: a drain changes hundreds of objects at once."""
-_ATTEMPT: Final = timedelta(seconds=5)
-"""Between two calls of pods/eviction for one pod after the deadline, as kubectl drain has it."""
+"""How often to refresh ages and slots when no watch event arrives."""
+_DEBOUNCE_SECONDS: Final = 0.2
+"""The minimum time between passes, because a drain changes hundreds of objects at once."""
+_RETRY: Final = timedelta(seconds=5)
+"""The retry interval of ``--then-evict``, the same as in kubectl drain."""
 
 
 class Drain:
-    """One order on its way."""
+    """Makes the API calls for one drain or ``usher evict``."""
 
     def __init__(
         self,
@@ -49,14 +61,33 @@ class Drain:
         self._observer = observer
         self._order = order
         self._surroundings = surroundings
-        self._memory = Memory(cluster.time.now())
+        self._memory = DrainMemory(cluster.time.now())
         self._outlooks: dict[str, Outlook] = {}
-        """By the UID of the pod: a look takes longest, and pods hardly change."""
+        """Cached by pod UID, because the checks are slow and pods rarely change."""
+        self._slots = SlotChecker(cluster, observer)
+        self._selected: set[str] = set()
+        """The UIDs of the pods that matched the pod selector."""
+        self._authorized: set[str] = set()
+        """The UIDs of the pods that passed a dry-run eviction."""
+
+    async def select_pods(self) -> None:
+        """Add the pods that match the pod selector now. Raises InputError or ClusterFailure.
+
+        A watch with the selector would report a pod as deleted when a responder changes its labels,
+        as a database switchover does.
+        """
+        if self._order.pod_selector:
+            pods = await list_pods(self._cluster, self._order.nodes, self._order.pod_selector)
+            self._selected.update(pod.metadata.uid for pod in pods)
+
+    def _is_target(self, pod: DrainedPod) -> bool:
+        is_selected = not self._order.pod_selector or pod.metadata.uid in self._selected
+        return is_selected and self._order.includes(pod)
 
     def outlooks(self) -> tuple[Outlook, ...]:
-        """What would become of each pod that the order is about."""
+        """Return the preflight result of every targeted pod."""
         known = self._outlooks
-        pods = sorted(filter(self._order.is_about, self._observer.pods().values()), key=_rank)
+        pods = sorted(filter(self._is_target, self._observer.pods().values()), key=_sort_key)
         self._outlooks = {
             pod.metadata.uid: outlook
             if (outlook := known.get(pod.metadata.uid)) and outlook.pod is pod
@@ -65,62 +96,114 @@ class Drain:
         }
         return tuple(self._outlooks.values())
 
-    async def rehearse(self, *, is_complete: bool) -> None:
-        """Let the API server judge what is about to be written: all of it, or one of each kind.
+    async def server_dry_run(self, *, is_complete: bool) -> None:
+        """Send the writes as server-side dry runs: all of them, or one of each kind.
 
-        Raises ClusterFailure for the first thing that it would refuse.
+        Raises ClusterFailure for the first one that the API server rejects.
         """
-        due = self.progress().standing.due
+        standing = self.progress().standing
+        due = (*standing.due, *standing.later)
         await self._cordon(dry_run=True)
         for pod in due if is_complete else due[:1]:
-            await self._apply(pod, dry_run=True)
+            with _ignoring_terminating_namespace():
+                await self._apply(pod, dry_run=True)
+                if is_complete:
+                    await self._authorize(pod)
 
     async def cordon(self) -> None:
-        """Let nothing more be scheduled on the nodes. Raises ClusterFailure."""
+        """Cordon all nodes. Raises ClusterFailure."""
         await self._cordon()
         self._memory.cordoned = self._cluster.time.now()
+        await self.select_pods()
 
     async def _cordon(self, *, dry_run: bool = False) -> None:
-        for node in self._order.nodes if self._order.is_of_nodes else ():
+        for node in self._order.nodes if self._order.is_node_drain else ():
             change = {"spec": {"unschedulable": True}}
             await self._cluster.merge(NODES, Key("", node), change, dry_run=dry_run)
 
     async def follow(self, show: Show) -> None:
-        """Ask and wait until there is nothing left to wait for. May be cancelled."""
+        """Request evictions and wait until the drain is over. Safe to cancel."""
         while True:
             progress = self.progress()
             show(progress)
             if progress.standing.is_over:
                 return
-            await asyncio.gather(*map(self._ask, progress.standing.due[:_BATCH]))
+            with suppress(*TRANSIENT):  # the pods stay due
+                await self._request_due(progress.standing.due)
             await self._evict_overdue(progress)
-            await asyncio.sleep(_PAUSE_SECONDS)
+            await asyncio.sleep(_DEBOUNCE_SECONDS)
             await self._observer.change(_TICK_SECONDS)
 
-    def progress(self) -> Progress:
-        """How the drain stands, as far as it can be seen."""
+    def progress(self) -> DrainProgress:
+        """Compute the drain's progress from the caches."""
         overview, memory = self._observer.overview(Selection()), self._memory
         evictions = {each.uid: each for each in overview.evictions}
-        standing = standing_of(
-            self.outlooks(), self._observer.requests(), evictions, self._order, memory
+        standing = plan_drain(
+            self.outlooks(),
+            self._observer.requests(),
+            evictions,
+            self._order,
+            memory,
+            now=overview.now,
         )
-        memory.seen |= {pod.metadata.uid: pod for pod in (*standing.due, *standing.waiting)}
+        memory.seen |= {pod.metadata.uid: pod for pod in standing.unfinished}
         for pod in standing.waiting:
             memory.asked.setdefault(pod.metadata.uid, ZERO)
         return progress_of(overview, standing)
 
-    async def _ask(self, pod: DrainedPod) -> None:
+    async def _request_due(self, due: Sequence[DrainedPod]) -> None:
+        """Request the eviction of the pods that the user may evict and that get a slot."""
+        memory = self._memory
+        await self._batch(
+            self._authorize, (p for p in due if p.metadata.uid not in self._authorized)
+        )
+        due = await self._still_cordoned([p for p in due if p.metadata.uid in self._authorized])
+        # After the deadline no responder starts, so no slot is needed.
+        is_overdue = self._order.is_overdue(self._cluster.time.now())
+        memory.blockers = {} if is_overdue else await self._slots.blockers(due)
+        await self._batch(self._apply, (p for p in due if p.metadata.uid not in memory.blockers))
+
+    async def _still_cordoned(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
+        """Give up on the pods whose node has been uncordoned, and return the others."""
+        refusals = self._memory.refusals
+        for name in {pod.spec.node_name for pod in due if self._order.is_node_drain}:
+            with suppress(Missing):
+                node = await self._cluster.get(NODES, Key("", name))
+                if not node["spec"].get("unschedulable"):
+                    uids = (pod.metadata.uid for pod in due if pod.spec.node_name == name)
+                    refusals |= dict.fromkeys(uids, "was not evicted: its node was uncordoned")
+        return [pod for pod in due if pod.metadata.uid not in refusals]
+
+    async def _batch(
+        self, call: Callable[[DrainedPod], Awaitable[None]], pods: Iterable[DrainedPod]
+    ) -> None:
+        """Run ``call`` on one batch of pods, and give up on those with a permanent failure."""
+
+        async def attempt(pod: DrainedPod) -> None:
+            try:
+                with suppress(*TRANSIENT), _ignoring_terminating_namespace():
+                    await call(pod)
+            except ClusterFailure as failure:
+                cause = failure.explanation if isinstance(failure, Denied) else failure
+                self._memory.refusals[pod.metadata.uid] = printable(f"cannot be evicted: {cause}")
+
+        await asyncio.gather(*map(attempt, islice(pods, _BATCH)))
+
+    async def _authorize(self, pod: DrainedPod) -> None:
+        """Evict the pod as a dry run, under the user's identity. Raises ClusterFailure.
+
+        The real eviction uses the controller's identity, which would bypass RBAC rules and
+        admission policies that stop this user's ``kubectl drain``.
+        """
         uid = pod.metadata.uid
         try:
-            await self._apply(pod)
-        except TRANSIENT:
-            return  # it stays due
-        except Denied as denied:
-            self._memory.refusals[uid] = f"can't be asked to go: {printable(denied.explanation)}"
-        except ClusterFailure as failure:
-            self._memory.refusals[uid] = printable(f"can't be asked to go: {failure}")
-        else:
-            self._memory.asked[uid] = self._cluster.time.now().replace(microsecond=0)
+            await self._cluster.evict(pod.key, uid, self._order.delete_options, dry_run=True)
+        except Busy as busy:
+            if busy.source is BusySource.SERVER:  # throttled before admission ran
+                raise
+        except (Conflict, Missing, ServerFailure):
+            pass  # the pod is gone, or the evictor will report the same error (several PDBs)
+        self._authorized.add(uid)
 
     async def _apply(self, pod: DrainedPod, *, dry_run: bool = False) -> None:
         key, document = self._order.request_key(pod), self._order.request_document(pod)
@@ -129,20 +212,34 @@ class Drain:
         )
         if not dry_run:
             self._observer.learn(stored)
+            self._memory.asked[pod.metadata.uid] = self._cluster.time.now().replace(microsecond=0)
 
-    async def _evict_overdue(self, progress: Progress) -> None:
-        """Evict what is there after the deadline, if that is wanted; budgets go on deciding."""
+    async def _evict_overdue(self, progress: DrainProgress) -> None:
+        """For ``--then-evict``, call ``pods/eviction`` after the deadline. PDBs still apply."""
         now, order, memory = progress.overview.now, self._order, self._memory
-        if not order.then_evict or order.deadline is None or now < order.deadline:
+        if not order.then_evict or not order.is_overdue(now):
             return
         for pod in progress.standing.waiting:
             uid = pod.metadata.uid
-            if pod.is_deleted or memory.attempts.get(uid, now - _ATTEMPT) > now - _ATTEMPT:
+            if pod.is_deleted or memory.attempts.get(uid, now - _RETRY) > now - _RETRY:
                 continue
             memory.attempts[uid] = now
-            with suppress(Busy, Conflict, Missing, Refused, *TRANSIENT):
-                await self._cluster.evict(pod.key, uid)
+            with (
+                suppress(Conflict, Missing, Refused, *TRANSIENT),
+                _ignoring_terminating_namespace(),
+            ):
+                await self._cluster.evict(pod.key, uid, order.delete_options)
 
 
-def _rank(pod: DrainedPod) -> tuple[str, Key]:
+@contextmanager
+def _ignoring_terminating_namespace() -> Iterator[None]:
+    """Such a namespace rejects new requests and evictions, but it deletes its pods anyway."""
+    try:
+        yield
+    except Denied as denied:
+        if not denied.is_terminating:
+            raise
+
+
+def _sort_key(pod: DrainedPod) -> tuple[str, Key]:
     return pod.spec.node_name, pod.key

@@ -1,115 +1,161 @@
-"""The flags that ``usher drain`` and ``usher evict`` have in common."""
+"""The options of ``usher drain`` and ``usher evict``."""
 
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from enum import StrEnum
-from typing import Any, Final
+from typing import Annotated, Literal
 
-import click
+from pydantic import Field
 
+from cli.clients import ClusterOptions, NamespaceOptions
 from cli.durations import Duration
-from cli.exits import InputError
-from cli.leases import lease_option, leases_from
-from cli.options import combined, output_option
+from cli.leases import LeaseOptions
 from cli.preflight.reason import Permits
+from cli.settings.model import Option
 from cluster.key import Key
 from rules.requests import DRAIN_REQUESTER
 
-_FOREVER: Final = timedelta()
-
 
 class DryRun(StrEnum):
-    """How much is only tried out."""
+    """The values of ``--dry-run``."""
 
     NONE = "none"
     CLIENT = "client"
-    """The API server is only asked how things stand."""
+    """Only read from the API server."""
     SERVER = "server"
-    """It judges every write as well, and stores none."""
+    """Also send every write with ``dryRun=All``."""
 
 
 @dataclass(frozen=True, slots=True)
-class Wish:
-    """What the flags say, whatever is to go."""
+class DrainSettings:
+    """The options of either command, with None for "no limit" and "the pod's default"."""
 
     permits: Permits
     requester: str
     leases: tuple[Key, ...]
-    """Where the controller's may be."""
+    """The candidates for the controller's Lease."""
     deadline: timedelta | None
-    """How long the responders may take; None: as long as they like."""
     then_evict: bool
     timeout: timedelta | None
-    """How long to wait; None: until there is nothing to wait for."""
     dry_run: DryRun
     as_json: bool
     pod_selector: str = ""
+    parallel_nodes: int = 1
+    grace_period: int | None = None
+    skip_wait: timedelta | None = None
 
 
-drain_options: Final = combined(
-    click.option(
-        "--delete-emptydir-data",
-        is_flag=True,
-        help="Also evict pods with emptyDir volumes, whose data is lost.",
-    ),
-    click.option("--force", is_flag=True, help="Also evict pods that no controller replaces."),
-    click.option(
-        "--ignore-daemonsets", is_flag=True, help="Leave pods of DaemonSets where they are."
-    ),
-    click.option(
-        "--dry-run",
-        type=click.Choice([str(each) for each in DryRun]),
-        default=str(DryRun.NONE),
-        help="client: only show what would become of each pod; server: let the API server "
-        "judge every write as well. Exit code 1 if a pod would not get away.",
-    ),
-    click.option(
-        "--timeout",
-        type=Duration(),
-        default="0s",
-        help="How long to wait; 0: until nothing is left to wait for.",
-    ),
-    click.option(
-        "--deadline",
-        type=Duration("1s"),
-        help="How long the responders may take, such as 10m; then their turns are over.",
-    ),
-    click.option(
-        "--then-evict",
-        is_flag=True,
-        help="After the deadline evict what is still there without its responders. "
-        "PodDisruptionBudgets go on deciding.",
-    ),
-    click.option(
-        "--requester",
-        default=DRAIN_REQUESTER,
-        metavar="NAME",
-        help="As whom to ask; it takes the right to speak in that name.",
-    ),
-    output_option("json: an object a line, for each change and for what is left.", "text", "json"),
-    lease_option,
-)
-"""See :func:`wish_from`."""
+class EvictionOptions(LeaseOptions):
+    """The options that both commands share."""
+
+    delete_emptydir_data: Annotated[
+        bool, Option("Also evict pods with emptyDir volumes, whose data is lost.")
+    ] = False
+    force: Annotated[bool, Option("Also evict pods that have no controller.")] = False
+    ignore_daemonsets: Annotated[bool, Option("Skip DaemonSet pods.")] = False
+    grace_period: Annotated[
+        int,
+        Field(le=2**31 - 1),
+        Option(
+            "Time for each pod to terminate. If negative, the pod's own value applies.",
+            metavar="SECONDS",
+            type=int,
+        ),
+    ] = -1
+    skip_wait_for_delete_timeout: Annotated[
+        int,
+        Field(le=2**31 - 1),
+        Option(
+            "Stop waiting for a pod this long after its deletionTimestamp. 0 keeps waiting.",
+            metavar="SECONDS",
+            type=int,
+        ),
+    ] = 0
+    dry_run: Annotated[
+        DryRun,
+        Option(
+            "Change nothing. client: show what would happen to each pod. server: also let the "
+            "API server validate every write. Exits with 1 if a pod is blocked."
+        ),
+    ] = DryRun.NONE
+    timeout: Annotated[
+        timedelta,
+        Option(
+            "Stop waiting after this long; requests stay active. 0 waits forever.", type=Duration()
+        ),
+    ] = timedelta()
+    deadline: Annotated[
+        timedelta | None,
+        Option(
+            "Fail the evictions that are still waiting for a responder or a PDB after this long.",
+            type=Duration("1s"),
+        ),
+    ] = None
+    then_evict: Annotated[
+        bool,
+        Option("After the deadline, skip the responders and evict the pods. PDBs still apply."),
+    ] = False
+    requester: Annotated[
+        str, Option("The requester name. You need the RBAC verb 'request' for it.", metavar="NAME")
+    ] = DRAIN_REQUESTER
+    output: Annotated[
+        Literal["text", "json"],
+        Option("json prints one object per change, then the remaining pods.", "-o"),
+    ] = "text"
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if self.then_evict and self.deadline is None:
+            yield "--then-evict needs a --deadline"
+
+    def settings(self) -> DrainSettings:
+        return DrainSettings(
+            permits=Permits(self.ignore_daemonsets, self.delete_emptydir_data, self.force),
+            requester=self.requester,
+            leases=self.leases(),
+            deadline=self.deadline,
+            then_evict=self.then_evict,
+            timeout=self.timeout or None,
+            dry_run=self.dry_run,
+            as_json=self.output == "json",
+            grace_period=self.grace_period if self.grace_period >= 0 else None,
+            skip_wait=timedelta(seconds=max(self.skip_wait_for_delete_timeout, 0)) or None,
+        )
 
 
-def wish_from(flags: dict[str, Any]) -> Wish:
-    """What these options say; takes them out of ``flags``. Raises InputError."""
-    deadline, then_evict = flags.pop("deadline"), flags.pop("then_evict")
-    if then_evict and deadline is None:
-        raise InputError("--then-evict needs a --deadline after which to do so")
-    permits = Permits(
-        ignore_daemonsets=flags.pop("ignore_daemonsets"),
-        delete_emptydir_data=flags.pop("delete_emptydir_data"),
-        force=flags.pop("force"),
-    )
-    return Wish(
-        permits=permits,
-        requester=flags.pop("requester"),
-        leases=leases_from(flags),
-        deadline=deadline,
-        then_evict=then_evict,
-        timeout=flags.pop("timeout") or None,
-        dry_run=DryRun(flags.pop("dry_run")),
-        as_json=flags.pop("output") == "json",
-        pod_selector=flags.pop("pod_selector", None) or "",
-    )
+class DrainOptions(EvictionOptions, ClusterOptions):
+    nodes: tuple[str, ...] = ()
+    selector: Annotated[
+        str | None,
+        Option("Drain the nodes that match this label selector.", "-l", metavar="LABELS"),
+    ] = None
+    pod_selector: Annotated[
+        str | None, Option("Evict only the pods that match this label selector.", metavar="LABELS")
+    ] = None
+    parallel_nodes: Annotated[
+        int, Field(ge=1), Option("How many nodes to drain at a time.", metavar="N")
+    ] = 1
+    withdraw: Annotated[
+        bool,
+        Option("Withdraw the drain's and the gate's EvictionRequests, and uncordon the nodes."),
+    ] = False
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if bool(self.nodes) == bool(self.selector):
+            yield "specify either node names or --selector"
+
+    def settings(self) -> DrainSettings:
+        return replace(
+            super().settings(),
+            pod_selector=self.pod_selector or "",
+            parallel_nodes=self.parallel_nodes,
+        )
+
+
+class EvictOptions(EvictionOptions, NamespaceOptions):
+    pods: tuple[str, ...] = ()
+    withdraw: Annotated[
+        bool, Option("Withdraw this command's and the gate's EvictionRequests.")
+    ] = False

@@ -1,8 +1,9 @@
-"""What a user wants of a drain, and the EvictionRequests that say so. Pure."""
+"""Describe a drain, and build its EvictionRequests. No I/O."""
 
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any
 
 from cli.preflight.pods import DrainedPod
@@ -10,9 +11,9 @@ from cluster.key import Key
 from rules.api import API_VERSION, EvictionRequest, Intent
 from rules.requests import (
     DEADLINE_ANNOTATION,
+    DELETE_OPTIONS_ANNOTATION,
     DRAIN_LABEL,
     DRAIN_REQUESTER,
-    deadline_of,
     drain_label,
     wants_eviction,
 )
@@ -20,51 +21,63 @@ from rules.times import format_time
 
 
 def pod_request_name(uid: str) -> str:
-    """What the request is called by which a single pod is evicted."""
+    """Return the name of the EvictionRequest that ``usher evict`` creates for a pod."""
     return f"evict-{uid}"
 
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """Which pods are to go, in whose name, and until when."""
+    """Which pods to evict, as which requester, and with which limits."""
 
     nodes: tuple[str, ...]
-    """Those that are drained, or on which the pods are."""
+    """The nodes in drain order, or the nodes of ``pods``."""
     pods: frozenset[str] | None = None
-    """The UIDs of the pods; None: all of the nodes."""
+    """The pods' UIDs; None when whole nodes are drained."""
     requester: str = DRAIN_REQUESTER
     deadline: datetime | None = None
-    """Until when the responders may take; None: as long as they like."""
+    """When the evictions fail if they have not finished."""
     then_evict: bool = False
-    """Whether pods that are there after the deadline are evicted without their responders."""
+    """Whether to evict the remaining pods without their responders after the deadline."""
+    parallel_nodes: int = 1
+    pod_selector: str = ""
+    grace_period: int | None = None
+    """Seconds; None uses each pod's terminationGracePeriodSeconds."""
+    skip_wait: timedelta | None = None
+    """Skip pods whose deletionTimestamp is older than this."""
 
     @property
-    def is_of_nodes(self) -> bool:
-        """Whether nodes are drained; else single pods are evicted, and nodes stay as they are."""
+    def delete_options(self) -> dict[str, int]:
+        return {} if self.grace_period is None else {"gracePeriodSeconds": self.grace_period}
+
+    def is_overdue(self, now: datetime) -> bool:
+        return self.deadline is not None and now >= self.deadline
+
+    @property
+    def is_node_drain(self) -> bool:
+        """True for ``usher drain``, False for ``usher evict``, which cordons nothing."""
         return self.pods is None
 
-    def is_about(self, pod: DrainedPod) -> bool:
-        """Whether ``pod`` is to go, if nothing stands against it."""
-        is_there = pod.spec.node_name in self.nodes
-        return is_there and (self.pods is None or pod.metadata.uid in self.pods)
+    def includes(self, pod: DrainedPod) -> bool:
+        """Return whether ``pod`` is a target, before ``pod_selector`` and the preflight apply."""
+        is_on_node = pod.spec.node_name in self.nodes
+        return is_on_node and (self.pods is None or pod.metadata.uid in self.pods)
 
     def request_key(self, pod: DrainedPod) -> Key:
-        """The EvictionRequest for ``pod``: one for its node and UID, however often it is asked."""
+        """Return the key of the pod's EvictionRequest, which is the same on every run."""
         metadata = pod.metadata
-        if not self.is_of_nodes:
+        if not self.is_node_drain:
             return Key(metadata.namespace, pod_request_name(metadata.uid))
         node = drain_label(pod.spec.node_name)
         return Key(metadata.namespace, f"drain-{node}-{metadata.uid}")
 
     def request_document(self, pod: DrainedPod) -> dict[str, Any]:
-        """The same as it is applied."""
+        """Build the pod's EvictionRequest for server-side apply."""
         key, metadata = self.request_key(pod), pod.metadata
-        labels = {DRAIN_LABEL: drain_label(pod.spec.node_name)} if self.is_of_nodes else {}
-        until = {DEADLINE_ANNOTATION: format_time(self.deadline)} if self.deadline else {}
+        labels = {DRAIN_LABEL: drain_label(pod.spec.node_name)} if self.is_node_drain else {}
         return {
             "apiVersion": API_VERSION,
             "kind": "EvictionRequest",
-            "metadata": {**key._asdict(), "labels": labels, "annotations": until},
+            "metadata": {**key._asdict(), "labels": labels, "annotations": self._annotations()},
             "spec": {
                 "target": {"pod": {"name": metadata.name, "uid": metadata.uid}},
                 "requester": self.requester,
@@ -72,9 +85,18 @@ class Order:
             },
         }
 
-    def has_asked(self, pod: DrainedPod, requests: Mapping[Key, EvictionRequest]) -> bool:
-        """Whether the request for ``pod`` stands as it should; one without a deadline takes any."""
+    def is_requested(self, pod: DrainedPod, requests: Mapping[Key, EvictionRequest]) -> bool:
+        """Return whether the pod's request is active and has this drain's options.
+
+        A run without options accepts the stored ones.
+        """
         stored = requests.get(self.request_key(pod))
         if stored is None or not wants_eviction(stored):
             return False
-        return self.deadline is None or deadline_of(stored) == self.deadline
+        return self._annotations().items() <= stored.metadata.annotations.items()
+
+    def _annotations(self) -> dict[str, str]:
+        annotations = {DEADLINE_ANNOTATION: format_time(self.deadline)} if self.deadline else {}
+        if self.delete_options:
+            annotations[DELETE_OPTIONS_ANNOTATION] = json.dumps(self.delete_options)
+        return annotations

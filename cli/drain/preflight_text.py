@@ -1,4 +1,4 @@
-"""A preflight for people: a table of the pods, and what there is to say about them. Pure."""
+"""Text output of the preflight: a table of pods, followed by the findings."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -12,30 +12,30 @@ from rich.text import Text
 from cli.preflight.outlook import Outlook
 from cli.preflight.reason import Effect
 from cluster.key import Key
-from rules.texts import printable
+from rules.texts import counted, printable
 from rules.times import format_duration
 
 _HEADINGS: Final = {
-    Effect.WARN: ("To know:", "bold"),
-    Effect.BLOCK: ("Would not get away as things stand:", "bold yellow"),
-    Effect.REFUSE: ("Refused:", "bold red"),
+    Effect.WARN: ("Warnings:", "bold"),
+    Effect.BLOCK: ("Blocked:", "bold yellow"),
+    Effect.REFUSE: ("Cannot drain:", "bold red"),
 }
-"""The worst comes last, where it is read."""
-_NAMED: Final = 5
-"""Pods that are named where many have the same; more are for '-o json'. Our own choice."""
+"""The most severe findings come last, next to the prompt."""
+_MAX_NAMES: Final = 5
+"""The most pods named per finding. JSON output lists them all."""
 
 
 def render(outlooks: Sequence[Outlook]) -> RenderableType:
-    """The pods that would go, then everything that is to be said."""
-    going = [outlook for outlook in outlooks if not outlook.stays]
-    parts: list[RenderableType] = [Text(_total(outlooks, going))]
-    if going:
-        parts += ["", _table(going)]
-    return Group(*parts, *remarks(going))
+    """Render the pods that would be evicted, and the findings."""
+    evicted = [outlook for outlook in outlooks if not outlook.stays]
+    parts: list[RenderableType] = [Text(_total(outlooks, evicted))]
+    if evicted:
+        parts += ["", _table(evicted)]
+    return Group(*parts, *remarks(evicted))
 
 
 def remarks(outlooks: Sequence[Outlook]) -> Iterator[RenderableType]:
-    """What there is to say about pods that would go, by its effect; pods with the same share it."""
+    """Render the findings, grouped by effect."""
     for effect, (heading, style) in _HEADINGS.items():
         found = [
             (outlook.pod.key, f"{remark.text} [{remark.reason}]")
@@ -45,11 +45,11 @@ def remarks(outlooks: Sequence[Outlook]) -> Iterator[RenderableType]:
         ]
         if found:
             yield Text(f"\n{heading}", style)
-            yield from said_of(found)
+            yield from group_by_message(found)
 
 
-def said_of(found: Iterable[tuple[Key, str]]) -> Iterator[RenderableType]:
-    """A paragraph for each text, with the pods that have it."""
+def group_by_message(found: Iterable[tuple[Key, str]]) -> Iterator[RenderableType]:
+    """Render one paragraph per distinct message, naming the pods that it applies to."""
     pods: defaultdict[str, list[str]] = defaultdict(list)
     for pod, text in found:
         pods[text].append("/".join(pod))
@@ -58,23 +58,30 @@ def said_of(found: Iterable[tuple[Key, str]]) -> Iterator[RenderableType]:
 
 
 def _listed(names: Sequence[str]) -> str:
-    more = len(names) - _NAMED
-    listed = ", ".join(names[:_NAMED])
-    return f"{listed} and {more} more: each" if more > 0 else f"{listed}:" if names[1:] else listed
+    more = len(names) - _MAX_NAMES
+    listed = ", ".join(names[:_MAX_NAMES])
+    return (
+        f"{listed} and {more} more: each"
+        if more > 0
+        else f"{listed}: each"
+        if names[1:]
+        else listed
+    )
 
 
-def _total(outlooks: Sequence[Outlook], going: Sequence[Outlook]) -> str:
+def _total(outlooks: Sequence[Outlook], evicted: Sequence[Outlook]) -> str:
     nodes = dict.fromkeys(outlook.pod.spec.node_name for outlook in outlooks)
     where = f" on {', '.join(nodes)}" if nodes else ""
-    return f"{len(going)} of {len(outlooks)} pods{where} are to go, the others stay."
+    skipped = f", {len(outlooks) - len(evicted)} skipped" if len(evicted) < len(outlooks) else ""
+    return f"{counted(len(evicted), 'pod')} to evict{where}{skipped}."
 
 
 def _table(outlooks: Sequence[Outlook]) -> Table:
     table = Table(box=None, pad_edge=False, header_style="bold", padding=(0, 2, 0, 0))
     table.add_column("POD", overflow="fold")
     table.add_column("RESPONDERS", overflow="fold")
-    table.add_column("BUDGETS ALLOW", overflow="fold")
-    table.add_column("AT MOST", no_wrap=True)
+    table.add_column("PDB ALLOWS", overflow="fold")
+    table.add_column("TIMEOUT", no_wrap=True)
     for outlook in outlooks:
         allowed = (f"{b.metadata.name}: {b.status.disruptions_allowed}" for b in outlook.budgets)
         table.add_row(

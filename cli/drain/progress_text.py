@@ -1,95 +1,53 @@
-"""How a drain goes on, for a terminal: the sum, an estimate, and a line for each pod. Pure."""
+"""Terminal output of a running drain."""
 
-from collections.abc import Iterator, Sequence
-from itertools import islice
-from typing import Final, NamedTuple
+from collections.abc import Iterator
 
-from rich.console import Group, RenderableType
+from rich.console import RenderableType
 from rich.text import Text
 
-from cli.drain.standing import Progress, estimate
+from cli.drain.planning import DrainProgress, estimate
 from cli.status import words
-from cli.status.overview import Overview, Phase
+from cli.status.overview import Overview
+from cli.status.rows import PodRow, PodTable, eviction_row
 from rules.texts import printable
-from rules.times import ZERO, format_duration
-
-_STYLES: Final = {Phase.REFUSED: "yellow", Phase.FAILED: "red"}
-_WARNING: Final = "bold yellow"
-_HEADING_LINES: Final = 6
-"""The most that stands around the rows, with an empty line at the end."""
-_NAME: Final = 36
-"""Characters of a pod's namespace and name that leave room for its state on 80 columns."""
-_SPAN: Final = 6
-"""Those of a span such as ``12m30s``."""
+from rules.times import format_duration
 
 
-def render(progress: Progress, height: int) -> RenderableType:
-    """The sum and a line for each pod, those that take longest first; ``height``: of the screen."""
-    count = len(progress.standing.left) + len(progress.overview.evictions)
-    most = max(height - _HEADING_LINES, 1)
-    rows = list(islice(_rows(progress), most))
-    parts = [Text(warning, _WARNING) for warning in warnings(progress.overview)]
-    parts.append(Text(total(progress), "bold"))
-    if rows:
-        parts += _lines(rows)
-    if count > most:
-        parts.append(Text(f"and {count - most} more", "dim"))
-    return Group(*parts)
+def render(progress: DrainProgress, height: int) -> RenderableType:
+    """Render the summary and the pods, longest wait first, for a terminal of ``height`` lines."""
+    overview = progress.overview
+    heading = [Text(warning, "bold yellow") for warning in warnings(overview)]
+    rows = [
+        PodRow("/".join(left.pod), "", Text("not evicted", "red"), printable(left.reason))
+        for left in progress.standing.left
+    ]
+    rows += [eviction_row(eviction, overview.now) for eviction in overview.evictions]
+    return PodTable([*heading, Text(total(progress), "bold")], rows, height)
 
 
-def total(progress: Progress) -> str:
-    """How many pods have gone, are waited for and are left, and how long it may take."""
+def total(progress: DrainProgress) -> str:
+    """Summarize the pod counts and the estimated time left."""
     standing = progress.standing
-    there = len(standing.due) + len(standing.waiting)
-    parts = [f"{standing.gone} of {standing.gone + there + len(standing.left)} pods have gone"]
+    count = standing.gone + len(standing.unfinished) + len(standing.left)
+    parts = [f"{standing.gone} of {count} pods have gone"]
     if standing.left:
-        parts.append(f"{len(standing.left)} left behind")
-    left = estimate(progress.overview.evictions, progress.overview.now)
+        parts.append(f"{len(standing.left)} not evicted")
+    if standing.skipped:
+        parts.append(f"{len(standing.skipped)} still terminating")
+    # The estimate covers only started pods, so it would mislead while others are queued.
+    left = None if standing.causes else estimate(progress.overview.evictions, progress.overview.now)
     if left is not None and left.is_expected:
-        parts.append(f"the last responder expects to be done in {format_duration(left.left)}")
+        parts.append(f"responders expect to finish in {format_duration(left.left)}")
     elif left is not None:
-        parts.append(f"at most {format_duration(left.left)} more if responders stay silent")
+        parts.append(f"responders time out in {format_duration(left.left)} without heartbeats")
     return "; ".join(parts)
 
 
 def warnings(overview: Overview) -> Iterator[str]:
-    """Why nothing goes on, whatever pods wait for, and what can't be seen."""
+    """Report a missing or paused controller, and resources that cannot be read."""
     leadership = overview.leadership
     if leadership is not None and not (leadership.leader or leadership.stood_down):
         yield f"Controller: {words.leader(leadership, overview.now)}"
     if leadership is not None and (pause := words.pause(leadership, overview.now)):
         yield f"Controller: {pause}"
-    yield from (f"Not known: {reason}" for reason in overview.unknown)
-
-
-class _Row(NamedTuple):
-    pod: str
-    since: str
-    state: Text
-
-
-def _rows(progress: Progress) -> Iterator[_Row]:
-    for left in progress.standing.left:
-        yield _Row("/".join(left.pod), "", Text(f"stays: {printable(left.reason)}", "red"))
-    now = progress.overview.now
-    for eviction in progress.overview.evictions:
-        since = format_duration(now - eviction.since) if eviction.since != ZERO else ""
-        state = Text(words.state(eviction), _STYLES.get(eviction.phase, ""))
-        if message := words.message(eviction):
-            state.append(f" “{message}”", "dim")
-        yield _Row("/".join(eviction.pod), since, state)
-
-
-def _lines(rows: Sequence[_Row]) -> Iterator[Text]:
-    """No wider than the screen: columns by hand, for a table would take from all of them."""
-    width = min(max(len(row.pod) for row in rows), _NAME)
-    yield _line(_Row("POD", "SINCE", Text("STATE")), width, "bold")
-    for row in rows:
-        yield _line(row, width)
-
-
-def _line(row: _Row, width: int, style: str = "") -> Text:
-    name = Text(row.pod)
-    name.truncate(width, overflow="ellipsis", pad=True)
-    since = f"  {row.since:{_SPAN}}  "
-    return Text.assemble(name, since, row.state, style=style, no_wrap=True, overflow="ellipsis")
+    yield from (f"Unknown: {reason}" for reason in overview.unknown)

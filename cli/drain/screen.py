@@ -1,4 +1,4 @@
-"""Shows how a drain goes on: a live table on a terminal, elsewhere lines or JSON."""
+"""Print a drain: a live table on a terminal, otherwise lines or JSON."""
 
 import json
 from collections.abc import Iterable, Iterator
@@ -12,27 +12,29 @@ from rich.live import Live
 from cli.drain import preflight_text, progress_text
 from cli.drain.as_json import left_json, preflight_json
 from cli.drain.drain import Show
-from cli.drain.standing import Progress, remaining
+from cli.drain.planning import DrainProgress, remaining
+from cli.drain.withdrawal import Withdrawal
 from cli.preflight.outlook import Outlook
 from cli.status.as_json import change_json
 from cli.status.changes import changes
 from cli.status.lines import change_line
 from cli.status.overview import Overview
+from rules.texts import counted, printable
 
-_ENDLESS: Final = 10_000
-"""Columns of an output that is no terminal, where nobody wants lines to be broken."""
+_PIPE_WIDTH: Final = 10_000
+"""The console width for pipes, wide enough that no line wraps."""
 
 
 class Screen:
-    """Standard output, as it is wanted."""
+    """Prints a drain in the chosen output format."""
 
     def __init__(self, *, as_json: bool) -> None:
         self._as_json = as_json
         console = Console()
-        self._console = console if console.is_terminal else Console(width=_ENDLESS)
+        self._console = console if console.is_terminal else Console(width=_PIPE_WIDTH)
 
     def preflight(self, outlooks: tuple[Outlook, ...], overview: Overview) -> None:
-        """Show what would become of each pod, and whether anybody is there to see to it."""
+        """Print the preflight result, and warn if no controller is active."""
         if self._as_json:
             click.echo(json.dumps(preflight_json(outlooks)))
         else:
@@ -40,51 +42,71 @@ class Screen:
         _warn(progress_text.warnings(overview))
 
     def remarks(self, outlooks: tuple[Outlook, ...]) -> None:
-        """Show what there is to say about the pods before they are asked."""
-        if not self._as_json:
-            self._print(*preflight_text.remarks(outlooks), "")
+        """Print the preflight findings before a real drain."""
+        if not self._as_json and (findings := list(preflight_text.remarks(outlooks))):
+            self._print(*findings, "")
 
     @contextmanager
     def progress(self) -> Iterator[Show]:
-        """What is to be told how the drain stands, again and again."""
+        """Yield a callback that shows each progress update."""
         console = self._console
         if self._as_json or console.is_dumb_terminal or not console.is_terminal:
-            yield _Changes(as_json=self._as_json).show
+            yield _ChangePrinter(as_json=self._as_json).show
             return
-        with Live(console=console, auto_refresh=False, vertical_overflow="crop") as live:
+        with Live(
+            console=console, auto_refresh=False, transient=True, vertical_overflow="crop"
+        ) as live:
             yield lambda progress: live.update(
                 progress_text.render(progress, console.height), refresh=True
             )
 
-    def end(self, progress: Progress) -> None:
-        """Show what has become of all pods, and what is left."""
+    def end(self, progress: DrainProgress) -> None:
+        """Print the summary and the remaining pods."""
         left = remaining(progress)
         if self._as_json:
             click.echo(json.dumps(left_json(left)))
-        elif left:
+            return
+        click.echo(progress_text.total(progress))
+        if left:
             self._print(
-                "\nLeft:", *preflight_text.said_of((each.pod, each.reason) for each in left)
+                "\nRemaining pods:",
+                *preflight_text.group_by_message((each.pod, each.reason) for each in left),
             )
-        else:
-            click.echo(progress_text.total(progress))
+
+    def withdrawal(self, result: Withdrawal, *, is_dry_run: bool) -> None:
+        """Print what ``--withdraw`` did, and whose requests remain."""
+        if self._as_json:
+            done = {"withdrawn": result.count, "uncordoned": result.uncordoned}
+            click.echo(json.dumps(done | left_json(result.left)))
+            return
+        suffix = " (dry run)" if is_dry_run else ""
+        for node in result.uncordoned:
+            click.echo(f"node/{node} uncordoned{suffix}")
+        click.echo(f"{counted(result.count, 'request')} withdrawn{suffix}")
+        self._print(
+            *preflight_text.group_by_message((each.pod, each.reason) for each in result.left)
+        )
+        _warn(
+            f"Stop the drain that {printable(caller)} runs: a retry requests the eviction again."
+            for caller in result.callers
+        )
 
     def _print(self, *parts: RenderableType) -> None:
         for part in parts:
             self._console.print(part, soft_wrap=not self._console.is_terminal)
 
 
-class _Changes:
-    """One line for each thing that happens."""
+class _ChangePrinter:
+    """Prints one line per change."""
 
     def __init__(self, *, as_json: bool) -> None:
         self._as_json = as_json
-        self._before: Progress | None = None
+        self._before: DrainProgress | None = None
 
-    def show(self, progress: Progress) -> None:
-        """Print what is new."""
+    def show(self, progress: DrainProgress) -> None:
         before = self._before.overview if self._before is not None else None
         if before is None or before.unknown != progress.overview.unknown:
-            _warn(f"Not known: {reason}" for reason in progress.overview.unknown)
+            _warn(f"Unknown: {reason}" for reason in progress.overview.unknown)
         for change in changes(before, progress.overview):
             click.echo(json.dumps(change_json(change)) if self._as_json else change_line(change))
         self._before = progress

@@ -1,45 +1,75 @@
-"""Finds what is to be drained: nodes by name or label, pods by name."""
+"""Resolve command-line arguments to nodes and pods."""
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import NamedTuple
 
 from cli.exits import InputError
+from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster, Document
-from cluster.failures import Missing
+from cluster.failures import Missing, Refused
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
+from rules.decode import decode
+from rules.texts import printable
 
 
 class Targets(NamedTuple):
-    """What is to go."""
+    """The nodes to drain, or the pods to evict."""
 
     nodes: tuple[str, ...]
-    """Those that are drained, or on which the pods are; "" for pods that are on none."""
+    """The nodes to drain, or the pods' nodes, with "" for an unscheduled pod."""
     pods: frozenset[str] | None = None
-    """The UIDs of the pods; None: all of the nodes."""
+    """The pods' UIDs; None when whole nodes are drained."""
 
 
 async def find_nodes(cluster: Cluster, names: Sequence[str], selector: str) -> Targets:
-    """The nodes of these names, or those whose labels fit ``selector``. Raises InputError."""
+    """Find nodes by ``NAME``, ``node/NAME`` or label selector. Raises InputError."""
     if not selector:
+        names = [re.sub(r"^(?:no|nodes?)/", "", name) for name in names]
         for name in names:
             await _get(cluster, NODES, Key("", name))
         return Targets(tuple(dict.fromkeys(names)))
     pages = cluster.pages(NODES, selector=selector, is_metadata_enough=True)
-    found = [item["metadata"]["name"] async for page in pages for item in page.items]
+    with _checking_selector(selector):
+        found = [item["metadata"]["name"] async for page in pages for item in page.items]
     if not found:
-        raise InputError(f"no node has labels that fit '{selector}'")
+        raise InputError(f"no node matches the selector '{selector}'")
     return Targets(tuple(found))
 
 
 async def find_pods(cluster: Cluster, namespace: str, names: Sequence[str]) -> Targets:
-    """The pods of these names. Raises InputError."""
+    """Find pods by ``NAME`` or ``pod/NAME``. Raises InputError."""
+    names = [re.sub(r"^(?:po|pods?)/", "", name) for name in names]
     found = [await _get(cluster, PODS, Key(namespace, name)) for name in names]
     nodes = dict.fromkeys(pod["spec"].get("nodeName", "") for pod in found)
     return Targets(tuple(nodes), frozenset(pod["metadata"]["uid"] for pod in found))
 
 
+async def list_pods(
+    cluster: Cluster, nodes: Iterable[str], selector: str, namespace: str = ""
+) -> list[DrainedPod]:
+    """List the pods on ``nodes`` that match the label ``selector``. Raises InputError."""
+    pods: list[DrainedPod] = []
+    with _checking_selector(selector):
+        for node in nodes:
+            pages = cluster.encoded_pages(PODS, namespace, selector, fields=f"spec.nodeName={node}")
+            pods += [decode(DrainedPod, item) async for page in pages for item in page.items]
+    return pods
+
+
+@contextmanager
+def _checking_selector(selector: str) -> Iterator[None]:
+    try:
+        yield
+    except Refused as refused:
+        raise InputError(printable(f"invalid label selector '{selector}': {refused}")) from None
+
+
 async def _get(cluster: Cluster, resource: Resource, key: Key) -> Document:
+    if not key.name:  # an unset shell variable, whose URL would be that of the whole list
+        raise InputError(f"a {resource.name[:-1]} name must not be empty")
     try:
         return await cluster.get(resource, key)
     except Missing:

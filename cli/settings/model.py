@@ -17,6 +17,7 @@ import re
 from collections.abc import Callable, Iterator
 from enum import Enum
 from functools import wraps
+from itertools import islice
 from pathlib import Path
 from types import UnionType
 from typing import Any, Final, Literal, Self, TypeVar, Union, get_args, get_origin
@@ -32,6 +33,7 @@ from rules.texts import printable
 
 _ERRORS: Final = "usher.errors"
 """Key in ``Context.meta`` of the invalid values found so far."""
+_BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False}
 _FIELD_CONFIG: Final = ConfigDict(arbitrary_types_allowed=True, allow_inf_nan=False)
 
 
@@ -117,10 +119,36 @@ class _Command(click.Command):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         ctx.meta[_ERRORS] = []
+        args, switches = self._split_switches(args)
         rest = super().parse_args(ctx, args)
+        ctx.params.update(switches)
         if (errors := ctx.meta.pop(_ERRORS)) and not ctx.resilient_parsing:
             raise click.UsageError("\n".join(errors), ctx)
         return rest
+
+    def _split_switches(self, args: list[str]) -> tuple[list[str], dict[str, bool]]:
+        """Read kubectl's ``--flag=true`` and ``--flag=false``, which click rejects."""
+        options = {
+            flag: each
+            for each in self.params
+            if isinstance(each, click.Option)
+            for flag in (*each.opts, *each.secondary_opts)
+        }
+        kept: list[str] = []
+        switches: dict[str, bool] = {}
+        words = iter(args)
+        for word in words:
+            flag, equals, value = word.partition("=")
+            option = options.get(flag)
+            is_on = _BOOLEANS.get(value.lower()) if equals else True
+            if option and option.is_bool_flag and option.expose_value and is_on is not None:
+                switches[option.name] = is_on == (flag in option.opts)
+                kept.append(flag)
+            elif option and not (option.is_flag or equals):
+                kept += [word, *islice(words, 1)]  # the next word is its value
+            else:
+                kept += [word, *words] if word == "--" else [word]
+        return kept, switches
 
 
 class _FieldOption(click.Option):

@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Any
 
-from cli.status.changes import Change
+from cli.status.changes import StatusChange
 from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from controller.evictor.planning import refusing_budget
@@ -23,7 +23,7 @@ def overview_json(overview: Overview) -> dict[str, Any]:
     }
 
 
-def change_json(change: Change) -> dict[str, Any]:
+def change_json(change: StatusChange) -> dict[str, Any]:
     """Build one line of ``usher status --watch -o json``."""
     time = {"time": format_time(change.time)}
     if isinstance(change.about, Leadership):
@@ -52,6 +52,7 @@ def _pod(eviction: PodEviction) -> dict[str, Any]:
         "uid": eviction.uid,
         "node": eviction.node or None,
         "state": eviction.phase.value,
+        "cause": eviction.cause or None,
         "terminating": eviction.is_terminating,
         "since": _time(eviction.since),
         "deadline": _time(eviction.deadline),

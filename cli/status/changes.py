@@ -8,7 +8,7 @@ from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 
 
-class Change(NamedTuple):
+class StatusChange(NamedTuple):
     """A change to a pod's eviction or to the controller."""
 
     time: datetime
@@ -23,20 +23,20 @@ STAYING = "staying"
 """The pod still exists, and its eviction is no longer requested."""
 
 
-def changes(before: Overview | None, after: Overview) -> Iterator[Change]:
+def changes(before: Overview | None, after: Overview) -> Iterator[StatusChange]:
     """Yield the differences, or everything in ``after`` if ``before`` is None."""
     previous = before.leadership if before is not None else None
     if after.leadership is not None and _leader_fingerprint(previous) != _leader_fingerprint(
         after.leadership
     ):
-        yield Change(after.now, after.leadership)
+        yield StatusChange(after.now, after.leadership)
     known = {each.uid: each for each in before.evictions} if before is not None else {}
     for eviction in after.evictions:
         old = known.pop(eviction.uid, None)
         if old is None or _pod_fingerprint(old) != _pod_fingerprint(eviction):
-            yield Change(after.now, eviction)
+            yield StatusChange(after.now, eviction)
     for eviction in known.values():
-        yield Change(after.now, eviction, STAYING if eviction.uid in after.present else GONE)
+        yield StatusChange(after.now, eviction, STAYING if eviction.uid in after.present else GONE)
 
 
 def _leader_fingerprint(leadership: Leadership | None) -> Hashable:
@@ -48,6 +48,7 @@ def _pod_fingerprint(eviction: PodEviction) -> Hashable:
     return (
         eviction.phase,
         eviction.is_terminating,
+        eviction.cause,
         eviction.node,
         turn and (turn.responder, turn.message),
         refusal and refusal.words,

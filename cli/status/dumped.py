@@ -1,4 +1,4 @@
-"""Who waits for whom, as a dump of ``kubectl get`` tells it."""
+"""Build the status from a ``kubectl get`` dump."""
 
 from collections.abc import Collection, Sequence
 from datetime import datetime
@@ -6,39 +6,38 @@ from datetime import datetime
 from cli.dumps import read_dump
 from cli.exits import InputError
 from cli.manifests.sources import Source
-from cli.status.overview import Overview, PlacedPod, Selection, place_of, pod_evictions
+from cli.status.overview import Overview, Selection, StatusPod, place_of, pod_evictions
 from cli.status.selecting import NODE, POD
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
 from rules.api import ApiType
 from rules.decode import decode_model
 
-_NO_LEASE = "whether a controller runs: a dump does not say"
+_NO_LEASE = "controller state: a dump does not include the Lease"
 
 
-class _Places(ApiType):
-    """The pods of a dump as far as they are shown."""
+class _DumpedPods(ApiType):
+    """The pods of a dump."""
 
-    pods: tuple[PlacedPod, ...] = ()
+    pods: tuple[StatusPod, ...] = ()
 
 
 def overview_of_dump(
     source: Source, names: Sequence[str], namespace: str, now: datetime
 ) -> Overview:
-    """What is under way in the dump, for the pods and nodes ``names``, or for all.
+    """Return the dump's evictions at ``now``. Raises InputError.
 
-    ``namespace`` is "" for all, ``now`` the instant to count from. Raises InputError.
+    ``names`` are pods or nodes. Empty ``names`` or an empty ``namespace`` select all.
     """
     try:
-        with source.open() as file:
-            value = read_dump(source.name, file.read()).value
+        value = read_dump(source.name, source.read()).value
     except OSError as error:
         raise InputError(f"{source.name}: {error.strerror}") from None
-    snapshot, placed = decode_model(Snapshot, value), decode_model(_Places, value).pods
+    snapshot, placed = decode_model(Snapshot, value), decode_model(_DumpedPods, value).pods
     keys = [Key(pod.metadata.namespace, pod.metadata.name) for pod in snapshot.pods]
     pods = dict(zip(keys, map(place_of, placed), strict=True))
     selection = _selection(names, namespace, {pod.node for pod in pods.values()})
-    if missing := next((pod for pod in selection.pods if not _is_there(pod, pods)), None):
+    if missing := next((pod for pod in selection.pods if not _exists(pod, pods)), None):
         raise InputError(f"{source.name}: there is no node and no pod '{missing.name}'")
     found = pod_evictions(pods, snapshot.evictions, snapshot.eviction_requests)
     return Overview(
@@ -49,14 +48,17 @@ def overview_of_dump(
         ],
         present=frozenset(pod.uid for pod in pods.values()),
         unknown=(_NO_LEASE,),
+        namespace=namespace,
     )
 
 
 def _selection(names: Sequence[str], namespace: str, nodes: set[str]) -> Selection:
-    meant = {name for name in names if name.startswith(NODE) or name in nodes}
-    pods = frozenset(Key(namespace, name.removeprefix(POD)) for name in names if name not in meant)
-    return Selection(namespace, pods, frozenset(name.removeprefix(NODE) for name in meant))
+    node_names = {name for name in names if name.startswith(NODE) or name in nodes}
+    pods = frozenset(
+        Key(namespace, name.removeprefix(POD)) for name in names if name not in node_names
+    )
+    return Selection(namespace, pods, frozenset(name.removeprefix(NODE) for name in node_names))
 
 
-def _is_there(pod: Key, pods: Collection[Key]) -> bool:
+def _exists(pod: Key, pods: Collection[Key]) -> bool:
     return pod in pods or (not pod.namespace and any(key.name == pod.name for key in pods))

@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 from cli.status import words
-from cli.status.changes import GONE, STAYING, Change
+from cli.status.changes import GONE, STAYING, StatusChange
 from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from rules.times import format_duration, format_time
 
-_OUTCOMES = {GONE: "gone", STAYING: "stays, nobody asks for it to go any more"}
+_OUTCOMES = {GONE: "gone", STAYING: "stays on its node"}
 
 
 def overview_lines(overview: Overview) -> Iterator[str]:
@@ -18,12 +18,12 @@ def overview_lines(overview: Overview) -> Iterator[str]:
         if pause := words.pause(overview.leadership, overview.now):
             yield f"controller: {pause}"
     if not overview.evictions:
-        yield words.total(())
+        yield words.total((), overview.namespace)
     for eviction in overview.evictions:
-        yield f"{_pod_line(eviction)}; since {format_duration(overview.now - eviction.since)}"
+        yield f"{_pod_line(eviction)}; for {format_duration(overview.now - eviction.since)}"
 
 
-def change_line(change: Change) -> str:
+def change_line(change: StatusChange) -> str:
     """Format a change, with its timestamp."""
     about = change.about
     if isinstance(about, Leadership):
@@ -42,6 +42,6 @@ def _pod_line(eviction: PodEviction) -> str:
     text = f"{'/'.join(eviction.pod)}{node}: {words.state(eviction)}"
     if message := words.message(eviction):
         text += f': "{message}"'
-    if asked := words.requesters(eviction, None):
-        text += f"; asked by {asked}"
+    if requesters := words.requesters(eviction, None):
+        text += f"; requested by {requesters}"
     return text

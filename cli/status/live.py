@@ -11,7 +11,7 @@ from prometheus_client import Counter
 from cli.exits import InputError
 from cli.pausing import find_lease
 from cli.status.leadership import Leadership, leadership_of
-from cli.status.overview import Overview, PodPlace, Selection, pod_evictions
+from cli.status.overview import Overview, PodSummary, Selection, pod_evictions
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Denied, Unauthenticated
 from cluster.informer import Informer
@@ -42,7 +42,7 @@ class Observer(Generic[PodT]):
         namespace: str,
         leases: Sequence[Key],
         read_pod: Callable[[Encoded], PodT],
-        place_of: Callable[[PodT], PodPlace],
+        place_of: Callable[[PodT], PodSummary],
         *,
         pod_fields: Sequence[str] = ("",),
         pod_selector: str = "",
@@ -121,7 +121,7 @@ class Observer(Generic[PodT]):
             if informer.failure is not None:
                 raise informer.failure
 
-    async def watch_everything(self) -> None:
+    async def wait_for_watches(self) -> None:
         """Wait until every watch is established. Raises ClusterFailure."""
         while not all(informer.is_watching for informer in self._informers):
             self.check()
@@ -157,9 +157,8 @@ class Observer(Generic[PodT]):
             trouble = f"controller state: {error.message}"
         else:
             leadership = leadership_of(key, lease, self._cluster.time.now())
-            if not leadership.leader:  # the upstream controller may have taken over
-                await self._other.look()
-                leadership = leadership._replace(stood_down=self._other.reason() or "")
+            await self._other.look()
+            leadership = leadership._replace(stood_down=self._other.reason() or "")
         self._leadership, self._lease_error = leadership, trouble
 
     @property
@@ -185,6 +184,7 @@ class Observer(Generic[PodT]):
             evictions=[eviction for eviction in found if selection.has(eviction)],
             present=frozenset(pod.uid for pod in (pods or {}).values()),
             unknown=[trouble for trouble in dict.fromkeys(troubles) if trouble],
+            namespace=selection.namespace,
         )
 
     def pods(self) -> dict[Key, PodT]:

@@ -1,4 +1,4 @@
-"""Who waits for whom, from the pods, Evictions and EvictionRequests of a cluster. Pure."""
+"""Combine pods, Evictions and EvictionRequests into one entry per pod. No I/O."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -6,17 +6,17 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from cli.status.leadership import Leadership
 from cluster.key import Key
-from controller.evictor.planning import Answer, Attempts, remembered
-from rules.api import ApiType, Condition, ConditionType, Eviction, EvictionRequest, Time
-from rules.relevance import has_ended, has_succeeded, relevant_eviction
-from rules.requests import deadline_of, wants_eviction
-from rules.states import CANCELED, condition_of
+from controller.evictor.planning import Answer, Attempts
+from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
+from rules.progress import EvictionProgress, Stage, classify
+from rules.relevance import relevant_eviction
+from rules.requests import blocker_of, deadline_of, is_queued, wants_eviction
 from rules.times import ZERO
-from rules.turns import Turn, turn_of
+from rules.turns import Turn
 
 
 class _PodMeta(ApiType):
@@ -28,105 +28,118 @@ class _PodSpec(ApiType):
     node_name: str = ""
 
 
-class PodPlace(NamedTuple):
-    """A pod as far as it is shown."""
+class PodSummary(NamedTuple):
+    """The facts about a pod that the status shows."""
 
     uid: str = ""
     node: str = ""
-    """"" if it has none, or if pods may not be read."""
+    """Empty if the pod is unscheduled, or if pods cannot be read."""
     is_terminating: bool = False
-    """Whether somebody has deleted it already."""
 
 
-class PlacedPod(ApiType):
-    """The same as the API serves it."""
+class StatusPod(ApiType):
+    """A pod, decoded for ``usher status``."""
 
     metadata: _PodMeta = _PodMeta()
     spec: _PodSpec = _PodSpec()
 
 
-def place_of(pod: PlacedPod) -> PodPlace:
-    """What is shown of ``pod``."""
+def place_of(pod: StatusPod) -> PodSummary:
     is_terminating = pod.metadata.deletion_timestamp is not None
-    return PodPlace(pod.metadata.uid, pod.spec.node_name, is_terminating)
+    return PodSummary(pod.metadata.uid, pod.spec.node_name, is_terminating)
 
 
 class Phase(StrEnum):
-    """How far the eviction of a pod is."""
+    """The ``state`` of a pod in the output. The values are part of the JSON format."""
 
     PENDING = "pending"
-    """The controller has not begun."""
+    """The eviction is queued, or the controller has not started it."""
     WAITING = "waiting"
-    """A responder has its turn."""
+    """A responder is active."""
     REFUSED = "refused"
-    """All responders are done, and the API server does not let the pod go: a budget, mostly."""
+    """All responders have finished, and the API server rejects the eviction, usually for a PDB."""
     EVICTING = "evicting"
-    """The API server is asked, or deletes the pod already."""
+    """All responders have finished, and the pod is about to terminate or is terminating."""
     WITHDRAWN = "withdrawn"
-    """Nobody wants it any more; the controller is about to cancel it."""
+    """All requests were withdrawn, and the controller is about to cancel the Eviction."""
     FAILED = "failed"
-    """It has come to nothing, and somebody still wants the pod gone."""
+    """The Eviction failed while a request is still active."""
+
+
+_PHASES: Final = {
+    Stage.NOT_STARTED: Phase.PENDING,
+    Stage.RESPONDING: Phase.WAITING,
+    Stage.EVICTING: Phase.EVICTING,
+    Stage.BLOCKED: Phase.REFUSED,
+    Stage.DEFERRED: Phase.EVICTING,
+    Stage.CANCELED: Phase.PENDING,  # an active request starts a new Eviction
+    Stage.INVALID: Phase.FAILED,
+    Stage.FAILED: Phase.FAILED,
+}
+_REJECTIONS: Final = {Stage.BLOCKED: Answer.REFUSED, Stage.DEFERRED: Answer.NOT_YET}
 
 
 @dataclass(frozen=True, slots=True)
 class PodEviction:
-    """A pod that somebody wants gone, and what becomes of that."""
+    """The state of one pod's eviction."""
 
     pod: Key
     uid: str
     node: str
-    """"" if it has none, or if pods may not be read."""
+    """Empty if the pod is unscheduled, or if pods cannot be read."""
     is_terminating: bool
-    """Whether somebody has deleted it already."""
     phase: Phase
     requests: tuple[EvictionRequest, ...]
-    """Those that stand, the oldest first."""
+    """The active and queued requests, oldest first."""
     eviction: Eviction | None = None
     turn: Turn | None = None
-    """Whose turn it is."""
     refusal: Attempts | None = None
-    """What the API server has said to the last attempt to evict the pod, if it has refused."""
+    """The API server's response to the last eviction call, if it was rejected."""
     failure: Condition | None = None
+    cause: str = ""
+    """Why a PENDING eviction is queued, or what an EVICTING one is stuck on."""
 
     @property
     def since(self) -> datetime:
-        """Since when this goes on: the turn, or else the eviction, or the first request."""
+        """The start of the current turn, else of the Eviction, else of the first request."""
         if self.turn is not None and self.turn.start_time is not None:
             return self.turn.start_time
-        begun = self.eviction or next(iter(self.requests), None)
-        return begun.metadata.creation_timestamp or ZERO if begun else ZERO
+        source = self.eviction or next(iter(self.requests), None)
+        return source.metadata.creation_timestamp or ZERO if source else ZERO
 
     @property
     def deadline(self) -> datetime | None:
-        """Until when it may take: the earliest of all who ask counts."""
+        """The earliest deadline of all requests."""
         return min(filter(None, map(deadline_of, self.requests)), default=None)
 
 
 class Overview(NamedTuple):
-    """All that ``usher status`` shows at one instant."""
+    """A snapshot of everything that ``usher status`` shows."""
 
     now: datetime
-    """By the API server's clock, as all times in it."""
+    """API server time, like all timestamps here."""
     leadership: Leadership | None
     """None if the Lease can't be read."""
     evictions: Sequence[PodEviction]
     present: AbstractSet[str] = frozenset()
-    """The UIDs of all pods that there are."""
+    """The UIDs of all existing pods."""
     unknown: Sequence[str] = ()
-    """What can't be read, and why: the right that is missing, mostly."""
+    """What could not be read and why, usually a missing RBAC permission."""
+    namespace: str = ""
+    """The namespace that was searched; empty for all."""
 
 
 class Selection(NamedTuple):
-    """Which pods to show; without pods and nodes all of the namespace."""
+    """Which pods to show. Empty ``pods`` and ``nodes`` select the whole namespace."""
 
     namespace: str = ""
-    """"" for all."""
+    """Empty for all namespaces."""
     pods: frozenset[Key] = frozenset()
-    """Those without a namespace are meant in all of them."""
+    """A key without a namespace matches in every namespace."""
     nodes: frozenset[str] = frozenset()
 
     def has(self, eviction: PodEviction) -> bool:
-        """Whether ``eviction``, which is of the namespace, is to be shown."""
+        """Match ``eviction`` against ``pods`` and ``nodes``, but not the namespace."""
         if not (self.pods or self.nodes):
             return True
         names = {eviction.pod, Key("", eviction.pod.name)}
@@ -134,61 +147,58 @@ class Selection(NamedTuple):
 
 
 def pod_evictions(
-    pods: Mapping[Key, PodPlace] | None,
+    pods: Mapping[Key, PodSummary] | None,
     evictions: Iterable[Eviction],
     requests: Iterable[EvictionRequest],
 ) -> list[PodEviction]:
-    """What is under way, who has waited longest first. ``pods`` None: they may not be read."""
+    """List the evictions in progress, oldest first. ``pods`` is None if pods cannot be read."""
     evictions_of: dict[tuple[Key, str], list[Eviction]] = defaultdict(list)
     requests_of: dict[tuple[Key, str], list[EvictionRequest]] = defaultdict(list)
     for eviction in evictions:
         if (target := _target(eviction)) is not None:
             evictions_of[target].append(eviction)
     for request in requests:
-        if (target := _target(request)) is not None and wants_eviction(request):
+        if (target := _target(request)) is not None and (
+            wants_eviction(request) or is_queued(request)
+        ):
             requests_of[target].append(request)
     found = []
     for target in dict.fromkeys((*evictions_of, *requests_of)):
-        pod = pods.get(target[0]) if pods is not None else PodPlace()
+        pod = pods.get(target[0]) if pods is not None else PodSummary()
         if pod is None or (pods is not None and pod.uid != target[1]):
-            continue  # gone, or a namesake
-        asked = sorted(requests_of[target], key=lambda r: r.metadata.creation_timestamp or ZERO)
-        found.append(_pod_eviction(target, pod, evictions_of[target], tuple(asked)))
+            continue  # deleted, or replaced by a pod of the same name
+        by_age = sorted(requests_of[target], key=lambda r: r.metadata.creation_timestamp or ZERO)
+        found.append(_pod_eviction(target, pod, evictions_of[target], tuple(by_age)))
     return sorted(filter(None, found), key=lambda each: (each.since, each.pod))
 
 
-def _target(about: Eviction | EvictionRequest) -> tuple[Key, str] | None:
-    pod = about.spec.target.pod
-    return (Key(about.metadata.namespace, pod.name), pod.uid) if pod else None
+def _target(item: Eviction | EvictionRequest) -> tuple[Key, str] | None:
+    pod = item.spec.target.pod
+    return (Key(item.metadata.namespace, pod.name), pod.uid) if pod else None
 
 
 def _pod_eviction(
     target: tuple[Key, str],
-    pod: PodPlace,
+    pod: PodSummary,
     evictions: list[Eviction],
     requests: tuple[EvictionRequest, ...],
 ) -> PodEviction | None:
-    """What becomes of one pod; None if nobody wants it gone, or it is as good as gone."""
-    eviction, is_terminating = relevant_eviction(evictions), pod.is_terminating
-    begun = PodEviction(*target, pod.node, is_terminating, Phase.PENDING, requests, eviction)
-    if eviction is None or has_ended(eviction):
-        if not requests or (eviction is not None and has_succeeded(eviction)):
-            return None
-        failure = (
-            condition_of(eviction.status.conditions, ConditionType.FAILED) if eviction else None
-        )
-        if failure is None or failure.reason == CANCELED:  # another Eviction comes
-            return begun
-        return replace(begun, phase=Phase.FAILED, failure=failure)
-    turn, attempts = turn_of(eviction.status), remembered(eviction)
+    """Describe one pod's eviction, or return None if it is over or was never requested."""
+    eviction = relevant_eviction(evictions)
+    progress = classify(eviction) if eviction else EvictionProgress(Stage.NOT_STARTED)
+    if progress.stage is Stage.SUCCEEDED or (progress.failure and not requests):
+        return None
+    entry = PodEviction(*target, pod.node, pod.is_terminating, Phase.PENDING, requests)
+    if requests and all(map(is_queued, requests)):
+        return replace(entry, cause=blocker_of(requests[0]))
+    phase, turn = _PHASES[progress.stage], progress.turn
+    entry = replace(entry, phase=phase, eviction=eviction, turn=turn)
     if not requests:
-        phase = Phase.WITHDRAWN
-    elif turn is None:
-        phase = Phase.PENDING
-    elif not turn.is_evictors:
-        phase = Phase.WAITING
-    elif not is_terminating and attempts.answer is not Answer.ACCEPTED:
-        return replace(begun, phase=Phase.REFUSED, turn=turn, refusal=attempts)
-    else:
-        phase = Phase.EVICTING
-    return replace(begun, phase=phase, turn=turn)
+        return replace(entry, phase=Phase.WITHDRAWN)
+    if turn is not None and (answer := _REJECTIONS.get(progress.stage)):
+        if pod.is_terminating:  # the stored rejection is out of date
+            return replace(entry, phase=Phase.EVICTING, turn=turn._replace(message=""))
+        refusal = Attempts(progress.attempts, turn.heartbeat_time, answer, progress.rejection)
+        return replace(entry, refusal=refusal)
+    failure = progress.failure if phase is Phase.FAILED else None
+    return replace(entry, failure=failure, cause=progress.cause)

@@ -12,7 +12,7 @@ NODE: Final = "node/"
 POD: Final = "pod/"
 
 
-class Question(NamedTuple):
+class StatusQuery(NamedTuple):
     """The arguments of ``usher status``."""
 
     names: tuple[str, ...]
@@ -24,7 +24,7 @@ class Question(NamedTuple):
     """The candidates for the controller's Lease."""
 
 
-async def selection_of(cluster: Cluster, question: Question) -> Selection:
+async def selection_of(cluster: Cluster, question: StatusQuery) -> Selection:
     """Split the names into pods and nodes. A node selects pods in all namespaces by default."""
     nodes = {name for name in question.names if await _is_node(cluster, name)}
     pods = frozenset(

@@ -51,7 +51,7 @@ async def follow(observer: Observer[Any], selection: Selection, *, as_json: bool
 async def _follow_in_table(observer: Observer[Any], selection: Selection, console: Console) -> None:
     with Live(console=console, auto_refresh=False, vertical_overflow="ellipsis") as live:
         while True:
-            live.update(render(observer.overview(selection), console.height), refresh=True)
+            live.update(render(observer.overview(selection), height=console.height), refresh=True)
             await asyncio.sleep(_DEBOUNCE_SECONDS)
             await observer.change(_TICK_SECONDS)
 

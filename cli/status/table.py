@@ -1,31 +1,27 @@
-"""An overview as a table for a terminal."""
+"""Terminal output of ``usher status``."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from datetime import datetime
 from typing import Final
 
-from rich.console import Group, RenderableType
-from rich.table import Table
+from rich.console import RenderableType
 from rich.text import Text
 
 from cli.status import words
 from cli.status.overview import Overview, Phase, PodEviction
-from rules.times import format_duration
+from cli.status.rows import PodTable, eviction_row
+from rules.times import format_time
 
-_STYLES: Final = {Phase.REFUSED: "yellow", Phase.FAILED: "red", Phase.WITHDRAWN: "dim"}
-_DETAIL: Final = "dim"
 _WARNING: Final = "bold yellow"
 
 
-def render(overview: Overview, most: int | None = None) -> RenderableType:
-    """The controller, the sum, and a row for each pod; who has waited longest comes first.
-
-    ``most``: so many rows at most, where there is no room for more.
-    """
-    parts: list[RenderableType] = list(_heading(overview))
-    if overview.evictions:
-        parts.append(_table(overview.evictions[:most], overview.now))
-    return Group(*parts)
+def render(
+    overview: Overview, most: int | None = None, *, height: int | None = None
+) -> RenderableType:
+    """Render the controller's state and the first ``most`` pods, in at most ``height`` lines."""
+    now = overview.now
+    rows = [eviction_row(e, now, tuple(_details(e, now))) for e in overview.evictions[:most]]
+    return PodTable(list(_heading(overview)), rows, height)
 
 
 def _heading(overview: Overview) -> Iterator[Text]:
@@ -35,36 +31,20 @@ def _heading(overview: Overview) -> Iterator[Text]:
         if pause := words.pause(leadership, overview.now):
             yield Text(f"Controller: {pause}", _WARNING)
     for reason in overview.unknown:
-        yield Text(f"Not known: {reason}", _WARNING)
-    yield Text(words.total(overview.evictions))
-
-
-def _table(evictions: Iterable[PodEviction], now: datetime) -> Table:
-    table = Table(box=None, pad_edge=False, header_style="bold", padding=(0, 2, 0, 0))
-    table.add_column("POD", overflow="fold")
-    table.add_column("SINCE", no_wrap=True)
-    table.add_column("STATE", ratio=1, overflow="fold")
-    for eviction in evictions:
-        state = Text(words.state(eviction), _STYLES.get(eviction.phase, ""))
-        table.add_row(
-            _cell(Text("/".join(eviction.pod)), [f"on {eviction.node}"] if eviction.node else []),
-            format_duration(now - eviction.since),
-            _cell(state, _details(eviction, now)),
-        )
-    return table
-
-
-def _cell(first: Text, details: Iterable[str]) -> Text:
-    return Text("\n").join([first, *(Text(line, _DETAIL) for line in details)])
+        yield Text(f"Unknown: {reason}", _WARNING)
+    yield Text(words.total(overview.evictions, overview.namespace))
 
 
 def _details(eviction: PodEviction, now: datetime) -> Iterator[str]:
-    if message := words.message(eviction):
-        yield f"“{message}”"
-    if eviction.phase is Phase.WAITING and eviction.turn is not None:
-        yield ", ".join(words.signs_of_life(eviction.turn, now))
-        yield f"then {words.following(eviction.turn)}"
+    if eviction.phase is Phase.WAITING and (turn := eviction.turn) is not None:
+        yield f"{', '.join(words.turn_times(turn, now))}; next: {words.following(turn)}"
+    facts = [f"on {eviction.node}"] if eviction.node else []
     if eviction.requests:
-        yield f"asked by {words.requesters(eviction, now)}"
-    if eviction.deadline is not None:
-        yield f"ends {words.ahead(eviction.deadline, now)}, by its deadline"
+        facts.append(f"requested by {words.requesters(eviction, now)}")
+    if (deadline := eviction.deadline) is not None:
+        is_ahead = deadline > now and eviction.phase is not Phase.FAILED
+        facts.append(
+            f"deadline {words.ahead(deadline, now) if is_ahead else format_time(deadline)}"
+        )
+    if facts:
+        yield "; ".join(facts)

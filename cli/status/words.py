@@ -1,4 +1,4 @@
-"""What people read about an eviction: the same words in the table and in lines. Pure."""
+"""The phrases that the table and line outputs of ``status`` and ``drain`` share."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -7,124 +7,131 @@ from typing import Final
 
 from cli.status.leadership import Leadership
 from cli.status.overview import Phase, PodEviction
-from controller.evictor.planning import Answer, refusing_budget
+from controller.evictor.planning import Answer, Attempts, refusing_budget
 from rules.api import EVICTOR, EvictionRequest
+from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
 from rules.requests import CALLER_ANNOTATION, call_time_of
-from rules.texts import cut, printable
+from rules.texts import counted, cut, printable
 from rules.times import format_duration
 from rules.turns import Turn
 
 MAX_MESSAGE: Final = 200
-"""Characters of a message; a responder's may have 4000. Our own choice."""
-_SERVICE_ACCOUNT: Final = "system:serviceaccount:"
-"""What the names of service accounts begin with; ``<namespace>:<name>`` says enough."""
+"""The longest message shown, in characters. A responder's message can have 4,000."""
+_SERVICE_ACCOUNT_PREFIX: Final = "system:serviceaccount:"
 
 
 def state(eviction: PodEviction) -> str:
-    """Whom or what the pod waits for."""
+    """Say what the eviction is waiting for."""
     turn = eviction.turn
     if eviction.phase is Phase.WAITING and turn is not None:
         return f"waiting for {turn.responder} ({turn.place} of {turn.total})"
-    if eviction.phase is Phase.REFUSED and eviction.refusal is not None:
-        budget = refusing_budget(eviction.refusal.words)
-        if budget is not None:
-            return f"refused by the budget {budget}, {eviction.refusal.count} times"
-        refused = eviction.refusal.answer is Answer.REFUSED
-        return "refused by the API server" if refused else "taken care of by admission"
-    if eviction.phase is Phase.EVICTING:
-        return "terminating" if eviction.is_terminating else "being evicted"
-    if eviction.phase is Phase.FAILED and eviction.failure is not None:
+    if eviction.refusal is not None:
+        return _rejected_state(eviction.refusal)
+    if eviction.failure is not None:
         return f"failed: {printable(eviction.failure.reason)}"
-    return _STATES[eviction.phase]
+    if eviction.phase is Phase.EVICTING:
+        return _evicting_state(eviction)
+    if eviction.phase is Phase.WITHDRAWN:
+        return "withdrawn, about to be canceled"
+    return "queued" if eviction.cause else "waiting for the controller"
 
 
-_STATES: Final = {
-    Phase.PENDING: "waiting for the controller",
-    Phase.WITHDRAWN: "withdrawn, about to be canceled",
-}
+def _rejected_state(refusal: Attempts) -> str:
+    if budget := refusing_budget(refusal.words):
+        attempts = f" ({counted(refusal.count, 'attempt')})" if refusal.count else ""
+        return f"blocked by PDB {printable(budget)}{attempts}"
+    if refusal.answer is Answer.REFUSED:
+        return "rejected by the API server"
+    return "delayed by another webhook"
+
+
+def _evicting_state(eviction: PodEviction) -> str:
+    if eviction.cause.startswith(STUCK_TERMINATING_PREFIX):
+        return "stuck terminating"
+    if eviction.is_terminating:
+        return "terminating"
+    return "waiting for the caller to retry" if eviction.cause else "being evicted"
 
 
 def message(eviction: PodEviction) -> str:
-    """What the responder, the API server or the controller says about it; "" for nothing."""
+    """Return the message that explains :func:`state`, or "" if there is none."""
     if eviction.refusal is not None:
         text = eviction.refusal.words
     elif eviction.failure is not None:
         text = eviction.failure.message
+    elif eviction.cause:
+        # The state already says what these prefixes say.
+        text = eviction.cause.removeprefix(STUCK_TERMINATING_PREFIX)
+        text = text.removeprefix(AWAITING_RETRY_MESSAGE).lstrip()
     else:
         text = eviction.turn.message if eviction.turn is not None else ""
     return cut(printable(text), MAX_MESSAGE)
 
 
 def following(turn: Turn) -> str:
-    """What comes after ``turn``."""
-    return "it is evicted" if turn.next_responder in (EVICTOR, None) else str(turn.next_responder)
+    """Name the step after ``turn``."""
+    return "eviction" if turn.next_responder in (EVICTOR, None) else str(turn.next_responder)
 
 
-def signs_of_life(turn: Turn, now: datetime) -> Iterator[str]:
-    """When the responder last showed life, how long it is waited for, and when it means to end."""
-    if turn.heartbeat_time is not None:
-        yield f"heard {ago(turn.heartbeat_time, now)}"
-    else:
-        yield "silent so far"
+def turn_times(turn: Turn, now: datetime) -> Iterator[str]:
+    """Describe the responder's last heartbeat, its timeout and its own estimate."""
+    yield f"heartbeat {ago(turn.heartbeat_time, now)}" if turn.heartbeat_time else "no heartbeat"
     if turn.silent_until is not None:
-        yield f"has {format_duration(turn.silent_until - now)} to report"
-    if turn.expected_completion_time is not None:
-        yield f"expects to end {ahead(turn.expected_completion_time, now)}"
+        yield f"timeout {ahead(turn.silent_until, now)}"
+    if (expected := turn.expected_completion_time) is not None:
+        yield f"estimated end {ahead(expected, now)}" if expected > now else "past its estimate"
 
 
 def requesters(eviction: PodEviction, now: datetime | None) -> str:
-    """Who asks for the pod to go; see :func:`_requester`."""
+    """List the requesters. For the gate, add its last caller and, given ``now``, the call's age."""
     return ", ".join(_requester(request, now) for request in eviction.requests)
 
 
 def _requester(request: EvictionRequest, now: datetime | None) -> str:
-    """Who asks; of the gate also who has called, and where ``now`` is given when that was."""
     name = printable(request.spec.requester)
     caller, called = request.metadata.annotations.get(CALLER_ANNOTATION), call_time_of(request)
     if caller is None:
         return name
     when = f", {ago(called, now)}" if called and now else ""
-    return f"{name} ({printable(caller.removeprefix(_SERVICE_ACCOUNT))}{when})"
+    return f"{name} ({printable(caller.removeprefix(_SERVICE_ACCOUNT_PREFIX))}{when})"
 
 
-def total(evictions: Sequence[PodEviction]) -> str:
-    """How many pods are to go, and how many of them don't get on."""
+def total(evictions: Sequence[PodEviction], namespace: str = "") -> str:
+    """Count the evictions by phase. If there are none, say which ``namespace`` was searched."""
     if not evictions:
-        return "No pod is asked to go"
+        where = f" in namespace {printable(namespace)}; -A shows all" if namespace else ""
+        return f"No evictions in progress{where}"
     count = Counter(eviction.phase for eviction in evictions)
     phases = ", ".join(f"{count[phase]} {phase}" for phase in Phase if count[phase])
-    return f"{len(evictions)} pod{'s' if len(evictions) > 1 else ''} to go: {phases}"
+    return f"{counted(len(evictions), 'eviction')}: {phases}"
 
 
 def ago(instant: datetime, now: datetime) -> str:
-    """``instant`` as people say it at ``now``."""
+    """Format a past time, as in "5m ago"."""
     return f"{format_duration(now - instant)} ago"
 
 
 def ahead(instant: datetime, now: datetime) -> str:
-    """``instant``, which should lie ahead, as people say it at ``now``."""
+    """Format a due time, as in "in 5m", or "5m ago" once it has passed."""
     return f"in {format_duration(instant - now)}" if instant > now else ago(instant, now)
 
 
 def leader(leadership: Leadership, now: datetime) -> str:
-    """Who leads, or why nobody does."""
+    """Name the leader, or say that there is none."""
     if leadership.leader:
-        # The identity is <host>_<UUID>.
-        name = printable(leadership.leader.partition("_")[0])
-        since = f" since {format_duration(now - leadership.since)}" if leadership.since else ""
-        return f"{name} leads{since}"
-    if leadership.stood_down:
-        return f"nobody leads: {leadership.stood_down}"
-    last = f", the last one was heard {ago(leadership.heard, now)}" if leadership.heard else ""
-    return f"nobody leads{last}: is a controller running?"
+        host = printable(leadership.leader.partition("_")[0])  # the identity is <host>_<UUID>
+        elected = f", elected {ago(leadership.since, now)}" if leadership.since else ""
+        text = f"leader is {host}{elected}"
+    else:
+        renewed = f" (Lease renewed {ago(leadership.heard, now)})" if leadership.heard else ""
+        text = f"no leader{renewed}; check that the controller is running"
+    return f"{text}; {leadership.stood_down}" if leadership.stood_down else text
 
 
 def pause(leadership: Leadership, now: datetime) -> str:
-    """Since when and why the controller is paused; "" if it is not."""
+    """Say when and why the controller was paused, or return "" if it is not paused."""
     if leadership.pause is None:
         return ""
-    since = (
-        f" since {format_duration(now - leadership.pause.since)}" if leadership.pause.since else ""
-    )
+    since = f" {ago(leadership.pause.since, now)}" if leadership.pause.since else ""
     reason = f": {printable(leadership.pause.reason)}" if leadership.pause.reason else ""
-    return f"paused{since}{reason}. Nothing is planned and no pod evicted until 'usher resume'."
+    return f"paused{since}{reason}. Evictions wait until 'usher resume'."

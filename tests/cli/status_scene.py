@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from cli.status.leadership import leadership_of
-from cli.status.overview import Overview, PlacedPod, PodPlace, place_of, pod_evictions
+from cli.status.overview import Overview, PodSummary, StatusPod, place_of, pod_evictions
 from cluster.key import Key
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
@@ -28,9 +28,9 @@ def uid(name: str) -> str:
     return f"uid-of-{name}"
 
 
-def pod(name: str, node: str = "node-1", **metadata: Any) -> PodPlace:
+def pod(name: str, node: str = "node-1", **metadata: Any) -> PodSummary:
     document = {"metadata": {"uid": uid(name), **metadata}, "spec": {"nodeName": node}}
-    return place_of(decode_model(PlacedPod, document))
+    return place_of(decode_model(StatusPod, document))
 
 
 def request(

@@ -84,7 +84,7 @@ def test_a_budget_that_refuses_is_named(usher: Usher, users: Users) -> None:
 
     assert eventually(refusal, "the budget refuses")["budget"] == "one-of-db"
     run = called(usher, users)
-    assert "db-0 on node-0: refused by the budget one-of-db, " in run.stdout
+    assert "db-0 on node-0: blocked by PDB one-of-db (" in run.stdout
 
 
 def test_names_of_nodes_and_pods(usher: Usher, users: Users) -> None:
@@ -129,7 +129,7 @@ def test_a_terminal_sees_a_table_that_lives(users: Users) -> None:
             while text.encode() not in seen:
                 seen += os.read(ours, 4096)
 
-        sees("No pod is asked to go")
+        sees(f"No evictions in progress in namespace {users.namespace}")
         begin(users)
         sees(f"waiting for {FIRST} (1 of 2)")
         users.report("pod-1-db-0", FIRST, heartbeatTime=present(), message="half done")
@@ -144,7 +144,7 @@ def test_a_pipe_is_told_each_change_once(users: Users) -> None:
     with watching(users, subprocess.PIPE) as process:
         assert process.stdout is not None
         lines = (line.decode() for line in process.stdout)
-        assert " leads since " in next(lines)
+        assert " leader is " in next(lines)
         begin(users)
         turn = next(line for line in lines if FIRST in line)
         assert f" {users.namespace}/db-0 on {NODE}: waiting for {FIRST} (1 of 2); " in turn
@@ -170,7 +170,7 @@ def test_a_right_that_is_missing_is_named_and_the_rest_is_shown(
     usher: Usher, users: Users, cluster: Cluster
 ) -> None:
     """The rights of the page are enough. Each run but the last lacks one of them."""
-    (role,) = map(yaml.safe_load, blocks(page("status.md"), "yaml"))
+    (role,) = map(yaml.safe_load, blocks(page("draining.md"), "yaml"))
     begin(users)
     kept: list[Any] = []
     for rule in role["rules"]:
@@ -189,20 +189,20 @@ def test_a_right_that_is_missing_is_named_and_the_rest_is_shown(
 def test_the_red_button(usher: Usher, users: Users, controller: Program) -> None:
     kubeconfig = ("--kubeconfig", str(users.cluster.plane.kubeconfig()))
     run = usher("pause", "--reason", "a storm", *kubeconfig)
-    assert "kube-system/usher-controller is paused; 'usher resume' lets it go on" in run.stdout
+    assert "kube-system/usher-controller is paused; undo with 'usher resume'" in run.stdout
     try:
         since = shown(usher, users)["controller"]["paused"]
         assert since["reason"] == "a storm"
         eventually(lambda: controller.line("paused"), "the controller heeds it")
         users.request(users.create_pod("db-0", FIRST), "db-0")
-        assert "is paused already" in usher("pause", *kubeconfig).stdout
+        assert "is already paused" in usher("pause", *kubeconfig).stdout
         content = shown(usher, users)
         assert content["controller"]["paused"] == since
         assert [pod["state"] for pod in content["pods"]] == ["pending"]
-        assert "paused since " in called(usher, users).stdout
+        assert " ago: a storm" in called(usher, users).stdout
     finally:
         run = usher("resume", *kubeconfig)
-    assert run.stdout.endswith("goes on\n")
+    assert run.stdout.endswith("resumed\n")
     users.wait_for("evictions", "pod-1-db-0", lambda e: states(e).get(FIRST) == "Active")
     assert usher("resume", *kubeconfig).stdout.endswith("was not paused\n")
     assert shown(usher, users)["controller"]["paused"] is None

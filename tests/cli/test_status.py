@@ -81,7 +81,7 @@ def test_a_pod_that_is_shutting_down() -> None:
     pods = {Key("db", "cache-0"): pod("cache-0", deletionTimestamp=before(seconds=1))}
     (one,) = pod_evictions(pods, EVICTIONS, REQUESTS)
     assert next(overview_lines(overview(leadership=None, evictions=[one]))) == (
-        "db/cache-0 on node-1: terminating; asked by drain.usher.dev/node; since 5s"
+        "db/cache-0 on node-1: terminating; requested by drain.usher.dev/node; for 5s"
     )
 
 
@@ -106,14 +106,14 @@ def test_the_table_says_all_that_somebody_who_waits_wants_to_know(width: int) ->
     assert max(map(len, text.splitlines())) <= width
     told = " ".join(text.split())
     for words in (
-        "Controller: usher-7d9f leads since 2d3h",
-        "6 pods to go: 1 pending, 1 waiting, 1 refused, 1 evicting, 1 withdrawn, 1 failed",
+        "Controller: leader is usher-7d9f, elected 2d3h ago",
+        "6 evictions: 1 pending, 1 waiting, 1 refused, 1 evicting, 1 withdrawn, 1 failed",
         f"waiting for {FAILOVER} (2 of 2)",
-        "“syncing replicas, 40 % done”",
-        "heard 12s ago, has 19m48s to report, expects to end in 5m",
+        "syncing replicas, 40 % done",
+        "heartbeat 12s ago, timeout in 19m48s, estimated end in 5m",
         "kube-system:cluster-autoscaler, 4s ago",
-        "ends in 10m, by its deadline",
-        "refused by the budget db-budget, 3 times",
+        "deadline in 10m",
+        "blocked by PDB db-budget (3 attempts)",
         "failed: NoFurtherResponder",
     ):
         assert words in told
@@ -135,15 +135,15 @@ def test_nobody_steers_the_terminal_of_others() -> None:
 @pytest.mark.parametrize(
     ("stored", "words"),
     [
-        (lease(), "usher-7d9f leads since 2d3h"),
-        (lease(silent=600), "nobody leads, the last one was heard 10m ago"),
-        (lease(holder=""), "nobody leads"),
-        ({"metadata": {}}, "nobody leads: is a controller running?"),
+        (lease(), "leader is usher-7d9f, elected 2d3h ago"),
+        (lease(silent=600), "no leader (Lease renewed 10m ago)"),
+        (lease(holder=""), "no leader"),
+        ({"metadata": {}}, "no leader; check that the controller is running"),
         (
             lease(**{PAUSED: "storage incident", PAUSED_TIME: before(minutes=5)}),
-            "paused since 5m: storage incident. Nothing is planned and no pod evicted",
+            "paused 5m ago: storage incident. Evictions wait",
         ),
-        (lease(**{PAUSED: ""}), "paused. Nothing is planned"),
+        (lease(**{PAUSED: ""}), "paused. Evictions wait"),
     ],
 )
 def test_the_controller(stored: Any, words: str) -> None:
@@ -154,7 +154,7 @@ def test_the_controller(stored: Any, words: str) -> None:
 
 def test_what_is_not_known_is_said() -> None:
     reason = 'the permission to list pods of API group "" in namespace db is missing'
-    assert f"Not known: {reason}" in " ".join(drawn(overview(unknown=[reason]), 80).split())
+    assert f"Unknown: {reason}" in " ".join(drawn(overview(unknown=[reason]), 80).split())
 
 
 def moved(shown: Overview, **report: Any) -> Overview:
@@ -183,7 +183,7 @@ def test_what_becomes_of_a_pod() -> None:
     shown = overview()
     rest = [each for each in shown.evictions if each.pod.name != "db-0"]
     (change,) = changes(shown, shown._replace(evictions=rest))
-    assert change_line(change).endswith("db/db-0: stays, nobody asks for it to go any more")
+    assert change_line(change).endswith("db/db-0: stays on its node")
     present = shown.present - {uid("db-0")}
     (change,) = changes(shown, shown._replace(evictions=rest, present=present))
     assert change_line(change).endswith("db/db-0: gone")

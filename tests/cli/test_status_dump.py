@@ -47,9 +47,9 @@ def test_a_dump_says_who_is_waited_for(usher: Usher, write: Any, names: tuple[st
     assert run.exit_code == 0, run.stderr
     assert run.stdout == (
         f'db/db-0 on node-1: waiting for {RESPONDER} (1 of 1): "syncing"; '
-        "asked by ops.acme.io/drain; since 10m\n"
+        "requested by ops.acme.io/drain; for 10m\n"
     )
-    assert run.stderr == "unknown: whether a controller runs: a dump does not say\n"
+    assert run.stderr == "unknown: controller state: a dump does not include the Lease\n"
 
 
 def test_what_is_not_in_the_dump(usher: Usher) -> None:

@@ -271,6 +271,7 @@ class Users:
             event.get("objectRef", {})
             for event in self.cluster.plane.audit_events()
             if event["stage"] == "ResponseComplete"
+            and "dryRun" not in event["requestURI"]
             and (not codes or event["responseStatus"]["code"] in codes)
         ]
         return Counter(

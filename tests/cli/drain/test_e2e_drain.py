@@ -53,7 +53,7 @@ def test_the_live_view_and_how_it_goes_on(bed: Bed) -> None:
     bed.create_pod("web-0")
     with Terminal(bed.command("drain", bed.node, "--force")) as terminal:
         terminal.wait_for(f"waiting for {FAILOVER} (1 of 1)")
-        terminal.wait_for("1 of 2 pods have gone; at most 19m")
+        terminal.wait_for("1 of 2 pods have gone; responders time out in 19m")
         terminal.interrupt()
         assert terminal.end() == 130
         *_, on, back = terminal.text.strip().splitlines()
@@ -78,7 +78,7 @@ def test_a_drain_is_taken_back(bed: Bed) -> None:
     run = bed.run("drain", "--withdraw", bed.node)
     assert (run.returncode, run.stdout) == (
         0,
-        "1 request withdrawn; pods that are still there stay\n",
+        f"node/{bed.node} uncordoned\n1 request withdrawn\n",
     )
     assert not bed.is_cordoned
     bed.users.wait_for_reason("evictions", "pod-1-db-0", "CanceledDueToNoRequesters")
@@ -103,7 +103,7 @@ def test_a_budget_refuses_until_it_allows(bed: Bed) -> None:
     assert preflight.returncode == 1
     assert "is held by the PodDisruptionBudget db" in preflight.stdout
     with Terminal(bed.command("drain", bed.node, "--force"), columns=140) as terminal:
-        terminal.wait_for("refused by the budget db")
+        terminal.wait_for("blocked by PDB db")
         bed.users.delete("poddisruptionbudgets", "db")
         assert terminal.end() == 0
 

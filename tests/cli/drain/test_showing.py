@@ -8,8 +8,8 @@ import pytest
 from rich.console import Console
 
 from cli.drain import preflight_text, progress_text
+from cli.drain.planning import DrainProgress, DrainState, RemainingPod, progress_of
 from cli.drain.screen import Screen
-from cli.drain.standing import Left, Progress, Standing, progress_of
 from cli.preflight.outlook import outlook_of
 from cli.preflight.reason import Surroundings
 from cluster.key import Key
@@ -22,14 +22,14 @@ GOING: Final = tuple(
     pod(eviction.pod.name, uid=eviction.uid, namespace="db")
     for eviction in scene.overview().evictions
 )
-BARE: Final = Left(Key("shop", "bare"), "u", "node-1", "has no controller")
+BARE: Final = RemainingPod(Key("shop", "bare"), "u", "node-1", "has no controller")
 
 
-def progress(*left: Left, gone: int = 30) -> Progress:
-    return progress_of(scene.overview(), Standing((pod("due"),), GOING, left, gone))
+def progress(*left: RemainingPod, gone: int = 30) -> DrainProgress:
+    return progress_of(scene.overview(), DrainState((pod("due"),), GOING, left, gone))
 
 
-def lines(progress: Progress, columns: int, rows: int = ROWS) -> list[str]:
+def lines(progress: DrainProgress, columns: int, rows: int = ROWS) -> list[str]:
     console = Console(width=columns, height=rows, force_terminal=True, color_system=None)
     with console.capture() as capture:
         console.print(progress_text.render(progress, rows))
@@ -41,7 +41,7 @@ def test_each_pod_has_one_line_that_fits(columns: int) -> None:
     shown = lines(progress(BARE), columns)
     assert all(len(line) <= columns for line in shown)
     header = next(place for place, line in enumerate(shown) if line.startswith("POD "))
-    pods = [line.split()[0] for line in shown[header + 1 :]]
+    pods = [line.split()[0] for line in shown[header + 1 :] if not line.startswith(" ")]
     assert pods[0] == "shop/bare"
     assert pods[-1] == "shop/due"
     assert len(pods) == len(GOING) + 2
@@ -50,21 +50,21 @@ def test_each_pod_has_one_line_that_fits(columns: int) -> None:
 
 
 def test_a_small_screen_has_the_slowest_and_how_many_more() -> None:
-    shown = lines(progress(), 80, rows=10)
-    assert len(shown) < 10
+    shown = lines(progress(), 80, rows=8)
+    assert len(shown) < 8
     assert shown[-1] == "and 3 more"
 
 
 def test_the_sum_and_the_estimate() -> None:
     assert progress_text.total(progress(BARE)) == (
-        "30 of 38 pods have gone; 1 left behind; the last responder expects to be done in 5m"
+        "30 of 38 pods have gone; 1 not evicted; responders expect to finish in 5m"
     )
 
 
 def test_nobody_leads_or_the_controller_is_paused() -> None:
     silent = scene.leadership_of(scene.LEASE, scene.lease(silent=60), scene.NOW)
     (warning,) = progress_text.warnings(scene.overview(leadership=silent))
-    assert "nobody leads" in warning
+    assert "no leader" in warning
     paused = scene.leadership_of(
         scene.LEASE, scene.lease(**{"usher.dev/paused": "storage"}), scene.NOW
     )
@@ -78,7 +78,7 @@ def test_nobody_leads_or_the_controller_is_paused() -> None:
 
 def test_a_pipe_gets_a_line_for_each_change(capsys: pytest.CaptureFixture[str]) -> None:
     first = progress()
-    last = progress_of(scene.overview(evictions=[]), Standing((), (), (), 37))
+    last = progress_of(scene.overview(evictions=[]), DrainState((), (), (), 37))
     with Screen(as_json=False).progress() as show:
         for each in (first, first, last):
             show(each)
@@ -128,8 +128,8 @@ def test_pods_with_the_same_remark_share_a_line() -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["drain"], "name the nodes, or choose them by --selector"),
-        (["drain", "node-1", "-l", "a=b"], "name the nodes, or choose them by --selector"),
+        (["drain"], "specify either node names or --selector"),
+        (["drain", "node-1", "-l", "a=b"], "specify either node names or --selector"),
         (["drain", "node-1", "--then-evict"], "--then-evict needs a --deadline"),
         (["drain", "node-1", "--deadline", "soon"], "must be a duration"),
         (["evict"], "Missing argument 'POD...'"),

@@ -9,20 +9,20 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cli.drain.order import Order
-from cli.drain.standing import (
+from cli.drain.planning import (
     SETTLING,
+    DrainMemory,
+    DrainState,
     Estimate,
-    Memory,
-    Standing,
     estimate,
+    plan_drain,
     progress_of,
     remaining,
-    standing_of,
 )
 from cli.preflight.outlook import outlook_of
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Surroundings
-from cli.status.overview import Overview, PodEviction, PodPlace, pod_evictions
+from cli.status.overview import Overview, PodEviction, PodSummary, pod_evictions
 from cluster.key import Key
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
@@ -59,7 +59,7 @@ def eviction_of(one: DrainedPod, status: dict[str, Any]) -> dict[str, PodEvictio
     """What is under way for ``one``, which has been asked to go."""
     target = {"pod": {"name": one.metadata.name, "uid": one.metadata.uid}}
     document = {"metadata": {"namespace": "shop"}, "spec": {"target": target}, "status": status}
-    place = PodPlace(one.metadata.uid, one.spec.node_name)
+    place = PodSummary(one.metadata.uid, one.spec.node_name)
     requests = stored(one).values()
     found = pod_evictions({one.key: place}, [decode_model(Eviction, document)], requests)
     return {each.uid: each for each in found}
@@ -70,17 +70,19 @@ def stands(
     requests: dict[Key, EvictionRequest] | None = None,
     evictions: dict[str, PodEviction] | None = None,
     order: Order = ORDER,
-    memory: Memory | None = None,
-) -> Standing:
+    memory: DrainMemory | None = None,
+) -> DrainState:
     outlooks = [outlook_of(one, Surroundings(NOW)) for one in pods]
-    return standing_of(outlooks, requests or {}, evictions or {}, order, memory or Memory(NOW))
+    return plan_drain(outlooks, requests or {}, evictions or {}, order, memory or DrainMemory(NOW))
 
 
 def test_pods_are_asked_once() -> None:
     assert stands(WEB).due == (WEB,)
     assert stands(WEB, requests=stored(WEB)).waiting == (WEB,)
     assert stands(WEB, requests=withdrawn(WEB)).due == (WEB,)
-    asked = stands(WEB, requests=stored(WEB), memory=Memory(NOW, asked={WEB.metadata.uid: ZERO}))
+    asked = stands(
+        WEB, requests=stored(WEB), memory=DrainMemory(NOW, asked={WEB.metadata.uid: ZERO})
+    )
     assert (asked.due, asked.waiting, asked.is_over) == ((), (WEB,), False)
 
 
@@ -102,25 +104,25 @@ def test_pods_of_others_are_nobodys_business() -> None:
 def test_who_is_being_deleted_is_waited_for_and_not_asked() -> None:
     going = pod(deletionTimestamp=DELETED)
     assert stands(going).waiting == (going,)
-    memory = Memory(NOW, refusals={going.metadata.uid: "no"})
+    memory = DrainMemory(NOW, refusals={going.metadata.uid: "no"})
     assert stands(going, memory=memory).waiting == (going,)
 
 
 @pytest.mark.parametrize(
     ("requests", "evictions", "reason"),
     [
-        ({}, {}, "is no longer asked to go: somebody has taken the request back"),
-        (withdrawn(WEB), {}, "is no longer asked to go: somebody has taken the request back"),
-        (stored(WEB, **failed("EvictionInvalid")), {}, "can't be evicted: So it is."),
+        ({}, {}, "was not evicted: its request was withdrawn"),
+        (withdrawn(WEB), {}, "was not evicted: its request was withdrawn"),
+        (stored(WEB, **failed("EvictionInvalid")), {}, "cannot be evicted: So it is."),
         (
             stored(WEB),
             eviction_of(WEB, failed("DeadlineExceeded")),
-            "has not gone by its deadline; --deadline gives it another one",
+            "was not evicted before the deadline; run again with a new --deadline",
         ),
     ],
 )
 def test_who_was_asked_in_vain_is_left_behind(requests: Any, evictions: Any, reason: str) -> None:
-    memory = Memory(NOW, asked={WEB.metadata.uid: ZERO})
+    memory = DrainMemory(NOW, asked={WEB.metadata.uid: ZERO})
     standing = stands(WEB, requests=requests, evictions=evictions, memory=memory)
     assert [left.reason for left in standing.left] == [reason]
     assert standing.is_over
@@ -128,7 +130,7 @@ def test_who_was_asked_in_vain_is_left_behind(requests: Any, evictions: Any, rea
 
 def test_what_failed_before_a_pod_was_asked_anew_does_not_count() -> None:
     """The controller has not begun again yet."""
-    memory = Memory(NOW, asked={WEB.metadata.uid: NOW + timedelta(seconds=1)})
+    memory = DrainMemory(NOW, asked={WEB.metadata.uid: NOW + timedelta(seconds=1)})
     overdue = eviction_of(WEB, failed("DeadlineExceeded"))
     assert stands(WEB, requests=stored(WEB), evictions=overdue, memory=memory).waiting == (WEB,)
     document = ORDER.request_document(WEB) | {"status": failed("EvictionInvalid")}
@@ -139,14 +141,14 @@ def test_what_failed_before_a_pod_was_asked_anew_does_not_count() -> None:
 
 @pytest.mark.parametrize("reason", ["NoFurtherResponder", "CanceledDueToNoRequesters"])
 def test_after_other_failures_the_controller_begins_anew(reason: str) -> None:
-    memory = Memory(NOW, asked={WEB.metadata.uid: ZERO})
+    memory = DrainMemory(NOW, asked={WEB.metadata.uid: ZERO})
     evictions = eviction_of(WEB, failed(reason))
     assert stands(WEB, requests=stored(WEB), evictions=evictions, memory=memory).waiting == (WEB,)
 
 
 def test_after_the_deadline_pods_are_waited_for_if_they_are_to_be_evicted_then() -> None:
     order = replace(ORDER, deadline=DEADLINE, then_evict=True)
-    memory = Memory(NOW, asked={WEB.metadata.uid: ZERO})
+    memory = DrainMemory(NOW, asked={WEB.metadata.uid: ZERO})
     evictions = eviction_of(WEB, failed("DeadlineExceeded"))
     standing = stands(
         WEB, requests=stored(WEB, order), evictions=evictions, memory=memory, order=order
@@ -170,7 +172,7 @@ def test_pods_that_appear_after_the_cordon() -> None:
 
 
 def test_a_namesake_does_not_stand_for_the_pod_that_has_gone() -> None:
-    memory = Memory(NOW, asked={"uid-of-web-0": ZERO}, seen={"uid-of-web-0": WEB})
+    memory = DrainMemory(NOW, asked={"uid-of-web-0": ZERO}, seen={"uid-of-web-0": WEB})
     namesake = pod(uid="another")
     standing = stands(namesake, requests=stored(WEB), memory=memory)
     assert (standing.gone, standing.due) == (1, (namesake,))
@@ -241,7 +243,7 @@ def test_what_remains_when_nobody_waits_any_longer() -> None:
     evictions = eviction_of(
         asked, at_work("Active", "Inactive", "Inactive", startTime=START)
     ).values()
-    standing = Standing((due,), (asked, going), (), 0)
+    standing = DrainState((due,), (asked, going), (), 0)
     left = remaining(progress_of(Overview(NOW, None, tuple(evictions)), standing))
     assert {each.pod.name: each.reason for each in left} == {
         "asked": f"is still waiting for {PROXY} (1 of 2)",
@@ -256,7 +258,7 @@ def test_each_pod_is_in_one_place_only(present: list[str], asked: set[str]) -> N
     requests = {
         key: each for one in pods if one.metadata.name in asked for key, each in stored(one).items()
     }
-    memory = Memory(NOW, seen={f"uid-of-{name}": pod(name) for name in asked})
+    memory = DrainMemory(NOW, seen={f"uid-of-{name}": pod(name) for name in asked})
     standing = stands(*pods, requests=requests, memory=memory)
     assert len(standing.due) + len(standing.waiting) + len(standing.left) == len(present)
     assert standing.gone == len(asked - set(present))

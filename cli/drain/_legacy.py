@@ -1,0 +1,22 @@
+"""Released functions that the commands no longer use."""
+
+from dataclasses import replace
+from typing import Any, Final
+
+from cli.drain.options import DrainSettings, EvictionOptions
+from cli.drain.order import Order
+from cli.drain.targets import Targets
+from cli.drain.withdrawal import withdraw_requests
+from cli.settings._legacy import _take
+from cluster.client import Cluster
+
+drain_options: Final = EvictionOptions.click_options()
+
+
+def wish_from(flags: dict[str, Any]) -> DrainSettings:
+    settings = _take(EvictionOptions, flags).settings()
+    return replace(settings, pod_selector=flags.pop("pod_selector", None) or "")
+
+
+async def take_back(cluster: Cluster, targets: Targets, namespace: str) -> int:
+    return (await withdraw_requests(cluster, Order(*targets), namespace)).count

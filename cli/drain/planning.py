@@ -1,0 +1,258 @@
+"""Plan a drain: which pods to request now, which to wait for, and which to give up on. No I/O."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from types import MappingProxyType
+from typing import Final, NamedTuple, Self
+
+from cli.drain.order import Order
+from cli.preflight.outlook import Outlook
+from cli.preflight.pods import DrainedPod
+from cli.preflight.reason import Effect
+from cli.status import words
+from cli.status.overview import Overview, Phase, PodEviction
+from cluster.key import Key
+from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
+from rules.api import ConditionType, EvictionRequest
+from rules.progress import STUCK_TERMINATING_PREFIX
+from rules.requests import wants_eviction
+from rules.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
+from rules.times import ZERO
+
+SETTLING: Final = timedelta(seconds=10)
+"""How long after the cordon a pod may still arrive because the scheduler had already chosen the
+node. That usually takes a second. A later pod ignores the cordon."""
+_CLOCK_ERROR: Final = timedelta(seconds=2)
+"""Creation timestamps and the estimate of API server time are each accurate to a second."""
+_KUBELET_DELAY: Final = timedelta(seconds=10)
+"""How long after its grace period a terminating pod is shown as stuck."""
+_WITHDRAWN: Final = "was not evicted: its request was withdrawn"
+_OVERDUE: Final = "was not evicted before the deadline; run again with a new --deadline"
+
+
+@dataclass(slots=True)
+class DrainMemory:
+    """What one run has done so far. The dictionaries are keyed by pod UID."""
+
+    cordoned: datetime
+    """When the last node was cordoned, or else when the run started."""
+    asked: dict[str, datetime] = field(default_factory=dict)
+    """When each request was written; ``ZERO`` if an earlier run wrote it."""
+    refusals: dict[str, str] = field(default_factory=dict)
+    """Why a pod's eviction could not be requested."""
+    seen: dict[str, DrainedPod] = field(default_factory=dict)
+    """Every pod that this run has meant to evict."""
+    attempts: dict[str, datetime] = field(default_factory=dict)
+    """The last ``pods/eviction`` call for ``--then-evict``."""
+    blockers: dict[str, str] = field(default_factory=dict)
+    """Why a due pod got no slot."""
+
+
+class RemainingPod(NamedTuple):
+    """A pod that the command did not finish with, and why."""
+
+    pod: Key
+    uid: str
+    node: str
+    reason: str
+
+    @classmethod
+    def of(cls, pod: DrainedPod, reason: str) -> Self:
+        return cls(pod.key, pod.metadata.uid, pod.spec.node_name, reason)
+
+
+class DrainState(NamedTuple):
+    """The pods of a drain, grouped by what happens to them next."""
+
+    due: tuple[DrainedPod, ...]
+    """To be requested as soon as they get a slot."""
+    waiting: tuple[DrainedPod, ...]
+    """Requested or terminating."""
+    left: tuple[RemainingPod, ...]
+    """Given up on."""
+    gone: int
+    """The number of pods that have gone since the run started."""
+    later: tuple[DrainedPod, ...] = ()
+    """On nodes whose drain has not started."""
+    skipped: frozenset[str] = frozenset()
+    """The UIDs that ``--skip-wait-for-delete-timeout`` skips."""
+    causes: Mapping[str, str] = MappingProxyType({})
+    """Why a pod is queued, by UID."""
+
+    @property
+    def unfinished(self) -> tuple[DrainedPod, ...]:
+        return (*self.waiting, *self.due, *self.later)
+
+    @property
+    def is_over(self) -> bool:
+        return not self.unfinished
+
+
+def plan_drain(
+    outlooks: Iterable[Outlook],
+    requests: Mapping[Key, EvictionRequest],
+    evictions: Mapping[str, PodEviction],
+    order: Order,
+    memory: DrainMemory,
+    *,
+    now: datetime = ZERO,
+) -> DrainState:
+    """Group the pods of ``outlooks``. ``evictions`` is keyed by pod UID."""
+    due, waiting, left = [], [], []
+    present, skipped = set(), set()
+    for outlook in outlooks:
+        pod = outlook.pod
+        uid, deleted = pod.metadata.uid, pod.metadata.deletion_timestamp
+        # An evicted pod reaches a terminal phase before it is deleted. Like kubectl, wait for that.
+        if (outlook.stays and not (deleted and uid in memory.seen)) or not order.includes(pod):
+            continue
+        present.add(uid)
+        request = requests.get(order.request_key(pod))
+        obstacles = _obstacles(outlook, request, evictions.get(uid), order, memory)
+        if deleted and order.skip_wait and now - deleted > order.skip_wait:
+            skipped.add(uid)
+        elif not deleted and (reason := next(obstacles, None)):
+            left.append(RemainingPod.of(pod, reason))
+        elif deleted or uid in memory.asked or order.is_requested(pod, requests):
+            waiting.append(pod)
+        else:
+            due.append(pod)
+    if reason := _reason_to_stop(left, order, now):
+        left += [RemainingPod.of(pod, reason) for pod in due]
+        due = []
+    gone = len(memory.seen.keys() - present)
+    standing = DrainState(tuple(due), tuple(waiting), tuple(left), gone, skipped=frozenset(skipped))
+    return _queue(standing, order, memory.blockers)
+
+
+def _reason_to_stop(left: Iterable[RemainingPod], order: Order, now: datetime) -> str | None:
+    """Return why the drain must not request any more evictions, if that is so."""
+    if any(each.reason == _WITHDRAWN for each in left):
+        return "was not evicted: the drain was withdrawn"
+    return _OVERDUE if order.is_overdue(now) and not order.then_evict else None
+
+
+def _queue(standing: DrainState, order: Order, blockers: Mapping[str, str]) -> DrainState:
+    """Hold back the pods of all but the first unfinished nodes, and record why pods are queued."""
+    unfinished = {pod.spec.node_name for pod in standing.unfinished}
+    limit = order.parallel_nodes if order.is_node_drain else None
+    active = [node for node in order.nodes if node in unfinished][:limit]
+    due = tuple(pod for pod in standing.due if pod.spec.node_name in active)
+    later = tuple(pod for pod in standing.due if pod.spec.node_name not in active)
+    causes = {uid: blockers[uid] for pod in due if (uid := pod.metadata.uid) in blockers}
+    causes |= {pod.metadata.uid: "another node is being drained first" for pod in later}
+    return standing._replace(due=due, later=later, causes=causes)
+
+
+def _obstacles(
+    outlook: Outlook,
+    request: EvictionRequest | None,
+    eviction: PodEviction | None,
+    order: Order,
+    memory: DrainMemory,
+) -> Iterator[str]:
+    """Yield the reasons to give up on a pod."""
+    uid = outlook.pod.metadata.uid
+    yield from (remark.text for remark in outlook.remarks if remark.effect is Effect.REFUSE)
+    if order.is_node_drain and _ignores_cordon(outlook.pod, memory):
+        yield "started on the cordoned node; its replacement would probably do the same"
+    if uid in memory.refusals:
+        yield memory.refusals[uid]
+    if uid not in memory.asked:
+        return
+    if request is None or not wants_eviction(request):
+        yield _WITHDRAWN
+        return
+    invalid = condition_of(request.status.conditions, ConditionType.FAILED)
+    is_fresh = request.status.observed_generation == request.metadata.generation
+    if invalid is not None and invalid.reason == EVICTION_INVALID and is_fresh:
+        yield f"cannot be evicted: {invalid.message}"
+    failure = eviction.failure if eviction is not None else None
+    if failure is None or failure.reason != DEADLINE_EXCEEDED or order.then_evict:
+        return
+    if (failure.last_transition_time or ZERO) >= memory.asked[uid]:
+        yield _OVERDUE
+
+
+def _ignores_cordon(pod: DrainedPod, memory: DrainMemory) -> bool:
+    """Return whether the pod arrived well after the cordon, or replaces one that was requested."""
+    created = pod.metadata.creation_timestamp or ZERO
+    if pod.metadata.uid in memory.seen or created < memory.cordoned - _CLOCK_ERROR:
+        return False
+    owners = (seen.controller for uid, seen in memory.seen.items() if uid in memory.asked)
+    return created > memory.cordoned + SETTLING or pod.controller in filter(None, owners)
+
+
+class DrainProgress(NamedTuple):
+    """A snapshot of a drain, for display."""
+
+    overview: Overview
+    """The unfinished pods, longest wait first."""
+    standing: DrainState
+
+
+def progress_of(overview: Overview, standing: DrainState) -> DrainProgress:
+    """Narrow ``overview`` to the drain's unfinished pods, adding those that have no request yet."""
+    known = {eviction.uid: eviction for eviction in overview.evictions}
+    evictions = [
+        known.get(pod.metadata.uid) or _unrequested(pod, standing, overview.now)
+        for pod in standing.unfinished
+    ]
+    evictions.sort(key=lambda eviction: (eviction.since == ZERO, eviction.since, eviction.pod))
+    staying = standing.skipped | {left.uid for left in standing.left}
+    return DrainProgress(overview._replace(evictions=evictions, present=staying), standing)
+
+
+def _unrequested(pod: DrainedPod, standing: DrainState, now: datetime) -> PodEviction:
+    uid = pod.metadata.uid
+    phase = Phase.EVICTING if pod.is_deleted else Phase.PENDING
+    cause = standing.causes.get(uid, "")
+    if (deleted := pod.metadata.deletion_timestamp) and deleted + _KUBELET_DELAY < now:
+        names = ", ".join(pod.metadata.finalizers)
+        waits_for = f"finalizers {names}" if names else f"the kubelet of {pod.spec.node_name}"
+        cause = f"{STUCK_TERMINATING_PREFIX}waiting for {waits_for}"
+    return PodEviction(pod.key, uid, pod.spec.node_name, pod.is_deleted, phase, (), cause=cause)
+
+
+def _describe(eviction: PodEviction) -> str:
+    message = words.message(eviction)
+    return f"is still {words.state(eviction)}" + (f": {message}" if message else "")
+
+
+def remaining(progress: DrainProgress) -> tuple[RemainingPod, ...]:
+    """List the pods that remain if the command stops waiting now."""
+    waiting = (
+        RemainingPod(each.pod, each.uid, each.node, _describe(each))
+        for each in progress.overview.evictions
+    )
+    return (*progress.standing.left, *waiting)
+
+
+class Estimate(NamedTuple):
+    """The time until the last responder finishes."""
+
+    left: timedelta
+    is_expected: bool
+    """True if the responders reported it, False if it is the sum of their heartbeat timeouts."""
+
+
+def estimate(evictions: Iterable[PodEviction], now: datetime) -> Estimate | None:
+    """Estimate the time left, or return None if no responder is active."""
+    ends = [end for eviction in evictions for end in _end(eviction)]
+    if not ends:
+        return None
+    latest = max(end for end, _ in ends)
+    return Estimate(max(latest - now, timedelta()), all(is_expected for _, is_expected in ends))
+
+
+def _end(eviction: PodEviction) -> Iterator[tuple[datetime, bool]]:
+    turn = eviction.turn
+    if eviction.phase is not Phase.WAITING or turn is None:
+        return
+    following = turn.total - turn.place
+    if turn.expected_completion_time is not None and not following:
+        yield turn.expected_completion_time, True
+    elif turn.silent_until is not None:
+        end = max(turn.expected_completion_time or turn.silent_until, turn.silent_until)
+        yield end + following * HEARTBEAT_DEADLINE, False

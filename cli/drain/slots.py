@@ -1,0 +1,82 @@
+"""Apply the gate's limit on started responders (``rules/slots.py``) to a drain.
+
+The controller starts every explicit EvictionRequest at once, so the command holds them back. It
+polls PDBs, because the drainer's role may list but not watch them.
+"""
+
+from collections.abc import Sequence
+
+from cli.preflight.pods import DrainedPod
+from cli.status.live import Observer
+from cluster.client import Cluster
+from cluster.failures import Missing
+from cluster.key import Key
+from cluster.resources import DISRUPTION_BUDGETS, PODS
+from controller.eviction.planning.request import is_done
+from rules.budgets import DisruptionBudget
+from rules.decode import decode_model
+from rules.requests import deadline_of, wants_eviction
+from rules.slots import SlotPod, find_blocker
+
+
+async def list_budgets(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:
+    """List the PDBs of ``namespace``, or of all namespaces if it is empty."""
+    pages = cluster.pages(DISRUPTION_BUDGETS, namespace)
+    return tuple([decode_model(DisruptionBudget, i) async for page in pages for i in page.items])
+
+
+class SlotChecker:
+    """Finds the pods whose responders must not start yet."""
+
+    def __init__(self, cluster: Cluster, observer: Observer[DrainedPod]) -> None:
+        self._cluster = cluster
+        self._observer = observer
+
+    async def blockers(self, due: Sequence[DrainedPod]) -> dict[str, str]:
+        """Return why pods must wait, by UID, given that the others start. Raises ClusterFailure."""
+        candidates = [pod for pod in due if _slot_pod(pod).needs_slot]
+        blockers: dict[str, str] = {}
+        for namespace in {pod.metadata.namespace for pod in candidates}:
+            # Read pods both before and after the PDBs, so that neither a pod that has just been
+            # evicted nor one that another drain has just requested goes uncounted.
+            started = await self._started(namespace, {})
+            budgets = await list_budgets(self._cluster, namespace)
+            started = await self._started(namespace, started)
+            for pod in candidates:
+                uid = pod.metadata.uid
+                if pod.metadata.namespace != namespace or uid in started:
+                    continue
+                if blocker := find_blocker(_slot_pod(pod), started.values(), budgets):
+                    blockers[uid] = blocker.message
+                else:
+                    started[uid] = _slot_pod(pod)
+        return blockers
+
+    async def _started(self, namespace: str, known: dict[str, SlotPod]) -> dict[str, SlotPod]:
+        """Return ``known`` plus the pods with an active request, on any node, by UID."""
+        started, cached, now = dict(known), self._observer.pods(), self._cluster.time.now()
+        for key, request in self._observer.requests().items():
+            target = request.spec.target.pod
+            if key.namespace != namespace or target is None or target.uid in started:
+                continue
+            if (
+                wants_eviction(request)
+                and not is_done(request)
+                and (deadline_of(request) or now) >= now
+            ):
+                pod_key = Key(namespace, target.name)
+                pod = cached.get(pod_key) or await self._get_pod(pod_key)
+                if pod is not None and pod.metadata.uid == target.uid:
+                    started[target.uid] = _slot_pod(pod)
+        return started
+
+    async def _get_pod(self, key: Key) -> DrainedPod | None:
+        try:
+            return decode_model(DrainedPod, await self._cluster.get(PODS, key))
+        except Missing:
+            return None
+
+
+def _slot_pod(pod: DrainedPod) -> SlotPod:
+    # Without a PDB there is no limit, for `usher evict` too: the user named every pod.
+    return SlotPod(pod.metadata.name, pod.guarded, pod.responders, is_node_draining=True)

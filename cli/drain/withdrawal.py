@@ -1,0 +1,92 @@
+"""``--withdraw``: undo a drain. The controller then cancels the responders."""
+
+from dataclasses import dataclass, field
+
+from cli.drain.options import DryRun
+from cli.drain.order import Order
+from cli.drain.planning import RemainingPod
+from cli.drain.targets import list_pods
+from cli.preflight.pods import DrainedPod
+from cluster.client import Cluster, Document
+from cluster.failures import Missing, Refused
+from cluster.key import Key
+from cluster.resources import EVICTION_REQUESTS, NODES, Resource
+from controller.eviction.planning.request import is_done
+from rules.api import EvictionRequest
+from rules.decode import decode_model
+from rules.requests import (
+    CALLER_ANNOTATION,
+    GATE_REQUESTER,
+    is_queued,
+    wants_eviction,
+    withdrawal_patch,
+)
+
+
+@dataclass(slots=True)
+class Withdrawal:
+    """The result of ``--withdraw``."""
+
+    count: int = 0
+    """The number of withdrawn requests."""
+    uncordoned: list[str] = field(default_factory=list)
+    left: list[RemainingPod] = field(default_factory=list)
+    """One entry per request that is still active."""
+    callers: set[str] = field(default_factory=set)
+    """The users whose held ``pods/eviction`` calls were withdrawn."""
+
+
+async def withdraw_requests(
+    cluster: Cluster, order: Order, namespace: str, dry_run: DryRun = DryRun.NONE
+) -> Withdrawal:
+    """Withdraw the requests of ``order`` and of the gate, and uncordon the drained nodes.
+
+    With a pod selector the nodes stay cordoned, because their other pods are still being drained.
+    """
+    result = Withdrawal()
+    for pod, request in await _open_requests(cluster, order, namespace):
+        key, requester = Key(pod.metadata.namespace, request.metadata.name), request.spec.requester
+        remains = f"is still requested by {requester}"
+        if key != order.request_key(pod) and requester != GATE_REQUESTER:
+            result.left.append(RemainingPod.of(pod, f"{remains} (EvictionRequest {key.name})"))
+            continue
+        try:
+            await _patch(cluster, EVICTION_REQUESTS, key, withdrawal_patch(), dry_run)
+        except Missing:
+            continue
+        except Refused as refused:  # usually the requester-identity guard
+            result.left.append(RemainingPod.of(pod, f"{remains}: {refused}"))
+        else:
+            result.count += 1
+            if caller := request.metadata.annotations.get(CALLER_ANNOTATION):
+                result.callers.add(caller)
+    for node in order.nodes if order.is_node_drain and not order.pod_selector else ():
+        await _patch(cluster, NODES, Key("", node), {"spec": {"unschedulable": None}}, dry_run)
+        result.uncordoned.append(node)
+    return result
+
+
+async def _open_requests(
+    cluster: Cluster, order: Order, namespace: str
+) -> list[tuple[DrainedPod, EvictionRequest]]:
+    """List the queued and active requests for the targeted pods.
+
+    Queued requests come first, so that none of them takes a slot that a withdrawal frees.
+    """
+    listed = await list_pods(cluster, order.nodes, order.pod_selector, namespace)
+    pods = {(p.metadata.namespace, p.metadata.uid): p for p in listed if order.includes(p)}
+    found = []
+    async for page in cluster.pages(EVICTION_REQUESTS, namespace):
+        for request in (decode_model(EvictionRequest, item) for item in page.items):
+            target = request.spec.target.pod
+            pod = pods.get((request.metadata.namespace, target.uid)) if target else None
+            if pod and (is_queued(request) or (wants_eviction(request) and not is_done(request))):
+                found.append((pod, request))
+    return sorted(found, key=lambda pair: not is_queued(pair[1]))
+
+
+async def _patch(
+    cluster: Cluster, resource: Resource, key: Key, patch: Document, dry_run: DryRun
+) -> None:
+    if dry_run is not DryRun.CLIENT:
+        await cluster.merge(resource, key, patch, dry_run=dry_run is DryRun.SERVER)

@@ -1,0 +1,100 @@
+"""Lay out one row per pod, shortening the rows until they fit the terminal."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final, NamedTuple
+
+from rich.console import Console, ConsoleOptions
+from rich.text import Text
+
+from cli.status import words
+from cli.status.overview import Phase, PodEviction
+from rules.texts import ELLIPSIS
+from rules.times import ZERO, format_duration
+
+_STYLES: Final = {Phase.REFUSED: "yellow", Phase.FAILED: "red", Phase.WITHDRAWN: "dim"}
+_INDENT: Final = "  "
+_AGE_WIDTH: Final = len("  12m30s  ")
+_MIN_NAME_WIDTH: Final = 24
+_NAME_SUFFIX: Final = 6
+"""The characters kept at the end of a shortened pod name, which tell replicas apart."""
+
+
+class PodRow(NamedTuple):
+    """A line with a pod's name, age and state, and the indented lines below it."""
+
+    pod: str
+    age: str
+    state: Text
+    message: str = ""
+    details: tuple[str, ...] = ()
+
+
+def eviction_row(eviction: PodEviction, now: datetime, details: tuple[str, ...] = ()) -> PodRow:
+    age = format_duration(now - eviction.since) if eviction.since != ZERO else ""
+    state = Text(words.state(eviction), _STYLES.get(eviction.phase, ""))
+    return PodRow("/".join(eviction.pod), age, state, words.message(eviction), details)
+
+
+@dataclass(frozen=True)
+class PodTable:
+    """A rich renderable. To fit ``height`` it drops details, then messages, then the last rows."""
+
+    heading: Sequence[Text]
+    rows: Sequence[PodRow]
+    height: int | None = None
+
+    def __rich_console__(self, console: Console, options: ConsoleOptions) -> Iterator[Text]:
+        width = options.max_width
+        heading = [line for text in self.heading for line in text.wrap(console, width)]
+        yield from heading
+        if not self.rows:
+            return
+        # One line is for the column titles, and one stays free for the cursor.
+        room = None if self.height is None else max(self.height - len(heading) - 2, 2)
+        rows = self.rows if room is None or len(self.rows) <= room else self.rows[: room - 1]
+        name_width = _name_width(rows, width)
+        notes = [_wrap(console, width, *_notes(row, name_width)) for row in rows]
+        if room is not None and len(self.rows) + sum(map(len, notes)) > room:
+            notes = list(_short_notes(rows, room - len(self.rows)))
+        yield _line(PodRow("POD", "AGE", Text("STATE")), name_width, "bold")
+        for row, lines in zip(rows, notes, strict=True):
+            yield _line(row, name_width, can_wrap=room is None)
+            yield from (Text(_INDENT + n, "dim", no_wrap=True, overflow="ellipsis") for n in lines)
+        if hidden := len(self.rows) - len(rows):
+            yield Text(f"and {hidden} more", "dim")
+
+
+def _name_width(rows: Sequence[PodRow], width: int) -> int:
+    """Give the names the columns that the longest state leaves."""
+    spare = width - _AGE_WIDTH - max(len(row.state) for row in rows)
+    return min(max(len(row.pod) for row in rows), max(spare, _MIN_NAME_WIDTH))
+
+
+def _notes(row: PodRow, name_width: int) -> Iterator[str]:
+    if row.details and len(row.pod) > name_width:
+        yield row.pod
+    if row.message:
+        yield row.message
+    yield from row.details
+
+
+def _wrap(console: Console, width: int, *texts: str) -> list[str]:
+    columns = max(width - len(_INDENT), 1)
+    return [line.plain.rstrip() for text in texts for line in Text(text).wrap(console, columns)]
+
+
+def _short_notes(rows: Sequence[PodRow], spare: int) -> Iterator[list[str]]:
+    """Give one line each to the first ``spare`` messages."""
+    for row in rows:
+        yield [row.message] if row.message and spare > 0 else []
+        spare -= bool(row.message)
+
+
+def _line(row: PodRow, name_width: int, style: str = "", *, can_wrap: bool = False) -> Text:
+    name = row.pod
+    if len(name) > name_width:
+        name = name[: name_width - _NAME_SUFFIX - 1] + ELLIPSIS + name[-_NAME_SUFFIX:]
+    start = name.ljust(name_width) + f"  {row.age}".ljust(_AGE_WIDTH)
+    return Text.assemble(start, row.state, style=style, no_wrap=not can_wrap, overflow="ellipsis")
