@@ -256,11 +256,13 @@ class Cluster(Transport):
         pod, Conflict if it has another UID.
         """
         call = Call("create", PODS, pod.namespace, "eviction")
+        options = options or {}
+        preconditions = {**options.get("preconditions", {}), "uid": uid}
         body = {
             "apiVersion": "policy/v1",
             "kind": "Eviction",
             "metadata": {"name": pod.name, "namespace": pod.namespace},
-            "deleteOptions": {**(options or {}), "preconditions": {"uid": uid}},
+            "deleteOptions": {**options, "preconditions": preconditions},
         }
         await self._send("POST", call, PODS.path_of(pod, "eviction"), _dry(dry_run), body)
 

@@ -5,6 +5,8 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import TypeAlias
 
+from rules.api import PodReference
+
 ObjectReference: TypeAlias = Mapping[str, str]
 """The object that an Event is about: apiVersion, kind, namespace ("" for none), name and uid."""
 
@@ -29,3 +31,14 @@ class Event:
     level: Level = Level.NOTABLE
     """From which level on it is recorded."""
     is_warning: bool = False
+
+
+def pod_reference(namespace: str, pod: PodReference) -> ObjectReference:
+    """Return ``pod`` as the involved object of an Event."""
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "namespace": namespace,
+        "name": pod.name,
+        "uid": pod.uid,
+    }

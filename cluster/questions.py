@@ -29,7 +29,14 @@ from rules.api import (
     PodSpec,
 )
 from rules.decode import decode, decode_model
-from rules.facts import Evictee, EvicteeLookup, LivePod, Permission, PodLookup
+from rules.facts import (
+    EVICT_ONLY_ANNOTATION,
+    Evictee,
+    EvicteeLookup,
+    LivePod,
+    Permission,
+    PodLookup,
+)
 from rules.request import User
 
 _REVIEWS: Final = Resource("authorization.k8s.io", "v1", "subjectaccessreviews")
@@ -146,12 +153,13 @@ class ClusterFacts:
         The cache is a moment behind the storage: who has just come may be missing there, or be the
         last one of that name.
         """
-        cached = await self._get_evictee(lookup, is_cache_enough=True)
+        cached = await self.get_evictee(lookup, is_cache_enough=True)
         if cached is not None and not cached.is_terminating:
             return cached
-        return await self._get_evictee(lookup, is_cache_enough=False)
+        return await self.get_evictee(lookup, is_cache_enough=False)
 
-    async def _get_evictee(self, lookup: EvicteeLookup, *, is_cache_enough: bool) -> Evictee | None:
+    async def get_evictee(self, lookup: EvicteeLookup, *, is_cache_enough: bool) -> Evictee | None:
+        """Get the pod once, from the API server's cache or from its storage."""
         key = Key(lookup.namespace, lookup.name)
         try:
             pod = await self.cluster.get(PODS, key, is_cache_enough=is_cache_enough)
@@ -205,6 +213,8 @@ def _evictee(pod: _Pod) -> Evictee:
         ),
         node=pod.spec.node_name,
         is_terminating=pod.metadata.deletion_timestamp is not None,
+        is_pending=pod.status.phase == "Pending",
+        is_evict_only=EVICT_ONLY_ANNOTATION in pod.metadata.annotations,
     )
 
 

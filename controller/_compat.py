@@ -2,6 +2,12 @@
 
 from rules._aliases import install
 
-ALIASES: dict[str, str] = {}
+ALIASES: dict[str, str] = {
+    "controller.eviction.planning.measurements:Turn": (
+        "controller.eviction.planning.measurements:FinishedTurn"
+    ),
+    "controller.gate.planning:UNCORDONED_PATIENCE": "controller.gate.planning:MIN_PATIENCE",
+    "controller.gate.reconciler:ASKED_ONCE": "rules.facts:EVICT_ONLY_ANNOTATION",
+}
 
 install(ALIASES)

@@ -20,6 +20,7 @@ from controller.eviction.view import KnownPod, View
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
 from rules.api import Eviction, EvictionRequest
+from rules.budgets import DisruptionBudget
 from rules.decode import Encoded
 from rules.mutation import Mode
 
@@ -31,7 +32,7 @@ class Core:
     cluster: Cluster
     mode: Mode
     view: View
-    """The informer caches of pods, Evictions and EvictionRequests."""
+    """The informer caches of pods, PDBs, Evictions and EvictionRequests."""
     learn: Mapping[str, Callable[[Encoded], None]]
     """By resource name, the function that puts a freshly read object into its cache."""
     writer: Writer
@@ -83,6 +84,9 @@ class AddOn:
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:
         """React to a change in the EvictionRequest cache."""
+
+    def budget_changed(self, change: Change[DisruptionBudget]) -> None:
+        """React to a change in the PodDisruptionBudget cache."""
 
     def lease_annotations(self) -> Mapping[str, str]:
         """Return state for the next leader, which is written with each renewal of the Lease."""

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 from time import monotonic
 from typing import Any, Final, TypeAlias
 
@@ -18,7 +19,7 @@ from cluster.informer import Informer
 from cluster.leader_election import BUDGETS, Alone, Elector, Lead
 from cluster.pauses import pause, waits
 from cluster.recorder import Recorder
-from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
+from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS
 from cluster.store import Change
 from cluster.work_queue import WorkQueue
 from controller.add_on import AddOn, Core
@@ -28,14 +29,23 @@ from controller.eviction.planning.extras import Extras
 from controller.eviction.reconciler import Reconciler
 from controller.eviction.routing import EVICTIONS_POOL, Item, Router
 from controller.eviction.verification import Verifier
-from controller.eviction.view import KnownPod, View, keep_eviction, keep_request, read_pod
+from controller.eviction.view import (
+    KnownPod,
+    View,
+    keep_eviction,
+    keep_request,
+    read_budget,
+    read_pod,
+)
 from controller.eviction.writer import NotLeadingError, Writer
 from controller.evictor.evictor import Evictor
+from controller.evictor.termination import termination_cause
 from controller.leadership import LeaderLifecycle
 from controller.metrics import Metrics, StateCollector
 from controller.other_controller import StandDown
 from controller.settings import Settings, add_ons
 from rules.api import Eviction, EvictionRequest
+from rules.budgets import DisruptionBudget
 from rules.decode import Encoded
 from rules.states import HEARTBEAT_DEADLINE
 
@@ -88,6 +98,15 @@ class Controller:
         self._queue: WorkQueue[Item] = WorkQueue(shares={EVICTIONS_POOL: settings.workers})
         self._stand_down = StandDown(cluster, metrics.stood_down, enabled=settings.stand_down)
         self._own_informers = self._create_informers(view)
+        # Not part of readiness: without PDBs the evictor backs off, and the gate names the cause.
+        self._budgets = Informer(
+            cluster,
+            DISRUPTION_BUDGETS,
+            read_budget,
+            view.budgets,
+            self._budget_changed,
+            metrics.reading_failures,
+        )
         self._lead = lead = self._create_elector()
         self._lifecycle = LeaderLifecycle(lead, self._work_as_leader, metrics.paused)
         self._recorder = Recorder(cluster, settings.events, metrics.events, AGENT)
@@ -96,7 +115,9 @@ class Controller:
         learn = {each.resource.name: each.learn for each in self._own_informers}
         writer = Writer(cluster, metrics, learn, lead.leads)
         verifier = Verifier(cluster, view, learn, self._staleness)
-        self._evictor = Evictor(view, writer, verifier, metrics, record, now)
+        self._evictor = Evictor(
+            view, writer, verifier, metrics, record, now, partial(termination_cause, cluster)
+        )
         self._reconciler = Reconciler(
             view, writer, verifier, extras=self._extras, record=record, metrics=metrics, now=now
         )
@@ -187,7 +208,7 @@ class Controller:
         """Watch the cluster and reconcile as its leader until cancelled, then release the Lease."""
         try:
             async with asyncio.TaskGroup() as group:
-                for informer in self._informers:
+                for informer in (*self._informers, self._budgets):
                     group.create_task(informer.run())
                 group.create_task(self._recorder.run())
                 # A candidate has full caches, so that it can start as soon as it is elected.
@@ -263,6 +284,11 @@ class Controller:
         self._route(self._router.request(change))
         for add_on in self._add_ons:
             add_on.request_changed(change)
+
+    def _budget_changed(self, change: Change[DisruptionBudget]) -> None:
+        self._route(self._router.budget(change))
+        for add_on in self._add_ons:
+            add_on.budget_changed(change)
 
     def _route_everything(self) -> None:
         self._route(self._router.everything())

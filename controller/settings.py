@@ -52,8 +52,7 @@ class Settings:
 def add_ons(settings: Settings, core: Core) -> Iterator[AddOn]:
     """Create the add-ons that ``settings`` enable."""
     yield PolicyReconciler(core.cluster, core.view.pods)
-    if settings.gate_patience:
-        yield GateAddOn(settings.gate_patience, core)
+    yield GateAddOn(settings.gate_patience, core)
     if settings.node_health:
         yield NodeHealthAddOn(settings.node_health, core)
     if settings.surges:

@@ -14,6 +14,8 @@ from rules import formats
 from rules.api import GROUP, Pod, PodReference
 from rules.policies import AnyPolicy
 
+EVICT_ONLY_ANNOTATION: Final = "descheduler.alpha.kubernetes.io/request-evict-only"
+"""The descheduler calls ``pods/eviction`` only once for such a pod (EvictionsInBackground)."""
 EVERY_NAME: Final = "*"
 """Stands for the key in the name of a permission that holds for a whole domain (as ``signers`` in
 certificates.k8s.io have it)."""
@@ -159,7 +161,9 @@ class Evictee(NamedTuple):
     node: str = ""
     """The name of its node; "" where it has none yet."""
     is_terminating: bool = False
-    """Whether somebody has deleted it."""
+    is_pending: bool = False
+    is_evict_only: bool = False
+    """Whether it has :data:`EVICT_ONLY_ANNOTATION`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,9 +27,9 @@ from rules.budgets import (
     guards_of,
     lets_unhealthy_go,
 )
-from rules.policies import WAIT_RESPONDER
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
-NON_DISRUPTIVE_RESPONDERS: Final = frozenset({"surge.usher.dev/replace", WAIT_RESPONDER})
+NON_DISRUPTIVE_RESPONDERS: Final = frozenset({SURGE_RESPONDER, WAIT_RESPONDER})
 """Responders that leave the pod serving."""
 _TEMPLATE_HASH: Final = "pod-template-hash"
 
@@ -116,5 +116,5 @@ def _slots(budget: DisruptionBudget) -> int:
         return 0
     if status.disruptions_allowed > 0:
         return status.disruptions_allowed
-    are_all_healthy = status.current_healthy >= status.expected_pods and not status.disrupted_pods
-    return 1 if are_all_healthy and budget.wants_all else 0
+    are_all_healthy = status.current_healthy >= max(status.expected_pods, 1)
+    return 1 if are_all_healthy and not status.disrupted_pods else 0

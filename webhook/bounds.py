@@ -97,6 +97,9 @@ class Bounds:
         """Connections whose next request's header is not complete."""
         self.bodies = Unfinished(settings.concurrency, MAX_BUFFERED)
         """Connections whose request's body is not complete, or that send more before the answer."""
+        self.gate_bodies = Unfinished(most_bytes=MAX_PARSED)
+        """The same for the gate, limited only by size: a 429 needs the review's uid, so dropping
+        an unread body would fail open."""
         self.unread = Unfinished()
         """Connections that do not read what was written to them."""
         self.asking = 0
@@ -117,7 +120,7 @@ class Bounds:
     @property
     def waiting(self) -> int:
         """How many requests wait, for their bodies or for what their verdict depends on."""
-        return len(self.bodies) + self.asking
+        return len(self.bodies) + len(self.gate_bodies) + self.asking
 
     @contextmanager
     def place(self, size: int) -> Iterator[None]:
@@ -152,7 +155,7 @@ class Bounds:
         connection, body = self.open[request.protocol], bytearray()
         try:
             async with asyncio.timeout(seconds) as connection.patience:
-                self.bodies.relieve()
+                connection.bodies.relieve()
                 # Taken out of aiohttp's buffer at once, which keeps every chunk by itself.
                 while part := await request.content.readany():
                     body += part
@@ -233,7 +236,7 @@ class Bounds:
     def lost(self, connection: "Connection", protocol: web.RequestHandler) -> None:
         """Forget ``connection``."""
         del self.open[protocol]
-        for each in (self.heads, self.bodies, self.unread):
+        for each in (self.heads, self.bodies, self.gate_bodies, self.unread):
             each.remove(connection)
         self._lost.set()
 
@@ -261,6 +264,8 @@ class Connection(asyncio.Protocol):
     def __init__(self, bounds: Bounds, protocol: web.RequestHandler) -> None:
         self._bounds = bounds
         self._protocol = protocol
+        self.bodies = bounds.bodies
+        """Where the current request's unfinished body is counted."""
         self._transport: asyncio.Transport
         self._is_answering = False
         """Whether a request has begun, from its complete header to the header of its answer."""
@@ -294,10 +299,10 @@ class Connection(asyncio.Protocol):
         """Count ``data`` as part of a header, or of what comes after it."""
         bounds = self._bounds
         if not self.closing:  # otherwise aiohttp drops it
-            line = bounds.bodies if self._is_answering else bounds.heads
+            line = self.bodies if self._is_answering else bounds.heads
             line.add(self, len(data))
         self._protocol.data_received(data)
-        bounds.bodies.relieve()
+        self.bodies.relieve()
         if bounds.heads.is_too_much:
             # Until a complete header is known as such, aiohttp wakes a task, which starts another.
             later = asyncio.get_running_loop().call_soon
@@ -317,18 +322,20 @@ class Connection(asyncio.Protocol):
         """Take the header of ``request`` for complete."""
         held = self._bounds.heads.remove(self)
         self._is_answering = True
+        is_gate = request.raw_path.startswith("/gate")
+        self.bodies = self._bounds.gate_bodies if is_gate else self._bounds.bodies
         if request.content.is_eof():
             self._ahead = held
         else:
-            self._bounds.bodies.add(self, held)
+            self.bodies.add(self, held)
 
     def complete(self) -> None:
         """Take the body for complete."""
-        self._ahead = self._bounds.bodies.remove(self)
+        self._ahead = self.bodies.remove(self)
 
     def finish(self, request: web.Request) -> int:
         """Take ``request`` for answered; return how many bytes came after it, if it is many."""
-        ahead = self._ahead + self._bounds.bodies.remove(self)
+        ahead = self._ahead + self.bodies.remove(self)
         self._ahead, self._is_answering = 0, False
         if ahead > MAX_AHEAD:  # for once it is worth to count exactly
             ahead -= len(request.raw_path) + request.content.total_bytes

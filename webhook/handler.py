@@ -20,7 +20,7 @@ from rules.mutate import MutationPolicy
 from rules.texts import cut, printable
 from rules.times import parse_duration
 from webhook.access import GateAccess
-from webhook.bounds import UID, Bounds
+from webhook.bounds import UID, Bounds, OverloadedError
 from webhook.endpoints import Mutating, Pending, Validating
 from webhook.gate.endpoint import Gate, OpenGate
 from webhook.metrics import Metrics
@@ -113,6 +113,10 @@ class Reviews:
                     if work is not None:
                         await work()
                     return facts
+        except OverloadedError as error:
+            if pending.answers_anyway(error):
+                return NO_FACTS
+            raise
         except (SilentClusterError, TimeoutError) as error:
             _log.error("the cluster does not answer", uid=review.uid, error=str(error) or "in time")
             if pending.answers_anyway(error):

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+from cluster.key import Key
 from rules.mutate import MUTATIONS
 from rules.mutation import Mode
 from webhook.gate.decision import GateMode
@@ -97,3 +98,7 @@ class Settings:
     """If set, only calls to ``/gate/<secret>`` start responders."""
     gate_excluded_namespaces: tuple[str, ...] = ()
     """Namespaces in which the gate admits every eviction."""
+    gate_slots: bool = True
+    """Whether the gate's requests wait for a slot from Usher's controller."""
+    leases: tuple[Key, ...] = ()
+    """Where the gate looks for the controller's Lease, to see a pause."""

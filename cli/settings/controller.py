@@ -20,7 +20,7 @@ from cluster.event import Level
 from cluster.key import Key
 from cluster.leader_election import Terms
 from controller.eviction.planning.extras import Extras
-from controller.gate.planning import UNCORDONED_PATIENCE
+from controller.gate.planning import MIN_PATIENCE
 from controller.node_health.planning.plan import Timing
 from controller.node_health.reconciler import NodeHealth, requester_error
 from controller.settings import Settings
@@ -152,8 +152,8 @@ class SurgeOptions(Options):
 
 
 def _check_gate_patience(patience: timedelta) -> timedelta:
-    if timedelta() < patience < UNCORDONED_PATIENCE:
-        least = format_duration(UNCORDONED_PATIENCE)
+    if timedelta() < patience < MIN_PATIENCE:
+        least = format_duration(MIN_PATIENCE)
         raise ValueError(f"must be 0 or at least {least}: the gate does not record every retry")
     return patience
 

@@ -11,6 +11,7 @@ from pydantic import Field
 from cli.clients import ClusterOptions
 from cli.durations import Duration
 from cli.judgement.options import Mutations, PolicyOptions
+from cli.leases import LeaseOptions
 from cli.settings.model import Option
 from cli.settings.values import HealthBind, HealthPort, Port, Size
 from rules.mutate import MUTATIONS
@@ -21,7 +22,7 @@ from webhook.settings import Settings
 _TLS_VERSIONS: Final = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLSv1_3}
 
 
-class ServeOptions(ClusterOptions, PolicyOptions):
+class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
     bind: Annotated[
         tuple[str, ...], Option("Address to listen on. May be repeated.", metavar="ADDRESS")
     ] = Settings.bind
@@ -90,6 +91,13 @@ class ServeOptions(ClusterOptions, PolicyOptions):
         tuple[str, ...],
         Option("Admit all evictions in this namespace. May be repeated.", metavar="NAMESPACE"),
     ] = Settings.gate_excluded_namespaces
+    gate_slots: Annotated[
+        bool,
+        Option(
+            "Start responders only when `usher controller` grants the pod a slot under its PDB. "
+            "Turn this off if that controller does not run."
+        ),
+    ] = Settings.gate_slots
     record: Annotated[
         Path | None,
         Option(
@@ -135,6 +143,8 @@ class ServeOptions(ClusterOptions, PolicyOptions):
             record=self.record,
             record_size=self.record_size,
             gate=self.gate or (GateMode.OFF if self.offline else GateMode.HOLD),
+            gate_slots=self.gate_slots,
+            leases=self.leases(),
             gate_secret=self.gate_secret,
             gate_excluded_namespaces=self.gate_exclude_namespace,
         )

@@ -6,13 +6,14 @@ from typing import Final, NamedTuple, TypeVar
 from cluster.key import Key
 from cluster.store import Change, Entry
 from controller.eviction.plan import EVICTOR, Sync
+from controller.eviction.planning.progression import evictor_turn
 from controller.eviction.planning.request import is_done
 from controller.eviction.view import KnownPod, View
-from controller.evictor.planning import evictor_turn
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Eviction, EvictionRequest, OwnerReference
+from rules.budgets import DisruptionBudget
 from rules.relevance import has_ended
-from rules.requests import deadline_of
+from rules.requests import deadline_of, wants_evictor
 from rules.states import FINAL_CONDITIONS, condition_of
 
 PLANNING: Final = "node-health"
@@ -162,6 +163,12 @@ class Router:
         for eviction in self._view.evictions_of(entry.key.namespace, target_uid(entry.value)):
             yield from self._evictor(eviction)
 
+    def budget(self, change: Change[DisruptionBudget]) -> Iterator[Item]:
+        """Wake the evictor for the namespace of a changed PDB, which may now allow an eviction."""
+        namespace = next(entry.key.namespace for entry in change if entry is not None)
+        for entry in self._view.evictions.find("evicting", namespace):
+            yield _item(EVICTOR, entry)
+
     def _evictor(self, entry: Entry[Eviction]) -> Iterator[Item]:
         if evictor_turn(entry.value) is not None:
             yield _item(EVICTOR, entry)
@@ -205,4 +212,9 @@ def _outcome(entry: Entry[Eviction] | None) -> object:
 
 
 def _wish(request: EvictionRequest) -> object:
-    return request.spec.intent, request.metadata.deletion_timestamp, deadline_of(request)
+    return (
+        request.spec.intent,
+        request.metadata.deletion_timestamp,
+        deadline_of(request),
+        wants_evictor(request),
+    )

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -18,19 +19,24 @@ from cluster.key import Key
 from cluster.store import Entry, Index, Store
 from controller.eviction.ownership import ManagedFields, without_foreign_requesters
 from controller.eviction.packing import Compressed, pack_eviction, pack_request
+from controller.eviction.planning.progression import evictor_turn
 from controller.eviction.planning.snapshot import Pod, PodMeta, PodSpec, PodStatus, Snapshot
 from rules.api import (
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,
     TERMINAL_PHASES,
+    ApiType,
     Eviction,
     EvictionRequest,
     EvictionStatus,
     ObjectMeta,
+    OwnerReference,
 )
+from rules.budgets import READY, DisruptionBudget
 from rules.decode import Encoded, decode, read
 from rules.mutation import Mode
 from rules.requests import HEEDED_ANNOTATIONS, wants_eviction
+from rules.slots import workload_of
 from rules.times import ZERO
 
 _RESTARTABLE: Final = "Always"
@@ -45,6 +51,19 @@ MAX_REQUESTS: Final = MAX_REQUESTERS
 (v1alpha1/types.go). What becomes of the pod the others are told, too."""
 
 
+class PodHealth(NamedTuple):
+    """What PDBs and the gate's slots need to know about a pod."""
+
+    node: str = ""
+    workload: str = ""
+    phase: str = ""
+    is_ready: bool = False
+    is_deleted: bool = False
+
+
+_shared_health: Final = lru_cache(maxsize=4096)(PodHealth)
+
+
 class KnownPod(NamedTuple):
     """What is kept of a pod."""
 
@@ -54,6 +73,7 @@ class KnownPod(NamedTuple):
     """What counts of its place; None where nobody asks."""
     labels: tuple[tuple[str, str], ...] = ()
     """What policies select it by."""
+    health: PodHealth = PodHealth()
 
 
 class View:
@@ -61,8 +81,11 @@ class View:
 
     def __init__(self) -> None:
         self.pods: Store[KnownPod] = Store(uid=Index(_uid_of))
-        self.evictions: Store[Eviction] = Store(target=Index(_target_of), stem=Index(_stem_of))
+        self.evictions: Store[Eviction] = Store(
+            target=Index(_target_of), stem=Index(_stem_of), evicting=Index(_namespace_if_evicting)
+        )
         self.requests: Store[EvictionRequest] = Store(target=Index(_target_of, _rank_of))
+        self.budgets: Store[DisruptionBudget] = Store(namespace=Index(attrgetter("key.namespace")))
         self.settled: dict[str, EvictionStatus] = {}
         """UID of an Eviction → the status that the controller has given it, and with which there is
         nothing to do before something else changes or its time has come."""
@@ -138,6 +161,11 @@ def _rank_of(entry: Entry[EvictionRequest]) -> tuple[int, datetime, Key]:
     return 0 if wants_eviction(kept) else 2, created, entry.key
 
 
+def _namespace_if_evicting(entry: Entry[Eviction]) -> str | None:
+    is_evicting = isinstance(entry.kept, Eviction) and evictor_turn(entry.kept) is not None
+    return entry.key.namespace if is_evicting else None
+
+
 def _stem_of(entry: Entry[Eviction]) -> tuple[str, str] | None:
     found = _named_after(entry.key.name)
     return (entry.key.namespace, found[1][:_STEM]) if found else None
@@ -192,18 +220,47 @@ def _bare(metadata: ObjectMeta, **changes: dict[str, str]) -> ObjectMeta:
     return ObjectMeta(**kept | {"annotations": {}} | changes)
 
 
+def read_budget(document: Encoded) -> DisruptionBudget:
+    """Decode a PodDisruptionBudget for the cache. Raises DecodeError."""
+    return decode(DisruptionBudget, document)
+
+
 class _WatchedPodMeta(PodMeta):
     labels: dict[str, str] = {}
+    owner_references: tuple[OwnerReference, ...] = ()
+
+
+class _WatchedPodSpec(PodSpec):
+    node_name: str = ""
+
+
+class _PodCondition(ApiType):
+    type: str = ""
+    status: str = ""
+
+
+class _WatchedPodStatus(PodStatus):
+    conditions: tuple[_PodCondition, ...] = ()
 
 
 class _WatchedPod(Pod):
     metadata: _WatchedPodMeta = _WatchedPodMeta()
+    spec: _WatchedPodSpec = _WatchedPodSpec()
+    status: _WatchedPodStatus = _WatchedPodStatus()
 
 
 def read_pod(document: Encoded, mode: Mode = Mode.AUTO) -> KnownPod:
-    """What counts of a pod, where its node does not. Raises DecodeError."""
-    watched = decode(_WatchedPod, document)
-    return KnownPod(kept_of(watched, mode), labels=_labels_of(watched.metadata.labels))
+    """Reduce a pod to its cache entry. Raises DecodeError."""
+    pod = decode(_WatchedPod, document)
+    metadata = pod.metadata
+    health = _shared_health(
+        sys.intern(pod.spec.node_name),
+        sys.intern(workload_of(metadata.owner_references, metadata.labels)),
+        sys.intern(pod.status.phase),
+        _PodCondition(READY, "True") in pod.status.conditions,
+        metadata.deletion_timestamp is not None,
+    )
+    return KnownPod(kept_of(pod, mode), labels=_labels_of(metadata.labels), health=health)
 
 
 def _labels_of(labels: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
@@ -241,7 +298,9 @@ def kept_of(pod: Pod, mode: Mode) -> bytes:
             ),
         ),
         # Before the end nobody asks when its containers ended.
-        status=status if status.phase in TERMINAL_PHASES else PodStatus(),
+        status=PodStatus(status.phase, status.container_statuses, status.init_container_statuses)
+        if status.phase in TERMINAL_PHASES
+        else PodStatus(),
     )
     # What msgspec returns may have room for more: a copy is as long as it needs to be.
     return bytes(memoryview(msgspec.json.encode(kept)))

@@ -104,11 +104,22 @@ class Writer:
         self._count(write.resource, write.subresource, "ok")
         return answer
 
-    async def evict(self, pod: Key, uid: str) -> None:
+    async def merge(self, resource: str, key: Key, patch: Mapping[str, Any]) -> None:
+        """Send a merge patch and cache the result. Raises ClusterFailure and NotLeadingError."""
+        self._check_lead()
+        try:
+            answer = await self._cluster.merge(BY_NAME[resource], key, patch)
+        except ClusterFailure as failure:
+            self._count(resource, "", type(failure).__name__)
+            raise
+        self._count(resource, "", "ok")
+        self._learn[resource](answer)
+
+    async def evict(self, pod: Key, uid: str, options: Mapping[str, Any] | None = None) -> None:
         """Call the eviction subresource. Raises ClusterFailure and NotLeadingError."""
         self._check_lead()
         try:
-            await self._cluster.evict(pod, uid)
+            await self._cluster.evict(pod, uid, options)
         except ClusterFailure as failure:
             self._count("pods", "eviction", type(failure).__name__)
             raise

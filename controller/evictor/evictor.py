@@ -1,9 +1,11 @@
 """Runs the default evictor: plans, calls the eviction subresource, reports."""
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
+import msgspec
 import structlog
 
 from cluster.failures import (
@@ -20,18 +22,20 @@ from cluster.failures import (
 from cluster.key import Key
 from cluster.pauses import jittered
 from cluster.recorder import Record
+from controller.eviction.budgets import budgets_in, guarded_pod
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.events import references, refused
-from controller.eviction.planning.snapshot import Snapshot
+from controller.eviction.planning.progression import evictor_turn
+from controller.eviction.planning.target import Target
 from controller.eviction.routing import Item
 from controller.eviction.verification import Verifier
 from controller.eviction.view import View
 from controller.eviction.writer import Writer
 from controller.evictor.planning import (
+    TERMINATION_MARGIN,
     Answer,
     Attempts,
     EvictorPlan,
-    evictor_turn,
     plan_evictor,
     refusing_budget,
     remembered,
@@ -40,8 +44,19 @@ from controller.evictor.planning import (
 )
 from controller.metrics import Metrics
 from rules.api import Eviction, PodReference
+from rules.budgets import BudgetRefusal, guards_of, refusal_of
+from rules.delete_options import DeleteOptions, requested_options
 
 _log = structlog.get_logger()
+
+
+@dataclass(slots=True)
+class _Observed:
+    """What the evictor has already reacted to for one Eviction."""
+
+    budget_state: object = None
+    """Changes whenever the PDBs' decision about the pod could."""
+    event_reasons: set[str] = field(default_factory=set)
 
 
 class Evictor:
@@ -55,6 +70,7 @@ class Evictor:
         metrics: Metrics,
         record: Record,
         now: Callable[[], datetime],
+        termination_cause: Callable[[Key], Awaitable[str]] | None = None,
     ) -> None:
         """``record`` takes Events; ``now`` is the API server's time."""
         self._view = view
@@ -63,15 +79,18 @@ class Evictor:
         self._metrics = metrics
         self._record = record
         self._now = now
+        self._termination_cause = termination_cause
+        self._observed: dict[str, _Observed] = {}
         self._attempts: dict[str, Attempts] = {}
         """By the Eviction's UID."""
 
     def forget(self, uid: str) -> None:
-        """The Eviction with that UID is over."""
+        """Drop the state of an Eviction that has ended."""
         self._attempts.pop(uid, None)
+        self._observed.pop(uid, None)
 
     async def run(self, item: Item) -> timedelta | None:
-        """Do what is to be done about the Eviction of ``item``; returns when to look again.
+        """Reconcile the Eviction of ``item``, and return when to do so again.
 
         Raises LateViewError, and what :meth:`controller.eviction.writer.Writer.apply` raises.
         """
@@ -79,14 +98,34 @@ class Evictor:
         if entry is None:
             return None
         eviction = entry.value
-        if evictor_turn(eviction) is not None:
-            # Once: later reports of the same attempt say nothing about when it was.
-            self._attempts.setdefault(eviction.metadata.uid, remembered(eviction))
+        pod, uid = eviction.spec.target.pod, eviction.metadata.uid
+        if pod is None or evictor_turn(eviction) is None:
+            return None
+        # Only once: later heartbeats would move the time of the recovered attempt.
+        self._attempts.setdefault(uid, remembered(eviction))
+        observed = self._observed.setdefault(uid, _Observed())
+        refusal = self._check_budgets(uid, Key(key.namespace, pod.name))
         snapshot = self._view.snapshot(key.namespace, eviction, {})
-        plan = self._plan(key, eviction, snapshot)
+        cause = await self._diagnose(key.namespace, Target.find(snapshot, key.namespace, pod))
+
+        def next_plan() -> EvictorPlan:
+            return plan_evictor(
+                key,
+                snapshot,
+                self._now(),
+                self._attempts.get(uid),
+                budget_refusal=refusal,
+                termination_cause=cause,
+            )
+
+        plan = next_plan()
         if plan.calls is not None:
-            await self._call(key, eviction, plan.calls)
-            plan = self._plan(key, eviction, snapshot)
+            options = requested_options(snapshot.requests_of(key.namespace, pod))
+            await self._call(key, eviction, plan.calls, options)
+            plan = next_plan()
+        if plan.stuck is not None and plan.stuck.reason not in observed.event_reasons:
+            observed.event_reasons.add(plan.stuck.reason)
+            self._record(plan.stuck, references(eviction))
         if plan.claim is not None:
             await self._verifier.prove(key.namespace, [plan.claim])
         if plan.report is not None:
@@ -94,17 +133,41 @@ class Evictor:
             await self._writer.apply(report_write(key, plan.report), judged, EVICTOR_MANAGER)
         return plan.requeue_after
 
-    def _plan(self, key: Key, eviction: Eviction, snapshot: Snapshot) -> EvictorPlan:
-        return plan_evictor(key, snapshot, self._now(), self._attempts.get(eviction.metadata.uid))
+    def _check_budgets(self, uid: str, pod_key: Key) -> BudgetRefusal | None:
+        """Return why PDBs would deny the eviction. End the backoff if they have just opened."""
+        entry = self._view.pods.get(pod_key)
+        if entry is None:
+            return None
+        pod = guarded_pod(entry)
+        guards = guards_of(pod, budgets_in(self._view, pod.namespace))
+        refusal = refusal_of(pod, guards)
+        stored = (self._view.budgets.get(Key(pod.namespace, each.metadata.name)) for each in guards)
+        state = [(each.version, pod.is_ready) for each in stored if each] or None
+        observed, attempts = self._observed[uid], self._attempts[uid]
+        # Concurrent evictions under one PDB can also fail with a conflict on its status.
+        was_conflict = attempts.answer is Answer.NONE and not attempts.retry_after
+        was_denied = attempts.answer is Answer.REFUSED or was_conflict
+        if was_denied and refusal is None and state != observed.budget_state:
+            self._attempts[uid] = replace(attempts, last_time=None)
+        observed.budget_state = state
+        return refusal
 
-    async def _call(self, key: Key, eviction: Eviction, pod: PodReference) -> None:
-        """Ask for the eviction, and remember what came of it.
+    async def _diagnose(self, namespace: str, target: Target) -> str:
+        """Return why the pod has outlived its grace period, or "" if it has not."""
+        end = target.pod.metadata.deletion_timestamp if target.pod else None
+        if end is None or self._now() < end + TERMINATION_MARGIN or not self._termination_cause:
+            return ""
+        return await self._termination_cause(Key(namespace, target.reference.name))
 
-        Raises ClusterFailure where there was no answer.
-        """
+    async def _call(
+        self, key: Key, eviction: Eviction, pod: PodReference, options: DeleteOptions
+    ) -> None:
+        """Call ``pods/eviction`` and store the outcome. Raises ClusterFailure without one."""
         answer, words, retry_after = Answer.ACCEPTED, "", 0.0
         try:
-            await self._writer.evict(Key(key.namespace, pod.name), pod.uid)
+            await self._writer.evict(
+                Key(key.namespace, pod.name), pod.uid, msgspec.to_builtins(options)
+            )
         except Unauthenticated:
             raise  # which says nothing about this pod
         except (Busy, Conflict, Denied, Missing, Refused, ServerFailure) as failure:
@@ -141,7 +204,6 @@ class Evictor:
 
 
 def _answer(failure: ClusterFailure) -> Answer:
-    """What a call that was not accepted means for the pod."""
     if isinstance(failure, Busy):
         return _BUSY[failure.source]
     return Answer.NONE if isinstance(failure, (Conflict, Missing)) else Answer.REFUSED
@@ -155,6 +217,6 @@ _BUSY: Final = {
 
 
 def _words(failure: ClusterFailure) -> str:
-    """What the API server said, with the names of the disruption budgets that refuse."""
+    """Return the error message with its causes, which name the PDB."""
     causes = failure.causes if isinstance(failure, Busy) else ()
     return " ".join((str(failure), *causes))

@@ -1,7 +1,6 @@
-"""The default evictor: the last responder, which calls ``pods/<name>/eviction``.
+"""Plan for the default evictor: the last responder, which calls ``pods/eviction``.
 
-Pure, as every plan: what the API server said to the last call comes in as :class:`Attempts`. What a
-restarted program has forgotten it reads from its last report.
+After a restart, its :class:`Attempts` are recovered from its last status message.
 Source: pkg/controller/imperativeevictionresponder of Kubernetes 1.38.0-beta.0.
 """
 
@@ -13,22 +12,30 @@ from typing import Any, Final, NamedTuple
 
 from msgspec.structs import replace
 
+from cluster.event import Event
 from cluster.key import Key
 from controller.eviction.planning.claims import PodIsGone
+from controller.eviction.planning.progression import evictor_turn
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import Target
 from controller.eviction.planning.writes import EVICTIONS, Write
 from rules.api import (
     API_VERSION,
-    EVICTOR,
     MAX_MESSAGE,
     Eviction,
     PodReference,
-    ResponderState,
     ResponderStatus,
 )
-from rules.progress import AWAITING_RETRY_MESSAGE
-from rules.relevance import has_ended
+from rules.budgets import BudgetRefusal
+from rules.progress import (
+    AWAITING_RETRY_MESSAGE,
+    BLOCKED_MESSAGE,
+    DEFERRED_MESSAGE,
+    RETRY_BLOCKED_PREFIX,
+    STUCK_TERMINATING_PREFIX,
+    Stage,
+    classify,
+)
 from rules.request import STATUS, Operation, Request
 from rules.requests import wants_eviction, wants_evictor
 from rules.states import CLOCK_SKEW, HEARTBEAT_SPACING
@@ -36,24 +43,17 @@ from rules.times import format_time
 
 FIRST_BACKOFF: Final = timedelta(seconds=5)
 LONGEST_BACKOFF: Final = timedelta(minutes=10)
-"""Between two calls, doubling from the first to the longest; a longer Retry-After wins."""
+"""The backoff between calls doubles up to this limit. A longer Retry-After wins."""
 NOT_YET_PAUSE: Final = timedelta(seconds=30)
-"""Between two calls where admission says that it is at work itself. Our own choice: what it has
-begun takes minutes, and it may ask for longer."""
+"""The longest backoff after a 429 from a webhook that moves the pod itself."""
 HEARTBEAT_INTERVAL: Final = timedelta(minutes=3)
-"""How often the evictor shows life while nothing changes."""
 SWIFT: Final = timedelta(seconds=5)
-"""A deletion that is over so soon after the evictor's start gets one report, at its end. Our own
-choice: it saves a write for every pod that ends quickly."""
+"""The first status report waits this long, which saves a write for each pod that stops quickly."""
+TERMINATION_MARGIN: Final = timedelta(seconds=10)
+"""How long after its grace period a pod counts as stuck. The kubelet needs a moment to clean up."""
+RETRY_OVERDUE: Final = timedelta(seconds=30)
+"""How long after the last responder a missing retry gets an Event. Tools retry within 20 s."""
 _MAX_DOUBLINGS: Final = 30
-_REFUSED: Final = "Attempt {count} to evict the pod was refused: {words}"
-_NOT_YET: Final = "Not yet, after attempt {count} to evict the pod: {words}"
-_read_refused = re.compile(
-    r"Attempt ([0-9]{1,9}) to evict the pod was refused: (.*)", re.ASCII | re.DOTALL
-).fullmatch
-_read_not_yet = re.compile(
-    r"Not yet, after attempt ([0-9]{1,9}) to evict the pod: (.*)", re.ASCII | re.DOTALL
-).fullmatch
 _read_budget = re.compile(r"[Tt]he disruption budget (\S+) ").search
 _ACCEPTED: Final = "The API server has accepted the eviction of the pod."
 _DELETING: Final = "The pod is being deleted; its grace period ends at {end}."
@@ -62,50 +62,46 @@ _ENDED: Final = "The pod has ended."
 
 
 class Answer(Enum):
-    """What the API server has said to a call."""
+    """The outcome of a ``pods/eviction`` call."""
 
     ACCEPTED = auto()
-    """It deletes the pod."""
     REFUSED = auto()
-    """A disruption budget, or somebody else, does not let the pod go."""
+    """A PDB, RBAC or admission denied it."""
     NOT_YET = auto()
-    """Admission takes care of the pod itself, as operators that move virtual machines do."""
+    """A webhook answered 429, as operators do that migrate virtual machines."""
     NONE = auto()
-    """Nothing about the pod: it has too much to do, or the pod is gone or just being changed."""
+    """Inconclusive: throttled, not found, or a conflict."""
 
 
 _MESSAGES: Final = {
     Answer.ACCEPTED: _ACCEPTED,
-    Answer.REFUSED: _REFUSED,
-    Answer.NOT_YET: _NOT_YET,
+    Answer.REFUSED: BLOCKED_MESSAGE,
+    Answer.NOT_YET: DEFERRED_MESSAGE,
 }
+_ANSWERS: Final = {Stage.BLOCKED: Answer.REFUSED, Stage.DEFERRED: Answer.NOT_YET}
 
 
 @dataclass(frozen=True, slots=True)
 class Attempts:
-    """The calls so far."""
+    """The evictor's calls for one Eviction."""
 
     count: int = 0
     last_time: datetime | None = None
     answer: Answer = Answer.ACCEPTED
-    """What came of the last one."""
+    """The outcome of the last call."""
     words: str = ""
-    """What the API server said to it, where it did not accept it."""
+    """Its error message, if any."""
     retry_after: timedelta = timedelta()
-    """For how long it does not want to be asked again."""
 
     def after(
         self, now: datetime, answer: Answer, words: str = "", retry_after: timedelta = timedelta()
     ) -> "Attempts":
-        """What is known after a call at ``now``; one that came to nothing is no attempt."""
+        """Add a call made at ``now``. An inconclusive one is not counted."""
         count = self.count if answer is Answer.NONE else self.count + 1
         return Attempts(count, now, answer, words, retry_after)
 
     def left(self, now: datetime) -> timedelta:
-        """How long to wait before the next one; zero or less: none.
-
-        One that lies ahead was made by a clock that has been set back since, and says nothing.
-        """
+        """Return the remaining backoff. A call in the future (the clock was set back) has none."""
         if self.last_time is None or self.last_time > now + CLOCK_SKEW:
             return timedelta()
         doublings = min(max(self.count - 1, 0), _MAX_DOUBLINGS)
@@ -116,30 +112,37 @@ class Attempts:
 
 
 def refusing_budget(words: str) -> str | None:
-    """The PodDisruptionBudget that refuses, by the API server's ``words``; None: it names none."""
+    """Return the PDB that an error message names, or None."""
     found = _read_budget(words)
     return found[1] if found else None
 
 
 class EvictorPlan(NamedTuple):
-    """What to do, at most one of both, and when to look again."""
+    """A call or a status report, and when to plan again."""
 
     calls: PodReference | None = None
-    """The pod to evict; plan again with what came of it."""
+    """The pod to evict. Plan again with the outcome."""
     report: ResponderStatus | None = None
-    """What to report."""
     requeue_after: timedelta | None = None
     claim: PodIsGone | None = None
     """What must be true if ``report`` is to be sent."""
+    stuck: Event | None = None
+    """Names what the eviction is stuck on. Recorded once per Eviction and reason."""
 
 
 def plan_evictor(
-    key: Key, snapshot: Snapshot, now: datetime, attempts: Attempts | None
+    key: Key,
+    snapshot: Snapshot,
+    now: datetime,
+    attempts: Attempts | None,
+    *,
+    budget_refusal: BudgetRefusal | None = None,
+    termination_cause: str = "",
 ) -> EvictorPlan:
-    """What the evictor does about the Eviction ``key`` at ``now``.
+    """Plan for the Eviction ``key``. The plan is empty unless it is the evictor's turn.
 
-    ``attempts`` is what is remembered of this Eviction; None: nothing. Nothing is done unless it is
-    the evictor's turn, and no pod is evicted that nobody wants gone any more.
+    ``attempts`` of None are recovered from the status. ``budget_refusal`` says why PDBs would deny
+    the eviction now, and ``termination_cause`` why the pod has outlived its grace period.
     """
     eviction = snapshot.eviction(key)
     stored = evictor_turn(eviction)
@@ -153,13 +156,11 @@ def plan_evictor(
         return EvictorPlan(report=_report(stored, now, **done), claim=claim)
     end = target.pod.metadata.deletion_timestamp
     if end is not None:
-        return _wait_for_end(stored, end, now)
+        return _wait_for_end(stored, end, now, termination_cause)
     requests = snapshot.requests_of(key.namespace, reference)
     if not any(map(wants_evictor, requests)):
-        report = _report(stored, now, message=AWAITING_RETRY_MESSAGE)
-        return (
-            _when_due(stored, report, now) if any(map(wants_eviction, requests)) else EvictorPlan()
-        )
+        is_held = any(map(wants_eviction, requests))
+        return _wait_for_caller(stored, budget_refusal, now) if is_held else EvictorPlan()
     attempts = attempts or remembered(eviction)
     left = attempts.left(now)
     if left <= timedelta():
@@ -167,57 +168,72 @@ def plan_evictor(
     return _wait_for_attempt(stored, attempts, left, now)
 
 
-def evictor_turn(eviction: Eviction | None) -> ResponderStatus | None:
-    """The evictor's entry, if it is Active and has work left."""
-    if eviction is None or has_ended(eviction) or eviction.status.observed_generation is None:
-        return None
-    states = {r.name: r.state for r in eviction.status.target_responders}
-    if states.get(EVICTOR) != ResponderState.ACTIVE:
-        return None
-    entries = (report for report in eviction.status.responders if report.name == EVICTOR)
-    stored = next(entries, None)
-    return stored if stored and stored.completion_time is None and stored.start_time else None
-
-
 def remembered(eviction: Eviction) -> Attempts:
-    """The attempts of an earlier run, as far as its last report shows them."""
-    stored = next((r for r in eviction.status.responders if r.name == EVICTOR), None)
-    if stored is None:
+    """Recover the attempts of an earlier leader from the evictor's status message."""
+    progress = classify(eviction)
+    if not progress.attempts or progress.turn is None:
         return Attempts()
-    for answer, read in ((Answer.REFUSED, _read_refused), (Answer.NOT_YET, _read_not_yet)):
-        if found := read(stored.message or ""):
-            return Attempts(int(found[1]), stored.heartbeat_time, answer, found[2])
-    return Attempts()
+    time = progress.turn.heartbeat_time
+    return Attempts(progress.attempts, time, _ANSWERS[progress.stage], progress.rejection)
 
 
-def _wait_for_end(stored: ResponderStatus, end: datetime, now: datetime) -> EvictorPlan:
-    """Somebody has deleted the pod; it has until ``end``."""
+def _wait_for_caller(
+    stored: ResponderStatus, refusal: BudgetRefusal | None, now: datetime
+) -> EvictorPlan:
+    """Send heartbeats while the eviction is left to the gate's caller."""
+    waited = now - (stored.start_time or now)
+    if refusal is not None:
+        names = " and ".join(each.metadata.name for each in refusal.budgets)
+        message = (
+            f"{RETRY_BLOCKED_PREFIX}the disruption budget {names} blocks it: {refusal.reason}."
+        )
+        plan = _when_due(stored, _report(stored, now, message=message[:MAX_MESSAGE]), now)
+        return plan._replace(stuck=Event("EvictionRefused", message, is_warning=True))
+    if stored.heartbeat_time is None and waited < SWIFT:
+        return EvictorPlan(requeue_after=SWIFT - waited)
+    plan = _when_due(stored, _report(stored, now, message=AWAITING_RETRY_MESSAGE), now)
+    if waited < RETRY_OVERDUE:
+        return _no_later_than(plan, RETRY_OVERDUE - waited)
+    return plan._replace(stuck=Event("EvictionAwaitsRetry", AWAITING_RETRY_MESSAGE))
+
+
+def _no_later_than(plan: EvictorPlan, delay: timedelta) -> EvictorPlan:
+    return plan._replace(requeue_after=min(delay, plan.requeue_after or delay))
+
+
+def _wait_for_end(stored: ResponderStatus, end: datetime, now: datetime, cause: str) -> EvictorPlan:
+    """Report on a terminating pod whose grace period ends at ``end``."""
+    if cause:
+        message = f"{STUCK_TERMINATING_PREFIX}{cause}."[:MAX_MESSAGE]
+        plan = _when_due(stored, _report(stored, now, message=message), now)
+        return plan._replace(stuck=Event("EvictionStuck", message, is_warning=True))
     swift = SWIFT - (now - (stored.start_time or now))
     if stored.heartbeat_time is None and swift > timedelta():
         return EvictorPlan(requeue_after=swift)
-    # An end that has passed may not be announced any more.
+    # Validation rejects a new expectedCompletionTime in the past.
     expected = end if end > now else stored.expected_completion_time
     message = _DELETING.format(end=format_time(end))
     report = _report(stored, now, message=message, expected_completion_time=expected)
-    return _when_due(stored, report, now)
+    plan, until_stuck = _when_due(stored, report, now), end + TERMINATION_MARGIN - now
+    return _no_later_than(plan, until_stuck) if until_stuck > timedelta() else plan
 
 
 def _wait_for_attempt(
     stored: ResponderStatus, attempts: Attempts, left: timedelta, now: datetime
 ) -> EvictorPlan:
     if attempts.answer is Answer.NONE:
-        return _show_life(stored, left, now)
+        return _heartbeat_only(stored, left, now)
     if not (attempts.words or stored.heartbeat_time):
-        # Accepted just now; the watch is about to tell of the deletion.
+        # The call has just succeeded, and the watch will report the deletion.
         return EvictorPlan(requeue_after=left)
     message = _MESSAGES[attempts.answer].format(count=attempts.count, words=attempts.words)
     message = message[:MAX_MESSAGE]
     plan = _when_due(stored, _report(stored, now, message=message), now)
-    return plan._replace(requeue_after=min(left, plan.requeue_after or left))
+    return _no_later_than(plan, left)
 
 
-def _show_life(stored: ResponderStatus, left: timedelta, now: datetime) -> EvictorPlan:
-    """There is nothing to tell; but who is silent for long is passed over."""
+def _heartbeat_only(stored: ResponderStatus, left: timedelta, now: datetime) -> EvictorPlan:
+    """Keep the turn from timing out while there is nothing to report."""
     heard = stored.heartbeat_time or stored.start_time or now
     until = HEARTBEAT_INTERVAL - (now - heard)
     if until > timedelta():
@@ -226,7 +242,7 @@ def _show_life(stored: ResponderStatus, left: timedelta, now: datetime) -> Evict
 
 
 def _when_due(stored: ResponderStatus, report: ResponderStatus, now: datetime) -> EvictorPlan:
-    """``report``, unless it says nothing new, or the last one was a moment ago."""
+    """Send ``report`` if it has changed or a heartbeat is due, keeping the minimum spacing."""
     since = now - stored.heartbeat_time if stored.heartbeat_time else HEARTBEAT_INTERVAL
     is_news = (report.message, report.expected_completion_time) != (
         stored.message,
@@ -239,18 +255,15 @@ def _when_due(stored: ResponderStatus, report: ResponderStatus, now: datetime) -
 
 
 def _report(stored: ResponderStatus, now: datetime, **changes: Any) -> ResponderStatus:
-    """``stored`` with ``changes`` and a sign of life."""
+    """Return ``stored`` with ``changes`` and a new heartbeat."""
     start = stored.start_time or now
-    present = max(now, start)  # the clock of who has set the start may be ahead
+    present = max(now, start)  # the clock that set the start time may be ahead
     if "completion_time" in changes:
         changes["completion_time"] = present
     heard = stored.heartbeat_time
     if heard is None or present - heard >= HEARTBEAT_SPACING:
         changes["heartbeat_time"] = present
     return replace(stored, **changes)
-
-
-# --- the report, as it is sent and as it is judged ----------------------------------------------
 
 
 def report_write(key: Key, report: ResponderStatus) -> Write:

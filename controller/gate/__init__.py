@@ -1,1 +1,1 @@
-"""Takes back what the gate has asked for and nobody calls for any more."""
+"""The controller's half of the gate: grants slots and withdraws abandoned requests."""

@@ -1,19 +1,22 @@
-"""Attaches the gate's reconciler to the controller."""
+"""Attaches the gate's reconcilers to the controller."""
 
 from datetime import timedelta
 
 from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
 from controller.add_on import AddOn, Core
+from controller.eviction.view import KnownPod
 from controller.gate.reconciler import GateReconciler
+from controller.gate.slots import GATE_SLOTS, SlotReconciler
 from rules.api import EvictionRequest
+from rules.budgets import DisruptionBudget
 
 
 class GateAddOn(AddOn):
     """Reconciles the EvictionRequests that the gate creates."""
 
     def __init__(self, patience: timedelta, core: Core) -> None:
-        self._reconciler = GateReconciler(
+        self._withdrawals = GateReconciler(
             patience,
             core.cluster,
             core.view,
@@ -23,12 +26,24 @@ class GateAddOn(AddOn):
             core.metrics,
             core.enqueue,
         )
-        self.handlers = self._reconciler.handlers
+        self._slots = SlotReconciler(patience, core, self._withdrawals.report_withdrawal)
+        self.handlers = {**self._withdrawals.handlers, GATE_SLOTS: self._slots.run}
+
+    async def prepare(self) -> None:
+        """Withdraw the drains that were abandoned during a pause, before they make progress."""
+        await self._withdrawals.withdraw_abandoned()
 
     async def run(self) -> None:
-        """Schedule a check of every gate request."""
-        self._reconciler.begin()
+        self._withdrawals.begin()
+        self._slots.begin()
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:
-        """Schedule a check of the changed request."""
-        self._reconciler.request_changed(change)
+        self._withdrawals.request_changed(change)
+        self._slots.request_changed(change)
+
+    def pod_changed(self, change: Change[KnownPod]) -> None:
+        if change.old is not None:
+            self._slots.schedule(change.old.key.namespace)
+
+    def budget_changed(self, change: Change[DisruptionBudget]) -> None:
+        self._slots.budget_changed(change)

@@ -1,4 +1,4 @@
-"""What is counted of the gate's requests."""
+"""The controller's metrics for gate requests."""
 
 from typing import Final
 
@@ -11,11 +11,11 @@ _NAME: Final = f"{PREFIX}gate_evictions_withdrawn"
 
 
 def count_withdrawals(registry: CollectorRegistry) -> Counter:
-    """How many evictions were taken back, by :class:`Cause`; ``registry`` shows them."""
+    """Register the counter of withdrawn requests, by :class:`Cause`."""
     counter = Counter(
         _NAME,
-        "Evictions that drains have called for, and that were taken back; silence: nobody has "
-        "called for long, uncordoned: nor is the node cordoned any more.",
+        "Gate requests withdrawn by the controller, by cause: silence (no retry), uncordoned, or "
+        "preempted (another caller needed the slot).",
         ("cause",),
         registry=registry,
     )

@@ -1,6 +1,6 @@
-"""When a pod need not go any more whose eviction was called for. Pure.
+"""Decide when to withdraw an active gate request.
 
-Nobody tells the gate that a drain was given up: the calls just stop.
+An abandoned drain sends no signal: its calls just stop.
 """
 
 from datetime import datetime, timedelta
@@ -11,62 +11,67 @@ from cluster.event import Event
 from controller.eviction.planning.request import is_done
 from rules.api import EvictionRequest
 from rules.requests import (
+    AUTOSCALER_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
     GATE_REQUESTER,
     call_time_of,
+    is_background,
     wants_eviction,
 )
 from rules.times import format_duration
 
 PATIENCE: Final = timedelta(minutes=20)
-"""How long a drain may be silent. Our own choice: cluster-autoscaler, which gives up a node after 2
-minutes and cordons none, comes back to it after 3 minutes (``--scale-down-delay-after-failure``)
-and 10 more (``--scale-down-unneeded-time``)."""
-UNCORDONED_PATIENCE: Final = timedelta(minutes=1)
-"""The same where somebody lets pods onto the node again. Our own choice: longer than the gate takes
-to note that calls go on."""
+"""How long a request stays active without a call. cluster-autoscaler gives up on a node after 2
+minutes and returns after 3 (``--scale-down-delay-after-failure``) plus 10
+(``--scale-down-unneeded-time``)."""
+MIN_PATIENCE: Final = timedelta(minutes=1)
+"""The gate records retries only every 30 to 45 s."""
+NODE_CHECK_INTERVAL: Final = timedelta(seconds=5)
+"""How often the node of a request is checked for an uncordon."""
 
 
 class Cause(StrEnum):
-    """Why nobody seems to want a pod gone any more."""
+    """Why a gate request is withdrawn. The values are metric labels."""
 
     SILENCE = "silence"
-    """Nobody has called for so long."""
+    """No call arrived in time."""
     UNCORDONED = "uncordoned"
-    """Its node was cordoned when somebody called last, and is not any more."""
+    PREEMPTED = "preempted"
+    """Its caller stopped retrying, and another caller needs its slot."""
 
 
 class Finding(NamedTuple):
-    """What is to be done about one request of the gate."""
+    """The plan for one gate request."""
 
     cause: Cause | None = None
-    """Why it is to be withdrawn; None: it stands."""
+    """Why to withdraw it, or None to keep it."""
     requeue_after: timedelta | None = None
-    """When to look again although nothing has changed."""
     node: str = ""
-    """The node that decides: if pods may be scheduled there, that is :attr:`Cause.UNCORDONED`."""
+    """If this node is no longer being drained, withdraw the request."""
 
 
 def look_at(request: EvictionRequest, now: datetime, patience: timedelta) -> Finding:
-    """What is to be done about ``request`` at ``now``; nothing if it is not the gate's."""
+    """Plan for ``request``. With a ``patience`` of zero, nothing is withdrawn."""
     if request.spec.requester != GATE_REQUESTER or not wants_eviction(request) or is_done(request):
+        return Finding()
+    if not patience or is_background(request):
         return Finding()
     called = call_time_of(request) or request.metadata.creation_timestamp or now
     silent = now - called
     if silent >= patience:
         return Finding(Cause.SILENCE)
     node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
-    if not node:
+    if not node or AUTOSCALER_ANNOTATION in request.metadata.annotations:
         return Finding(requeue_after=patience - silent)
-    if silent < UNCORDONED_PATIENCE:
-        return Finding(requeue_after=UNCORDONED_PATIENCE - silent)
-    return Finding(requeue_after=min(UNCORDONED_PATIENCE, patience - silent), node=node)
+    return Finding(requeue_after=min(NODE_CHECK_INTERVAL, patience - silent), node=node)
 
 
 def withdrawn(cause: Cause, request: EvictionRequest, patience: timedelta) -> Event:
-    """The eviction of a pod was taken back."""
-    words = f"nobody has called for it for {format_duration(patience)}"
-    if cause is Cause.UNCORDONED:
-        node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
-        words = f"nobody calls for it any more, and node {node} is not cordoned any more"
-    return Event("EvictionWithdrawn", f"The eviction is taken back: {words}.")
+    """Return the Event for a withdrawn request."""
+    node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
+    reasons = {
+        Cause.SILENCE: f"the caller has not retried for {format_duration(patience)}",
+        Cause.UNCORDONED: f"node {node} was uncordoned",
+        Cause.PREEMPTED: "the caller has stopped retrying, and another pod needs the slot",
+    }
+    return Event("EvictionWithdrawn", f"The eviction was withdrawn: {reasons[cause]}.")

@@ -1,22 +1,16 @@
-"""Withdraws the gate's EvictionRequests when drains have been given up.
+"""Withdraw the gate's active EvictionRequests when their drain is abandoned."""
 
-Each is an item of the work queue, due when somebody should have called again.
-"""
-
-import asyncio
 from collections.abc import Callable, Mapping
 from datetime import timedelta
-from time import monotonic
 from typing import Final
 
 import structlog
-from cachetools import TTLCache
 
 from cluster.client import Cluster
 from cluster.failures import Missing
 from cluster.key import Key
 from cluster.recorder import Record
-from cluster.resources import EVICTION_REQUESTS, NODES, PODS
+from cluster.resources import EVICTION_REQUESTS, PODS
 from cluster.store import Change, Entry
 from controller.eviction.loop import Handler
 from controller.eviction.planning.admission import as_request
@@ -27,31 +21,25 @@ from controller.eviction.routing import GATE_REQUEST, Item, target_uid
 from controller.eviction.view import View, read_request
 from controller.eviction.writer import Writer
 from controller.gate.metrics import count_withdrawals
+from controller.gate.nodes import NodeDrains
 from controller.gate.planning import Cause, Finding, look_at, withdrawn
 from controller.metrics import Metrics
 from rules.api import EvictionRequest, Intent, PodReference
 from rules.decode import Encoded
+from rules.node_drain import NodeDrain
 from rules.relevance import relevant_eviction
 from rules.requests import GATE_REQUESTER
 
 _MANAGER: Final = "usher-controller-gate"
-"""The field manager of withdrawals. The gate's own would have to state all that the gate does."""
-ASKED_ONCE: Final = "descheduler.alpha.kubernetes.io/request-evict-only"
-"""The annotation of pods whose eviction the descheduler calls for once, and then waits for.
-Source: README of sigs.k8s.io/descheduler, "Evicting Pods in Background"."""
-_NODE_SECONDS: Final = 10.0
-"""For how long a node is believed to be what it was: all of its pods are looked at then. Our own
-choice."""
-_MAX_NODES: Final = 1024
+"""The field manager of withdrawals."""
 _UNSETTLED: Final = timedelta(minutes=1)
-"""When to look again after a clock that can't tell for how long nobody has called. Our own
-choice."""
+"""When to check again after the API server's clock has jumped."""
 
 _log = structlog.get_logger()
 
 
 class GateReconciler:
-    """Looks at the gate's requests while this process leads."""
+    """Checks each active gate request whenever it could have become abandoned."""
 
     def __init__(
         self,
@@ -64,10 +52,9 @@ class GateReconciler:
         metrics: Metrics,
         add: Callable[[Item, float], None],
     ) -> None:
-        """``patience``: how long nobody need call.
+        """``patience`` is how long a request stays active without a call.
 
-        ``learn`` is told what was read of EvictionRequests; ``add`` adds an item to the queue,
-        after seconds.
+        ``learn`` caches a freshly read request; ``add`` queues an item after a delay in seconds.
         """
         self._patience = patience
         self._cluster = cluster
@@ -77,43 +64,43 @@ class GateReconciler:
         self._record = record
         self._withdrawals = count_withdrawals(metrics.registry)
         self._add = add
-        self._schedulable: TTLCache[str, bool] = TTLCache(_MAX_NODES, _NODE_SECONDS, monotonic)
-        self._one_by_one = asyncio.Lock()
+        self._nodes = NodeDrains(cluster)
 
     @property
     def handlers(self) -> Mapping[str, Handler]:
-        """The kind of work that is done here."""
         return {GATE_REQUEST: self._run}
 
+    async def withdraw_abandoned(self) -> None:
+        """Check every request now. Raises ClusterFailure and NotLeadingError."""
+        for entry in self._view.requests:
+            if isinstance(entry.kept, EvictionRequest):
+                await self._run(Item(GATE_REQUEST, entry.key, target_uid(entry.kept)))
+
     def begin(self) -> None:
-        """This process works from now on: every request is to be looked at some day."""
+        """Schedule a check of every request."""
         for entry in self._view.requests:
             self._schedule(entry)
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:
-        """An EvictionRequest has come, gone or changed."""
         if change.new is not None:
             self._schedule(change.new)
 
     def _schedule(self, entry: Entry[EvictionRequest]) -> None:
-        if isinstance(entry.kept, EvictionRequest):  # what is packed has ended
+        if isinstance(entry.kept, EvictionRequest):  # a request that has ended is packed
             finding = look_at(entry.kept, self._cluster.time.now(), self._patience)
             if finding != Finding():
                 item = Item(GATE_REQUEST, entry.key, target_uid(entry.kept))
                 self._add(item, (finding.requeue_after or timedelta()).total_seconds())
 
     async def _run(self, item: Item) -> timedelta | None:
-        """Withdraw the request if nobody wants the pod gone any more; returns when to look again.
-
-        Raises ClusterFailure, and what :meth:`controller.eviction.writer.Writer.apply` raises.
-        """
+        """Withdraw the request if it is abandoned; otherwise return when to check again."""
         entry = self._view.requests.get(item.key)
         if entry is None:
             return None
         finding = await self._look(entry.value)
         if finding.cause is None:
             return finding.requeue_after
-        # The watch may be late, and somebody may have called a moment ago.
+        # The cache may not show the latest call yet.
         try:
             document = await self._cluster.get(EVICTION_REQUESTS, item.key)
         except Missing:
@@ -124,7 +111,7 @@ class GateReconciler:
         if finding.cause is None:
             return finding.requeue_after
         pod = request.spec.target.pod
-        if pod is not None and await self._is_called_for(item.key.namespace, pod):
+        if pod is not None and await self._is_staying(item.key.namespace, pod):
             await self._withdraw(item.key, request, pod, finding.cause)
         return None
 
@@ -132,46 +119,37 @@ class GateReconciler:
         if not self._cluster.time.is_settled:
             return Finding(requeue_after=_UNSETTLED)
         finding = look_at(request, self._cluster.time.now(), self._patience)
-        if finding.node and await self._is_schedulable(finding.node):
+        if finding.node and await self._nodes.get(finding.node) is NodeDrain.NONE:
             return Finding(Cause.UNCORDONED)
         return finding
 
-    async def _is_schedulable(self, name: str) -> bool:
-        """Whether pods may be scheduled on that node; asked once for all pods that ran there."""
-        async with self._one_by_one:
-            known = self._schedulable.get(name)
-            if known is None:
-                try:
-                    node = await self._cluster.get(NODES, Key("", name))
-                except Missing:
-                    known = False
-                else:
-                    known = not node["spec"].get("unschedulable", False)
-                self._schedulable[name] = known
-            return known
-
-    async def _is_called_for(self, namespace: str, pod: PodReference) -> bool:
-        """Whether calls for ``pod`` would go on if somebody still wanted it gone."""
+    async def _is_staying(self, namespace: str, pod: PodReference) -> bool:
+        """Whether the pod exists and is not terminating. Calls also stop after a success."""
         try:
             document = await self._cluster.get(PODS, Key(namespace, pod.name))
         except Missing:
             return False
         metadata = document["metadata"]
-        return metadata["uid"] == pod.uid and ASKED_ONCE not in metadata.get("annotations", {})
+        return metadata["uid"] == pod.uid and "deletionTimestamp" not in metadata
 
     async def _withdraw(
         self, key: Key, request: EvictionRequest, pod: PodReference, cause: Cause
     ) -> None:
-        """Take back what was read as ``request``; a call that is noted meanwhile is a conflict."""
+        """Withdraw this version of the request. A call recorded meanwhile causes a conflict."""
         version = request.metadata.resource_version
         write = request_write(key, pod, GATE_REQUESTER, Intent.WITHDRAWN, version)
         known = Snapshot(eviction_requests=(request,))
         judged = as_request(write, known, self._cluster.time.now())
         await self._writer.apply(write, judged, _MANAGER)
+        self.report_withdrawal(request, cause)
+
+    def report_withdrawal(self, request: EvictionRequest, cause: Cause) -> None:
+        """Count and log a withdrawal, and record its Event."""
+        namespace, pod = request.metadata.namespace, request.spec.target.pod or PodReference()
         self._withdrawals.labels(cause).inc()
         event = withdrawn(cause, request, self._patience)
-        _log.info(event.message, namespace=key.namespace, pod=pod.name)
-        evictions = self._view.evictions_of(key.namespace, pod.uid)
+        _log.info(event.message, namespace=namespace, pod=pod.name)
+        evictions = self._view.evictions_of(namespace, pod.uid)
         eviction = relevant_eviction(entry.value for entry in evictions)
         if eviction is not None:
             self._record(event, references(eviction))

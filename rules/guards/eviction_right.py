@@ -36,6 +36,7 @@ from collections.abc import Iterator
 from rules.api import EvictionRequest, Intent
 from rules.facts import EvictionRight, Question, TargetLookup, may_evict
 from rules.field import FieldError, Path, forbidden
+from rules.requests import is_background, is_queued
 from rules.rule import Context, Outcome, Rule
 
 _FIELD = Path("spec.target.pod")
@@ -71,21 +72,28 @@ def _question(
     pod = new.spec.target.pod
     if context.caller.is_superuser or pod is None:
         return None
-    is_renewed = (
-        old is not None
-        and old.spec.intent == Intent.WITHDRAWN
-        and new.spec.intent != Intent.WITHDRAWN
-    )
-    if old is not None and not is_renewed:
+    if old is not None and not _is_renewed(new, old):
         return None
     return EvictionRight(TargetLookup(context.namespace, pod.name, pod.uid))
+
+
+def _is_renewed(new: EvictionRequest, old: EvictionRequest) -> bool:
+    """Whether the update can lead to an eviction. The controller activates queued requests."""
+    is_activated = old.spec.intent == Intent.WITHDRAWN and new.spec.intent != Intent.WITHDRAWN
+    return is_activated or any(has(new) and not has(old) for has in (is_queued, is_background))
 
 
 RULE: Rule[EvictionRequest] = Rule(
     name="eviction-right",
     doc=__doc__,
-    reads=("spec.target", "spec.intent"),
-    judges=("spec.intent",),
+    reads=(
+        "spec.target",
+        "spec.intent",
+        "spec.requester",
+        "metadata.annotations",
+        "metadata.deletionTimestamp",
+    ),
+    judges=("spec.intent", "metadata.annotations"),
     create=_check,
     update=_check,
     asks=_asks,

@@ -41,6 +41,7 @@ PERMISSIONS: Final[list[Object]] = [
         "verbs": ["request"],
     },
     {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get"]},
+    {"apiGroups": ["policy"], "resources": ["poddisruptionbudgets"], "verbs": ["list", "watch"]},
     {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["list"]},
     {
         "apiGroups": ["usher.dev"],

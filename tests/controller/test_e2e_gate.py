@@ -1,20 +1,17 @@
 """Evictions that drains have called for are taken back when nobody calls any more."""
 
-from datetime import timedelta
 from typing import Final
 
 import pytest
 
-from controller.gate.planning import UNCORDONED_PATIENCE
-from controller.gate.reconciler import ASKED_ONCE
 from rules.api import PodReference
-from rules.requests import CALL_TIME_ANNOTATION
+from rules.requests import BACKGROUND_ANNOTATION, CALL_TIME_ANNOTATION
 from tests.controller.program import Program, Users, cluster, controller, states, users
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import Object
 from tests.e2e.times import ago, now
 from tests.e2e.waiting import eventually
-from webhook.gate.requests import request_document
+from webhook.gate.calls import request_document
 
 __all__ = ["cluster", "controller", "users"]
 pytestmark = pytest.mark.e2e
@@ -49,9 +46,11 @@ def intent(users: Users, name: str) -> str:
 
 def test_a_drain_that_was_given_up(users: Users, controller: Program) -> None:
     before = controller.metric(METRIC)
-    patient = users.create_pod("patient", RESPONDER, annotations={ASKED_ONCE: "true"})
+    patient = users.create_pod("patient", RESPONDER)
     given_up = users.create_pod("given-up", RESPONDER)
     requests = [ask(users, pod) for pod in (patient, given_up)]
+    background = {"metadata": {"annotations": {BACKGROUND_ANNOTATION: "true"}}}
+    users.patch(users.path("evictionrequests", requests[0]), background)
     for name in requests:
         fall_silent(users, name, minutes=21)
     ended = users.wait_for_reason("evictions", "pod-1-given-up", "CanceledDueToNoRequesters")
@@ -59,32 +58,28 @@ def test_a_drain_that_was_given_up(users: Users, controller: Program) -> None:
     assert controller.metric(METRIC) == before + 1
     eventually(lambda: "EvictionWithdrawn" in events(users, "given-up"), "an Event on the pod")
     # Who asks for a pod once has not given it up.
-    eventually(lambda: has_read(users, "pods", "patient"), "a look at the other pod")
     assert intent(users, requests[0]) == "Eviction"
     # The next call begins anew.
-    users.patch(users.path("evictionrequests", requests[1]), {"spec": {"intent": "Eviction"}})
     fall_silent(users, requests[1], minutes=0)
+    users.patch(users.path("evictionrequests", requests[1]), {"spec": {"intent": "Eviction"}})
     users.wait_for("evictions", "pod-2-given-up", lambda e: states(e).get(RESPONDER) == "Active")
 
 
 def test_a_node_that_is_not_cordoned_any_more(users: Users, controller: Program) -> None:
     nodes = [f"{users.namespace}-{state}" for state in ("cordoned", "open")]
-    for name, unschedulable in zip(nodes, (True, False), strict=True):
-        body = {"metadata": {"name": name}, "spec": {"unschedulable": unschedulable}}
+    for name in nodes:
+        body = {"metadata": {"name": name}, "spec": {"unschedulable": True}}
         users.call("POST", "/api/v1/nodes", body)
     pods = [users.create_pod(f"web-{place}", RESPONDER, node=None) for place in range(4)]
     requests = [ask(users, pod, nodes[place % 2]) for place, pod in enumerate(pods)]
-    # It looks at nodes when that patience ends, which is in two seconds.
-    silent = UNCORDONED_PATIENCE - timedelta(seconds=2)
-    for name in requests:
-        fall_silent(users, name, seconds=silent.total_seconds())
+    users.patch(f"/api/v1/nodes/{nodes[1]}", {"spec": {"unschedulable": False}})
     for place in (1, 3):
         name = f"pod-1-web-{place}"
         users.wait_for_reason("evictions", name, "CanceledDueToNoRequesters")
     for name in nodes:
         eventually(lambda name=name: has_read(users, "nodes", name), "a look at the node")
     assert [intent(users, requests[place]) for place in (0, 2)] == ["Eviction"] * 2
-    assert controller.line("is not cordoned any more")
+    assert controller.line("was uncordoned")
 
 
 def has_read(users: Users, resource: str, name: str) -> bool:

@@ -15,23 +15,28 @@ from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, Item
 from controller.eviction.view import View, keep_request
 from controller.gate.planning import (
+    NODE_CHECK_INTERVAL,
     PATIENCE,
-    UNCORDONED_PATIENCE,
     Cause,
     Finding,
     look_at,
     withdrawn,
 )
-from controller.gate.reconciler import ASKED_ONCE, GateReconciler
+from controller.gate.reconciler import GateReconciler
 from controller.metrics import Metrics
 from rules.api import EvictionRequest, PodReference
 from rules.decode import decode_model
-from rules.requests import CALL_TIME_ANNOTATION, CORDONED_NODE_ANNOTATION
+from rules.requests import (
+    AUTOSCALER_ANNOTATION,
+    BACKGROUND_ANNOTATION,
+    CALL_TIME_ANNOTATION,
+    CORDONED_NODE_ANNOTATION,
+)
 from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START
-from webhook.gate.requests import request_document
+from webhook.gate.calls import request_document
 
 SECOND: Final = timedelta(seconds=1)
 NODE: Final = "node-1"
@@ -62,10 +67,9 @@ def test_silence_is_waited_for() -> None:
     assert found(called(PATIENCE)) == Finding(Cause.SILENCE)
 
 
-def test_a_node_that_was_cordoned_is_looked_at_every_minute() -> None:
-    minute = UNCORDONED_PATIENCE
-    assert found(called(SECOND, cordoned=True)) == Finding(requeue_after=minute - SECOND)
-    assert found(called(minute, cordoned=True)) == Finding(requeue_after=minute, node=NODE)
+def test_cordoned_node_is_polled() -> None:
+    expected = Finding(requeue_after=NODE_CHECK_INTERVAL, node=NODE)
+    assert found(called(SECOND, cordoned=True)) == expected
     late = found(called(PATIENCE - SECOND, cordoned=True))
     assert late == Finding(requeue_after=SECOND, node=NODE)
     assert found(called(PATIENCE, cordoned=True)) == Finding(Cause.SILENCE)
@@ -170,7 +174,7 @@ async def test_nothing_is_withdrawn_by_a_clock_that_cannot_be_trusted() -> None:
 
 
 @pytest.mark.parametrize(
-    "metadata", [{"uid": objects.uid(9)}, {"annotations": {ASKED_ONCE: "true"}}], ids=str
+    "metadata", [{"uid": objects.uid(9)}, {"deletionTimestamp": format_time(START)}], ids=str
 )
 async def test_some_pods_are_not_called_for_again(metadata: Document) -> None:
     cluster = Surroundings()
@@ -183,8 +187,8 @@ async def test_a_node_is_read_once_for_its_pods() -> None:
     cluster = Surroundings()
     cluster.stored["nodes"] = {"spec": {"unschedulable": True}}
     run = cluster.reconciler().handlers[GATE_REQUEST]
-    items = [cluster.add(f"web-{n}", UNCORDONED_PATIENCE, cordoned=True) for n in range(20)]
-    assert set(await asyncio.gather(*map(run, items))) == {UNCORDONED_PATIENCE}
+    items = [cluster.add(f"web-{n}", NODE_CHECK_INTERVAL, cordoned=True) for n in range(20)]
+    assert set(await asyncio.gather(*map(run, items))) == {NODE_CHECK_INTERVAL}
     assert cluster.read == ["nodes"]
 
 
@@ -198,9 +202,29 @@ def test_requests_are_looked_at_when_their_time_has_come() -> None:
 def test_an_event_says_why() -> None:
     request = called(PATIENCE, cordoned=True)
     assert request.metadata.annotations[CORDONED_NODE_ANNOTATION] == NODE
-    silence, uncordoned = (withdrawn(cause, request, PATIENCE).message for cause in Cause)
-    assert silence == "The eviction is taken back: nobody has called for it for 20m."
-    assert uncordoned == (
-        "The eviction is taken back: nobody calls for it any more, and node node-1 is not cordoned "
-        "any more."
+    silence, uncordoned, preempted = (
+        withdrawn(cause, request, PATIENCE).message for cause in Cause
     )
+    assert silence == "The eviction was withdrawn: the caller has not retried for 20m."
+    assert uncordoned == "The eviction was withdrawn: node node-1 was uncordoned."
+    assert preempted.endswith("another pod needs the slot.")
+
+
+def test_uncordon_by_cluster_autoscaler_withdraws_nothing() -> None:
+    request = called(SECOND, cordoned=True)
+    request.metadata.annotations[AUTOSCALER_ANNOTATION] = "true"
+    assert found(request) == Finding(requeue_after=PATIENCE - SECOND)
+
+
+def test_background_request_and_zero_patience_never_expire() -> None:
+    request = called(PATIENCE)
+    assert look_at(request, START, timedelta()) == Finding()
+    request.metadata.annotations[BACKGROUND_ANNOTATION] = "true"
+    assert found(request) == Finding()
+
+
+async def test_resume_withdraws_an_uncordoned_drain_at_once() -> None:
+    cluster = Surroundings()
+    cluster.add("aborted", SECOND, cordoned=True)
+    await cluster.reconciler().withdraw_abandoned()
+    assert [write.apply["spec"]["intent"] for write in cluster.written] == ["Withdrawn"]

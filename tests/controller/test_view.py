@@ -151,7 +151,7 @@ def test_what_is_kept_of_pods_takes_no_more_memory_than_it_is_long() -> None:
 
 def test_changes_that_do_not_count_do_not_show() -> None:
     waiting = {**pod(), "status": {"phase": "Pending"}}
-    assert read_pod(waiting) == read_pod(pod())
+    assert read_pod(waiting).kept == read_pod(pod()).kept
 
 
 # --- what a plan sees ---------------------------------------------------------------------------

@@ -51,6 +51,7 @@ ASK: Final[list[Object]] = [
         "verbs": ["request"],
     },
     EVICT,
+    {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["get"]},
     {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get"]},
     {"apiGroups": [""], "resources": ["events"], "verbs": ["create"]},
 ]

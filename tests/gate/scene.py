@@ -46,6 +46,11 @@ class Node(Users):
             self.create_pod(f"db-{number}", FIRST, SECOND, node=self.name)
         eventually(self._all_run, "all pods run")
 
+    def run_pod(self, name: str, *responders: str, **metadata: object) -> Object:
+        """Create a pod on the node and wait until it runs: the gate admits Pending pods."""
+        self.create_pod(name, *responders, node=self.name, **metadata)
+        return self.wait_for("pods", name, lambda pod: pod["status"]["phase"] == "Running")
+
     def _all_run(self) -> bool:
         return all(pod.get("status", {}).get("phase") == "Running" for pod in self.list("pods"))
 
@@ -174,7 +179,7 @@ def gated(
 
 def _wait_for_gate(cluster: Cluster) -> None:
     probe = Node(cluster)
-    probe.create_pod("db-0", FIRST, node=None)
+    probe.create_pod("db-0", FIRST, node=probe.name)
     eventually(lambda: probe.evict("db-0", "?dryRun=All").code == 429, "the gate is in effect")
 
 

@@ -1,1 +1,1 @@
-"""The gate: a pod whose eviction somebody calls for goes after its responders."""
+"""The gate: the webhook that delays ``pods/eviction`` until a pod's responders have finished."""

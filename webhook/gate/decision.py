@@ -1,7 +1,7 @@
-"""Who may evict which pod when: what a call of ``pods/eviction`` is answered. Pure.
+"""Decide the answer to a ``pods/eviction`` call.
 
-The answer depends on four things, each of which has few values, and stands in tables: what the pod
-is, how far its Eviction is, who calls, and what the gate was told to do.
+The answer is a table over the pod's state, its eviction's state, the caller and the gate's mode.
+The enum values appear in metrics and audit annotations.
 """
 
 from collections.abc import Mapping
@@ -22,73 +22,82 @@ class GateMode(StrEnum):
     """What the gate does with calls that should wait."""
 
     HOLD = "hold"
-    """Have them wait."""
+    """Answer 429."""
     WARN = "warn"
-    """Admit them, and say who would have been waited for."""
+    """Admit them with a warning that names the responders."""
     OFF = "off"
-    """Look at nothing."""
+    """Admit them without any lookup."""
 
 
 class Caller(StrEnum):
-    """Who calls."""
+    """The kind of user that calls ``pods/eviction``."""
 
     ANYBODY = "anybody"
     EVICTOR = "evictor"
-    """The default evictor, whose turn it is."""
     BREAK_GLASS = "break-glass"
-    """A member of a group that no guard stops."""
 
 
 class PodState(StrEnum):
-    """What the pod is."""
+    """What the gate found out about the pod, or why it could not proceed."""
 
     GONE = "pod-gone"
-    """There is none of that name; or it has another UID than the one that is meant."""
+    """No pod has that name, or its UID differs from the call's precondition."""
     TERMINAL = "pod-terminal"
     TERMINATING = "pod-terminating"
-    """Somebody has deleted it."""
     MIRROR = "mirror-pod"
     PLAIN = "no-responders"
     UNREADABLE = "unreadable-responders"
-    """It declares responders that no Eviction can have."""
+    """It declares responders that are invalid."""
     GUARDED = "responders"
     UNKNOWN = "pod-unknown"
-    """The API server is too busy to say in time."""
+    """A lookup failed or timed out."""
+    PENDING = "pod-pending"
+    """It has responders but has not started, so there is nothing to hand over."""
+    REPLACED = "pod-replaced"
+    """The pod that this caller was held for is gone. A successor must not be evicted instead."""
+    PAUSED = "paused"
+    """It has responders, and ``usher pause`` is in effect."""
+    OVERLOADED = "overloaded"
+    UNRECORDED = "write-failed"
+    """The gate could not write its EvictionRequest."""
 
 
 class EvictionState(StrEnum):
-    """How far the eviction of a pod is that has responders."""
+    """The progress of the eviction of a pod with responders."""
 
     UNASKED = "unasked"
-    """There is none, and the gate does not ask for one: at first, and after it has withdrawn."""
+    """The gate has no request for the pod, or it was withdrawn."""
     REQUESTED = "requested"
-    """It is asked for, and no responder has its turn yet."""
+    """The request exists, and no responder is active yet."""
+    QUEUED = "queued"
+    """The controller has denied the pod a slot for now."""
     RESPONDING = "responding"
-    """It is the turn of a responder."""
     EVICTING = "evicting"
     """All responders have had their turns."""
     SUCCEEDED = "succeeded"
     FAILED = "failed"
-    """It has ended without success: by its deadline, or because nobody was of any avail."""
+    """It passed its deadline or ran out of responders."""
     INVALID = "invalid"
     """The pod can't be evicted by this API."""
     UNSERVED = "api-not-served"
-    """The cluster does not have the API: nobody can respond."""
+    """The cluster does not serve ``lifecycle.k8s.io``."""
 
 
 class Answer(StrEnum):
-    """What becomes of a call."""
+    """The gate's response to a call."""
 
     ADMIT = "admit"
-    """It goes on to the API server, where disruption budgets decide."""
+    """The API server goes on to check PDBs."""
     WARN = "warn"
-    """The same, with a warning."""
+    """Admit with a warning."""
     HOLD = "hold"
-    """It is to be tried again later."""
+    """429: the caller should retry."""
+    NOT_FOUND = "not-found"
+    """404: the caller should treat the pod as evicted."""
 
 
 class Decision(NamedTuple):
-    """An answer, and what it is due to: a value of one of the four."""
+    """An answer, with the value of the table's input that decided it."""
 
     answer: Answer
     reason: str
@@ -101,13 +110,17 @@ _BY_POD: Final[Mapping[PodState, Answer]] = {
     PodState.MIRROR: Answer.ADMIT,
     PodState.PLAIN: Answer.ADMIT,
     PodState.UNREADABLE: Answer.WARN,
+    PodState.PENDING: Answer.ADMIT,
+    PodState.REPLACED: Answer.NOT_FOUND,
+    PodState.PAUSED: Answer.HOLD,
     PodState.UNKNOWN: Answer.HOLD,
+    PodState.OVERLOADED: Answer.HOLD,
+    PodState.UNRECORDED: Answer.HOLD,
 }
-"""Of pods that nobody responds for, as far as is known. Where they are gone, the API server has its
-own words."""
 _BY_EVICTION: Final[Mapping[EvictionState, Answer]] = {
     EvictionState.UNASKED: Answer.HOLD,
     EvictionState.REQUESTED: Answer.HOLD,
+    EvictionState.QUEUED: Answer.HOLD,
     EvictionState.RESPONDING: Answer.HOLD,
     EvictionState.EVICTING: Answer.ADMIT,
     EvictionState.SUCCEEDED: Answer.ADMIT,
@@ -115,26 +128,25 @@ _BY_EVICTION: Final[Mapping[EvictionState, Answer]] = {
     EvictionState.INVALID: Answer.WARN,
     EvictionState.UNSERVED: Answer.WARN,
 }
-"""Of the others."""
 
 
 def decide(pod: PodState, eviction: EvictionState, caller: Caller, mode: GateMode) -> Decision:
-    """What to answer. ``eviction`` counts only where the pod has responders."""
+    """Look up the answer. ``eviction`` matters only if the pod has responders."""
     if mode is GateMode.OFF:
         return Decision(Answer.ADMIT, mode)
     if caller is Caller.EVICTOR:
         return Decision(Answer.ADMIT, caller)
     is_guarded = pod is PodState.GUARDED
     answer = _BY_EVICTION[eviction] if is_guarded else _BY_POD[pod]
-    if answer is Answer.HOLD and caller is Caller.BREAK_GLASS:
+    is_denied = answer in (Answer.HOLD, Answer.NOT_FOUND)
+    if is_denied and caller is Caller.BREAK_GLASS:
         return Decision(Answer.ADMIT, caller)
-    if answer is Answer.HOLD and mode is GateMode.WARN:
+    if is_denied and mode is GateMode.WARN:
         answer = Answer.WARN
     return Decision(answer, eviction if is_guarded else pod)
 
 
 def caller_of(user: User, policy: Policy) -> Caller:
-    """Who ``user`` is."""
     if identify(user, policy.controllers).is_evictor:
         return Caller.EVICTOR
     is_exempt = not policy.break_glass.isdisjoint(user.groups)
@@ -142,18 +154,18 @@ def caller_of(user: User, policy: Policy) -> Caller:
 
 
 class Found(NamedTuple):
-    """What is known of the pod of a call."""
+    """The result of looking up a call's pod."""
 
     state: PodState
     responders: tuple[EvictionResponder, ...] = ()
     problem: str = ""
-    """Why no Eviction can have its responders."""
+    """Why its responders are invalid, or why the gate cannot proceed."""
 
 
 def look_at(evictee: Evictee | None, uid: str, mode: Mode, now: datetime) -> Found:
-    """What the pod is; ``uid`` is the one that is meant, "" for any.
+    """Classify a pod. ``uid`` is the call's precondition, or "".
 
-    ``mode`` says where pods may list their responders.
+    ``mode`` says where pods declare their responders.
     """
     if evictee is None or uid not in ("", evictee.pod.uid):
         return Found(PodState.GONE)
@@ -168,4 +180,6 @@ def look_at(evictee: Evictee | None, uid: str, mode: Mode, now: datetime) -> Fou
         problem = "it belongs to a PodGroup, whose pods have none"
     if problem is not None:
         return Found(PodState.UNREADABLE, problem=problem)
-    return Found(PodState.GUARDED if responders else PodState.PLAIN, responders)
+    if not responders:
+        return Found(PodState.PLAIN)
+    return Found(PodState.PENDING if evictee.is_pending else PodState.GUARDED, responders)

@@ -1,7 +1,7 @@
-"""Answers API servers about calls of ``pods/eviction``.
+"""Answer admission reviews for ``pods/eviction``.
 
-A call for a pod that waits is answered at once: what is watched says it all. For any other one the
-pod is looked up, and the first one for a pod with responders asks for its eviction.
+A retry for a held pod is answered from the informer caches. For any other call the gate looks up
+the pod. A pod that has or had responders is admitted only after an uncached read.
 """
 
 import asyncio
@@ -14,18 +14,28 @@ from typing import Final
 import structlog
 
 from cluster.client import Cluster
-from cluster.event import Event, Level
+from cluster.event import Event, Level, pod_reference
 from cluster.facts import Finder, SilentClusterError
-from cluster.failures import Busy
+from cluster.failures import ClusterFailure
 from cluster.questions import ClusterFacts
 from cluster.recorder import Recorder
-from rules.api import ApiType, PodReference
+from rules.api import ApiType, ObjectMeta, PodReference
 from rules.decode import read
+from rules.delete_options import DeleteOptions
 from rules.evaluate import Policy
-from rules.facts import NO_FACTS, Cordoned, EvicteeLookup, Facts
+from rules.facts import NO_FACTS, Cordoned, Evictee, EvicteeLookup, Facts
+from webhook.bounds import OverloadedError
 from webhook.endpoints import Pending, Work, about
 from webhook.gate import words
 from webhook.gate.answer import encode
+from webhook.gate.calls import (
+    HeldCall,
+    is_believed,
+    needs_recording,
+    record_call,
+    was_held_for_predecessor,
+)
+from webhook.gate.current import CurrentState
 from webhook.gate.decision import (
     Answer,
     Caller,
@@ -38,11 +48,11 @@ from webhook.gate.decision import (
     decide,
     look_at,
 )
-from webhook.gate.holds import Holds, pod_reference
+from webhook.gate.holds import Holds
 from webhook.gate.metrics import GateMetrics
 from webhook.gate.progress import Progress
-from webhook.gate.requests import PATIENCE_SECONDS, Writes, request_document, write
-from webhook.gate.view import View, is_believed, is_noted
+from webhook.gate.requests import PATIENCE_SECONDS, WriteError, Writes, write
+from webhook.gate.view import View
 from webhook.metrics import GATE, Metrics
 from webhook.review import Review
 from webhook.settings import Settings
@@ -50,49 +60,46 @@ from webhook.settings import Settings
 _log = structlog.get_logger()
 
 _COMPONENT: Final = "usher-webhook"
-_AGAIN_SECONDS: Final = 10.0
-_BUSY_SECONDS: Final = 10.0
-"""How long an API server that answers nobody is taken for a busy one. Our own choice: after that
-something else is wrong, and failurePolicy decides."""
+_RESTART_SECONDS: Final = 10.0
+_DESCHEDULER: Final = ("requested-by", "sigs.k8s.io/descheduler")
+"""The annotation on the descheduler's calls (pkg/descheduler/evictions/evictions.go, 0.36.0)."""
 _UNKNOWN: Final = Found(PodState.UNKNOWN, problem=words.UNKNOWN)
 _UNASKED: Final = Progress(EvictionState.UNASKED)
-_COUNTED: Final = {Answer.ADMIT: "allow", Answer.WARN: "warn", Answer.HOLD: "hold"}
-"""Answer → decision, as the metrics of all webhooks call it."""
-
-
-class _Preconditions(ApiType):
-    uid: str = ""
-
-
-class _DeleteOptions(ApiType):
-    dry_run: tuple[str, ...] = ()
-    preconditions: _Preconditions = _Preconditions()
+_DECISION_LABELS: Final = {
+    Answer.ADMIT: "allow",
+    Answer.WARN: "warn",
+    Answer.HOLD: "hold",
+    Answer.NOT_FOUND: "hold",
+}
+"""The label ``decision`` of the metrics that all webhooks share."""
 
 
 class _Eviction(ApiType):
-    """``policy/v1 Eviction``, as far as it counts."""
+    """``policy/v1 Eviction``."""
 
-    delete_options: _DeleteOptions = _DeleteOptions()
+    metadata: ObjectMeta = ObjectMeta()
+    delete_options: DeleteOptions = DeleteOptions()
 
 
 class OpenGate:
-    """Admits every call, and looks at nothing."""
+    """A disabled gate: it admits every call."""
 
     def __init__(self, metrics: Metrics) -> None:
         self._metrics = metrics
 
     async def run(self) -> None:
-        """There is nothing to follow."""
+        """Return at once: a disabled gate watches nothing."""
 
     def trouble(self) -> None:
-        """There is none."""
+        """Return None: a disabled gate is always ready."""
 
     def take(self, review: Review, began: float) -> Pending:
-        """Admit what ``review`` is about; its header was complete at ``began``."""
+        """Admit the call, whose HTTP header was complete at ``began`` (``perf_counter``)."""
         decision = decide(PodState.PLAIN, EvictionState.UNASKED, Caller.ANYBODY, GateMode.OFF)
 
         def answer(_: Facts) -> bytes:
-            self._metrics.answered(GATE, review, _COUNTED[decision.answer], perf_counter() - began)
+            label = _DECISION_LABELS[decision.answer]
+            self._metrics.answered(GATE, review, label, perf_counter() - began)
             return encode(review, decision, "")
 
         return Pending({}, answer)
@@ -100,30 +107,48 @@ class OpenGate:
 
 @dataclass(slots=True)
 class _Call:
-    """One call on its way to the answer."""
+    """One call, and what the gate has found out about it so far."""
 
     review: Review
     began: float
-    """When its header was complete (``perf_counter``)."""
     now: datetime
     caller: Caller
-    options: _DeleteOptions
+    body: _Eviction
+    evictee: Evictee | None = None
     found: Found = _UNKNOWN
     progress: Progress = _UNASKED
 
     @property
     def uid(self) -> str:
-        """The UID of the pod that is meant, "" for any."""
-        return self.options.preconditions.uid
+        """The UID precondition, or "" for a call by name."""
+        return self.body.delete_options.preconditions.uid
+
+    @property
+    def lookup(self) -> EvicteeLookup:
+        return EvicteeLookup(self.review.namespace, self.review.name)
+
+    @property
+    def pod(self) -> PodReference:
+        return PodReference(name=self.review.name, uid=self.evictee.pod.uid if self.evictee else "")
 
     @property
     def is_dry_run(self) -> bool:
-        """Whether nothing may be written; each of both kinds comes without the other."""
-        return self.review.dry_run or bool(self.options.dry_run)
+        """Whether nothing may be written. ``deleteOptions.dryRun`` does not set the review's."""
+        return self.review.dry_run or bool(self.body.delete_options.dry_run)
+
+    @property
+    def is_from_descheduler(self) -> bool:
+        return _DESCHEDULER in self.body.metadata.annotations.items()
+
+    @property
+    def held(self) -> HeldCall:
+        is_background = self.is_from_descheduler and self.evictee and self.evictee.is_evict_only
+        options = self.body.delete_options if is_background else None
+        return HeldCall(self.review.user.name, self.now, options)
 
 
 class Gate:
-    """Has pods wait for their responders."""
+    """Delays the eviction of a pod until its responders have finished."""
 
     def __init__(
         self,
@@ -141,104 +166,182 @@ class Gate:
         self._now = now = cluster.time.now
         self._counts = GateMetrics(metrics.registry)
         self._recorder = Recorder(cluster, Level.NOTABLE, self._counts.events, _COMPONENT)
+        self._current = CurrentState(cluster, settings.leases)
         self._writes = Writes()
-        self._view = View(cluster, self._counts.reading_failures, self._moved)
+        self._view = View(cluster, self._counts.reading_failures, self._progress_changed)
         self._holds = Holds(self._view.progress, self._counts, self._recorder.record, now)
 
     async def run(self) -> None:
-        """Follow the evictions, and tell of pods; never returns."""
+        """Run the informers and send Events until cancelled."""
         while True:
             try:
                 async with asyncio.TaskGroup() as group:
                     group.create_task(self._view.run())
                     group.create_task(self._recorder.run())
-            except ExceptionGroup:  # a bug of ours: what is known would grow old in silence
-                _log.exception("the gate has stopped to follow evictions, and begins anew")
-                await asyncio.sleep(_AGAIN_SECONDS)
+            except ExceptionGroup:  # a bug; without a restart the caches would go stale
+                _log.exception("the gate's informers failed; restarting them")
+                await asyncio.sleep(_RESTART_SECONDS)
 
     def trouble(self) -> str | None:
-        """Why no call can be answered yet; None if it can."""
+        """Return why the gate is not ready, or None."""
         return self._view.trouble()
 
-    def _moved(self, namespace: str, pod: PodReference) -> None:
+    def _progress_changed(self, namespace: str, pod: PodReference) -> None:
         self._holds.changed(namespace, pod)
 
     def take(self, review: Review, began: float) -> Pending:
-        """Read ``review``, whose header was complete at ``began`` (``perf_counter``)."""
-        options = read(_Eviction, review.raw).delete_options
+        """Start on a review whose HTTP header was complete at ``began`` (``perf_counter``)."""
         caller = caller_of(review.user, self._policy)
-        call = _Call(review, began, self._now(), caller, options)
+        call = _Call(review, began, self._now(), caller, read(_Eviction, review.raw))
         answer = partial(self._answer, call)
-        if caller is Caller.EVICTOR:
+        if caller is Caller.EVICTOR or self._hold_from_cache(call):
             return Pending({}, answer)
+        prepare, hold = partial(self._prepare, call), partial(self._hold_on_failure, call)
+        return Pending({call.lookup: True}, answer, prepare, answers_anyway=hold)
+
+    def _hold_from_cache(self, call: _Call) -> bool:
+        """Hold a retry without looking up the pod, if possible.
+
+        This never admits: the name may belong to a successor by now.
+        """
+        review = call.review
         known = self._view.under_way(review.namespace, review.name, call.uid)
-        if known is not None:
-            call.found, call.progress = Found(PodState.GUARDED), known.progress
-            if is_believed(known.own, call.now):
-                if self._has_to_ask(call):
-                    pod = known.own.pod
-                    self._writes.start(pod.uid, partial(self._note, call, pod))
-                return Pending({}, answer)
-        lookup = EvicteeLookup(review.namespace, review.name)
-        prepare = partial(self._look, call, lookup)
-        # Who was told to wait goes on waiting while nobody can say whether it is still that pod.
-        is_held = self._is_busy if known is None else lambda _: True
-        return Pending({lookup: True}, answer, prepare, answers_anyway=is_held)
+        if known is None or call.is_from_descheduler:
+            return False
+        decision = decide(PodState.GUARDED, known.progress.state, call.caller, self._settings.gate)
+        if decision.answer is not Answer.HOLD or known.own.has_offer:
+            return False
+        call.found, call.progress = Found(PodState.GUARDED), known.progress
+        if not is_believed(known.own, call.now, review.user.name):
+            return False
+        if self._must_record(call):
+            pod = known.own.pod
+            self._writes.start(_write_key(call, pod), partial(self._record_retry, call, pod))
+        return True
 
-    def _is_busy(self, failure: Exception) -> bool:
-        """Whether the API server is there, but has no time to answer: nobody is to pass then."""
-        is_late = isinstance(failure, TimeoutError) or isinstance(failure.__cause__, Busy)
-        return is_late and self._cluster.silent_seconds < _BUSY_SECONDS
+    def _prepare(self, call: _Call, facts: Facts) -> Work | None:
+        """Classify the pod, and return the I/O that the answer still needs, if any."""
+        self._classify(call, facts.evictee(call.lookup))
+        if call.found.state is PodState.UNREADABLE:
+            self._warn(call, "RespondersUnreadable", call.found.problem)
+        if self._must_confirm(call):
+            return partial(self._confirm, call)
+        return partial(self._record, call) if self._must_record(call) else None
 
-    def _look(self, call: _Call, lookup: EvicteeLookup, facts: Facts) -> Work | None:
-        """Look at the pod; where it is to wait, its eviction has to be asked for before."""
-        evictee = facts.evictee(lookup)
+    def _classify(self, call: _Call, evictee: Evictee | None) -> None:
+        call.evictee, call.progress = evictee, _UNASKED
         call.found = look_at(evictee, call.uid, self._settings.mode, call.now)
-        if evictee is None:
-            return None
-        pod = PodReference(name=lookup.name, uid=evictee.pod.uid)
         if call.found.state is PodState.GUARDED:
             if trouble := self._view.trouble():
                 raise SilentClusterError(trouble)
-            call.progress = self._view.progress(lookup.namespace, pod)
-            self._holds.changed(lookup.namespace, pod)  # what has moved may be clear only now
-            if self._has_to_ask(call):
-                ask = partial(self._ask, call, pod, evictee.node)
-                return partial(self._writes.run, pod.uid, ask)
-        elif call.found.state is PodState.UNREADABLE and not call.is_dry_run:
-            event = Event("RespondersUnreadable", call.found.problem, is_warning=True)
-            self._recorder.record(event, [pod_reference(lookup.namespace, pod)])
-        return None
+            call.progress = self._view.progress(call.review.namespace, call.pod)
+            # A watch bookmark can settle the progress without any change being reported.
+            self._holds.changed(call.review.namespace, call.pod)
 
-    async def _note(self, call: _Call, pod: PodReference) -> None:
-        """Take note that somebody still calls for ``pod``, if it is still there."""
-        lookup = EvicteeLookup(call.review.namespace, pod.name)
-        facts = await self._finder.find(call.review.user, {lookup: True}, PATIENCE_SECONDS)
-        evictee = facts.evictee(lookup)
-        if evictee is not None and evictee.pod.uid == pod.uid:
-            await self._ask(call, pod, evictee.node)
+    def _applies_to(self, call: _Call) -> bool:
+        return self._settings.gate is GateMode.HOLD and call.caller is Caller.ANYBODY
 
-    def _has_to_ask(self, call: _Call) -> bool:
-        """Whether a request has to be made, renewed, or told of this call."""
-        is_listened_to = self._settings.gate is GateMode.HOLD and call.caller is Caller.ANYBODY
-        if not is_listened_to or call.is_dry_run:
+    def _must_confirm(self, call: _Call) -> bool:
+        """Whether an answer from a stale cache could cost a pod its responders' turns."""
+        if not self._applies_to(call):
+            return False
+        if self._decide(call).answer is Answer.HOLD:
+            return self._is_retry_for_predecessor(call)
+        review = call.review
+        return bool(call.found.responders or self._view.requests(review.namespace, review.name))
+
+    def _is_retry_for_predecessor(self, call: _Call) -> bool:
+        requests = self._view.requests(call.review.namespace, call.review.name)
+        return not call.uid and was_held_for_predecessor(call.held, requests, call.pod.uid)
+
+    async def _confirm(self, call: _Call) -> None:
+        """Decide again from uncached reads. The pod is read last, to be as fresh as possible."""
+        try:
+            pause = await self._current.pause_reason()
+            self._classify(call, await self._current.pod(call.lookup))
+            node = call.evictee.node if call.evictee else ""
+            # A missing pod gets its 404 here too: by the time the API server looks, the name may
+            # belong to a successor.
+            if self._is_retry_for_predecessor(call) and not (
+                node and await self._current.is_draining(node)
+            ):
+                call.found = Found(PodState.REPLACED)
+        except ClusterFailure as failure:
+            raise SilentClusterError(str(failure)) from failure
+        if self._must_record(call):
+            await self._record(call)
+        if pause is not None and call.found.state is PodState.GUARDED:
+            call.found = Found(PodState.PAUSED, problem=words.paused(pause))
+
+    def _must_record(self, call: _Call) -> bool:
+        if (
+            call.found.state is not PodState.GUARDED
+            or call.is_dry_run
+            or not self._applies_to(call)
+        ):
             return False
         own = call.progress.own
-        if own is None or not own.stands:
+        if own is None or not own.is_open:
             return self._decide(call).answer is Answer.HOLD
-        return not is_noted(own, call.now)
+        return needs_recording(call.held, own)
 
-    async def _ask(self, call: _Call, pod: PodReference, node: str) -> None:
-        review, question = call.review, Cordoned(node)
-        # Where nobody knows in time, the node is taken for one that is open.
-        facts = await self._finder.find(review.user, {question: False}) if node else NO_FACTS
-        cordoned = node if facts.answers.get(question) is True else ""
-        document = request_document(review.namespace, pod, review.user.name, call.now, cordoned)
-        await write(self._cluster, document, self._view.learn, self._writes.places)
-        if not call.progress.is_requested:
+    async def _record(self, call: _Call) -> None:
+        """Record the call in the pod's request. Only a held call waits for the write."""
+        key, begin = _write_key(call, call.pod), partial(self._write, call)
+        if self._decide(call).answer is Answer.HOLD:
+            await self._writes.run(key, begin)
+        else:
+            self._writes.start(key, begin)
+
+    async def _record_retry(self, call: _Call, pod: PodReference) -> None:
+        """Record a retry that was held from the cache, if the name still belongs to ``pod``."""
+        facts = await self._finder.find(call.review.user, {call.lookup: True}, PATIENCE_SECONDS)
+        call.evictee = facts.evictee(call.lookup)
+        if call.pod == pod:
+            await self._write(call)
+
+    async def _write(self, call: _Call) -> None:
+        review, own = call.review, call.progress.own
+        is_first = own is None or not own.is_open
+        # If the node cannot be read in time, the controller records the cordon later.
+        node = call.evictee.node if call.evictee and is_first else ""
+        facts = await self._finder.find(review.user, {Cordoned(node): False}) if node else NO_FACTS
+        document, patch = record_call(
+            review.namespace,
+            call.pod,
+            call.held,
+            own,
+            cordoned_node=node if facts.answers.get(Cordoned(node)) is True else "",
+            use_slots=self._settings.gate_slots,
+        )
+        places = self._writes.places
+        await write(self._cluster, document, self._view.learn, places, patch, exists=bool(own))
+        if is_first:
             names = [responder.name for responder in call.found.responders]
-            self._holds.begin(review.namespace, pod, words.held(names))
+            self._holds.begin(review.namespace, call.pod, words.held(names))
             _log.info("held", responders=names, **about(review))
+
+    def _hold_on_failure(self, call: _Call, failure: Exception) -> bool:
+        """Answer 429 with the cause. Under ``failurePolicy: Ignore``, an HTTP error would admit."""
+        if call.evictee is None and call.found.state is PodState.GUARDED:
+            return True  # the caches say what the pod waits for
+        if isinstance(failure, OverloadedError):
+            call.found = Found(PodState.OVERLOADED, problem=words.OVERLOADED)
+        elif isinstance(failure, WriteError):
+            call.found = Found(PodState.UNRECORDED, problem=str(failure))
+        elif isinstance(failure, SilentClusterError):
+            call.found = Found(PodState.UNKNOWN, problem=words.lookup_failed(str(failure)))
+        else:
+            call.found = _UNKNOWN
+        if self._applies_to(call):
+            message = f"The eviction of pod {call.review.name} is held: {call.found.problem}"
+            self._warn(call, "EvictionGateError", message)
+        return True
+
+    def _warn(self, call: _Call, reason: str, message: str) -> None:
+        if not call.is_dry_run:
+            pod = pod_reference(call.review.namespace, call.pod)
+            self._recorder.record(Event(reason, message, is_warning=True), [pod])
 
     def _decide(self, call: _Call) -> Decision:
         return decide(call.found.state, call.progress.state, call.caller, self._settings.gate)
@@ -247,16 +350,24 @@ class Gate:
         decision, review, turn = self._decide(call), call.review, call.progress.turn
         text, responder = "", ""
         if decision.answer is Answer.HOLD:
-            text = call.found.problem or words.waiting_for(turn, call.found.responders, call.now)
-            responder = turn.responder if turn is not None else ""
+            text = words.hold_message(call.found, call.progress, call.now)
+            responder = turn.responder if turn is not None and not turn.is_evictors else ""
+        elif decision.answer is Answer.NOT_FOUND:
+            text = words.replaced(review.name)
         elif decision.answer is Answer.WARN:
             text = words.unheeded(review.name, call.found, call.progress, call.now)
             _log.warning("admitted without its responders", reason=text, **about(review))
         elif decision.reason == Caller.BREAK_GLASS:
             _log.warning("admitted for a break-glass group", **about(review))
         self._counts.calls.labels(str(decision.answer), decision.reason).inc()
-        self._metrics.answered(GATE, review, _COUNTED[decision.answer], perf_counter() - call.began)
+        label = _DECISION_LABELS[decision.answer]
+        self._metrics.answered(GATE, review, label, perf_counter() - call.began)
         return encode(review, decision, text, responder)
+
+
+def _write_key(call: _Call, pod: PodReference) -> str:
+    """Return the key under which concurrent calls share one write. Each user needs its own."""
+    return f"{pod.uid}/{call.review.user.name}"
 
 
 def gate_for(
@@ -266,7 +377,7 @@ def gate_for(
     finder: Finder,
     metrics: Metrics,
 ) -> Gate | OpenGate:
-    """The gate that ``settings`` want; without a cluster it is open."""
+    """Return the gate that ``settings`` ask for. Without a cluster it is disabled."""
     if facts is None or settings.gate is GateMode.OFF:
         return OpenGate(metrics)
     return Gate(settings, policy, facts.cluster, finder, metrics)

@@ -1,4 +1,4 @@
-"""What the gate counts."""
+"""The gate's Prometheus metrics."""
 
 from typing import Final
 
@@ -6,32 +6,32 @@ from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 _PREFIX: Final = "usher_webhook_gate_"
 _BUCKETS: Final = (1, 5, 15, 60, 300, 900, 1800, 3600, 7200, 14400)
-"""Upper bounds in seconds: from responders that have nothing to do to five silent ones and more."""
+"""Seconds: from an instant responder to ten that each time out."""
 
 
 class GateMetrics:
-    """Counters of one process; ``registry`` shows them."""
+    """The metrics of one webhook replica."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         self.calls = Counter(
             f"{_PREFIX}calls",
-            "Calls of pods/eviction, by what became of them and why.",
+            "Calls of pods/eviction, by answer and reason.",
             ("answer", "reason"),
             registry=registry,
         )
         self.held = Gauge(
             f"{_PREFIX}held_pods",
-            "Pods that wait for their responders because of such calls; every replica knows all.",
+            "Pods held for a slot or for their responders. Every replica reports all of them.",
             registry=registry,
         )
         self.longest_hold = Gauge(
             f"{_PREFIX}longest_hold_seconds",
-            "How long the one of them waits that has waited longest.",
+            "Age of the oldest current hold.",
             registry=registry,
         )
         self.holds = Histogram(
             f"{_PREFIX}hold_seconds",
-            "How long pods have waited, until their responders had had their turns.",
+            "Time from the first held call until the responders finished.",
             buckets=_BUCKETS,
             registry=registry,
         )

@@ -1,38 +1,83 @@
-"""How far the eviction of a pod is, by its Eviction and by the gate's request for it. Pure."""
+"""Derive a pod's eviction state from its Eviction and the gate's request."""
 
+from collections.abc import Mapping
 from datetime import datetime
+from hashlib import sha256
+from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from rules.api import ConditionType, Eviction, EvictionRequest, PodReference
-from rules.requests import call_time_of, wants_eviction
+from rules.progress import Stage, classify
+from rules.requests import (
+    CALLER_ANNOTATION,
+    OFFER_ANNOTATION,
+    QUEUED_ANNOTATION,
+    annotated_time,
+    blocker_of,
+    call_time_of,
+    is_background,
+    is_queued,
+    wants_eviction,
+)
 from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_true
-from rules.turns import Turn, turn_of
+from rules.turns import Turn
 from webhook.gate.decision import EvictionState
+
+_CALLER_PREFIX: Final = "usher.dev/caller-"
+
+
+def caller_annotation(user: str) -> str:
+    """Return the annotation with a user's last call time. One per user avoids write conflicts."""
+    return _CALLER_PREFIX + sha256(user.encode()).hexdigest()[:16]
 
 
 class OwnRequest(NamedTuple):
-    """What counts of an EvictionRequest of the gate."""
+    """The cached fields of a gate request."""
 
     pod: PodReference
     stands: bool
-    """Whether it wants the pod gone."""
+    """Whether it is active."""
     call_time: datetime | None
-    """When the last call was that it tells of."""
+    """The time of the last recorded call."""
     is_successful: bool = False
     failure: str = ""
-    """Why the eviction has failed, if the request has been told so; the reason of a condition."""
+    """The reason of its Failed condition, if that is true."""
     message: str = ""
-    """The same for people."""
+    queued_time: datetime | None = None
+    """Set while it waits for a slot."""
+    blocker: str = ""
+    has_offer: bool = False
+    is_background: bool = False
+    callers: Mapping[str, datetime | None] = MappingProxyType({})
+    """Each user's last recorded call, by :func:`caller_annotation`."""
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it is active or queued."""
+        return self.stands or self.queued_time is not None
+
+    def call_time_of(self, user: str | None) -> datetime | None:
+        """Return the time of the last recorded call by ``user``, or by anyone for None."""
+        return self.call_time if user is None else self.callers.get(caller_annotation(user))
 
 
 def own_request(request: EvictionRequest) -> OwnRequest:
-    """What counts of ``request``."""
     conditions = request.status.conditions
     own = OwnRequest(
-        request.spec.target.pod or PodReference(), wants_eviction(request), call_time_of(request)
+        request.spec.target.pod or PodReference(),
+        wants_eviction(request),
+        call_time_of(request),
+        is_background=is_background(request),
+        callers=_callers(request),
     )
+    if is_queued(request):
+        return own._replace(
+            queued_time=annotated_time(request, QUEUED_ANNOTATION),
+            blocker=blocker_of(request),
+            has_offer=OFFER_ANNOTATION in request.metadata.annotations,
+        )
     if request.status.observed_generation != request.metadata.generation:
-        return own  # what it has been told is about another intent
+        return own  # the status is about an earlier intent
     if is_true(conditions, ConditionType.TARGET_EVICTED):
         return own._replace(is_successful=True)
     failed = condition_of(conditions, ConditionType.FAILED)
@@ -41,39 +86,51 @@ def own_request(request: EvictionRequest) -> OwnRequest:
     return own._replace(failure=failed.reason, message=failed.message)
 
 
+def _callers(request: EvictionRequest) -> dict[str, datetime | None]:
+    annotations = request.metadata.annotations
+    names = (name for name in annotations if name.startswith(_CALLER_PREFIX))
+    # Requests from earlier releases record only the last caller.
+    last = {caller_annotation(annotations.get(CALLER_ANNOTATION, "")): call_time_of(request)}
+    return {name: annotated_time(request, name) for name in names} | last
+
+
 class Progress(NamedTuple):
-    """How far an eviction is."""
+    """The state of a pod's eviction."""
 
     state: EvictionState
     turn: Turn | None = None
-    """Whose turn it is; None where it is nobody's."""
     own: OwnRequest | None = None
-    """The gate's request, whether it stands or not."""
 
     @property
     def is_requested(self) -> bool:
-        """Whether the gate's request stands."""
-        return self.own is not None and self.own.stands
+        """Whether the gate's request is active or queued."""
+        return self.own is not None and self.own.is_open
 
 
+_STATES: Final = {
+    Stage.RESPONDING: EvictionState.RESPONDING,
+    Stage.EVICTING: EvictionState.EVICTING,
+    Stage.BLOCKED: EvictionState.EVICTING,
+    Stage.DEFERRED: EvictionState.EVICTING,
+}
 _UNFINISHED: Final = ("", CANCELED)
-"""Failures after which another Eviction comes, as long as the request stands."""
+"""Reasons after which an active request gets a new Eviction."""
 
 
 def progress_of(
     eviction: Eviction | None, own: OwnRequest | None, *, is_complete: bool = True
 ) -> Progress:
-    """How far the eviction is; ``eviction`` is the one under way, if there is one.
+    """Return the state, given the pod's unfinished Eviction, if any.
 
-    ``is_complete``: whether everything is known that had happened when ``own`` was written. Another
-    Eviction may be under way otherwise, and what the request tells may be the end of the last one.
+    ``is_complete`` says that the Eviction cache is at least as new as ``own``. Otherwise a failure
+    in the request may belong to an earlier Eviction, and must not admit the pod.
     """
     if eviction is not None:
-        turn = turn_of(eviction.status)
-        if turn is None:
-            return Progress(EvictionState.REQUESTED, None, own)
-        state = EvictionState.EVICTING if turn.is_evictors else EvictionState.RESPONDING
-        return Progress(state, turn, own)
+        progress = classify(eviction)
+        return Progress(_STATES.get(progress.stage, EvictionState.REQUESTED), progress.turn, own)
+    if own is not None and own.queued_time is not None:
+        is_blocked = own.blocker and not own.has_offer
+        return Progress(EvictionState.QUEUED if is_blocked else EvictionState.REQUESTED, None, own)
     if own is None or not own.stands:
         return Progress(EvictionState.UNASKED, None, own)
     if not is_complete or (not own.is_successful and own.failure in _UNFINISHED):
@@ -82,4 +139,3 @@ def progress_of(
 
 
 _END: Final = {"": EvictionState.SUCCEEDED, EVICTION_INVALID: EvictionState.INVALID}
-"""Of all others: the eviction has failed."""

@@ -1,10 +1,8 @@
-"""What is known without asking: the Evictions under way, and the gate's own requests for them."""
+"""The gate's informer caches: unfinished Evictions and its own requests."""
 
 import asyncio
 from collections.abc import Callable, Iterator
-from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple, TypeAlias
-from zlib import crc32
 
 from msgspec.structs import replace
 from prometheus_client import Counter
@@ -20,32 +18,24 @@ from rules.requests import GATE_LABEL
 from webhook.gate.decision import EvictionState
 from webhook.gate.progress import OwnRequest, Progress, own_request, progress_of
 
-_NOTED: Final = timedelta(seconds=30)
-_SPREAD: Final = timedelta(seconds=15)
-"""After which it is noted that calls go on, and by how much later at most: the pods of a node are
-called for at the same time, and should not all be written at the same time. Our own choice: a drain
-that was given up is noticed by the absence of calls after a minute at the earliest."""
-_BELIEVED: Final = timedelta(seconds=60)
-"""For how long a call that is noted speaks for the next ones: the pod of that name had that UID
-then. Our own choice: so long an API server may be too slow to say so anew."""
 _UNSERVED: Final = Progress(EvictionState.UNSERVED)
 
 Changed: TypeAlias = Callable[[str, PodReference], None]
-"""Is told the namespace and the pod whose eviction has moved."""
+"""Called with the namespace and the pod whose eviction has changed."""
 
 
 class Known(NamedTuple):
-    """An eviction that is known without a question."""
+    """A cached gate request and the progress of its eviction."""
 
     own: OwnRequest
     progress: Progress
 
 
 class View:
-    """Follows Evictions and requests; of those that have ended only their names are kept."""
+    """Watches Evictions and gate requests. Only the names of finished Evictions are kept."""
 
     def __init__(self, cluster: Cluster, failures: Counter, changed: Changed) -> None:
-        """``failures`` counts what went wrong with reading, by resource and kind."""
+        """``failures`` counts failed lists and watches, by resource and kind."""
         self._changed = changed
         self._evictions: Informer[Eviction | None] = Informer(
             cluster,
@@ -65,45 +55,46 @@ class View:
             selector=GATE_LABEL,
         )
         self.learn = self._requests.learn
-        """Takes over the answer to an own write."""
+        """Caches the response to a write, ahead of the watch."""
 
     @property
     def _informers(self) -> tuple[Informer[Any], ...]:
         return self._evictions, self._requests
 
     async def run(self) -> None:
-        """Follow; never returns."""
+        """Run the informers until cancelled."""
         async with asyncio.TaskGroup() as group:
             for informer in self._informers:
                 group.create_task(informer.run())
 
     def trouble(self) -> str | None:
-        """Why nothing can be answered yet; None if it can, for instance that there is no API."""
+        """Return why the caches are not ready, or None. A cluster without the API is ready."""
         if not self._is_served:
             return None
         return next((each.trouble for each in self._informers if not each.synced.is_set()), None)
 
     @property
     def _is_served(self) -> bool:
-        """Whether the cluster has the API; one that had it is only away for a moment."""
+        """Whether the cluster serves the API. Once it has, a 404 counts as a passing outage."""
         return all(each.is_served or each.synced.is_set() for each in self._informers)
 
     def under_way(self, namespace: str, name: str, uid: str) -> Known | None:
-        """The eviction that the gate has asked for of a pod of that name, while it is under way.
+        """Return the started or blocked eviction of the pod with this name, if any.
 
-        ``uid`` is the one that is meant, "" for any: then of the pod that was called for last.
+        If ``uid`` is "", the pod with the most recent call is taken.
         """
-        entries = self._requests.store.find("name", (namespace, name))
-        requests = [entry.value for entry in entries]
-        for own in sorted(requests, key=_last_call, reverse=True):
-            if own.stands and uid in ("", own.pod.uid):
+        for own in sorted(self.requests(namespace, name), key=_last_call, reverse=True):
+            if own.is_open and uid in ("", own.pod.uid):
                 eviction = self._eviction(namespace, own.pod.uid)
-                if eviction is not None:
+                if eviction is not None or own.blocker:
                     return Known(own, progress_of(eviction, own))
         return None
 
+    def requests(self, namespace: str, name: str) -> list[OwnRequest]:
+        """Return the gate's requests for all pods that have had this name."""
+        return [entry.value for entry in self._requests.store.find("name", (namespace, name))]
+
     def progress(self, namespace: str, pod: PodReference) -> Progress:
-        """How far the eviction of ``pod`` is, as far as that is known."""
         if not self._is_served:
             return _UNSERVED
         entry = self._request(namespace, pod)
@@ -133,27 +124,12 @@ class View:
             return
 
 
-def is_believed(own: OwnRequest, now: datetime) -> bool:
-    """Whether the pod of that name is still taken for the one that ``own`` is about."""
-    return _called_within(_BELIEVED, own, now)
-
-
-def is_noted(own: OwnRequest, now: datetime) -> bool:
-    """Whether ``own`` tells of a call of a moment ago, so that this one need not be noted."""
-    share = crc32(own.pod.uid.encode()) / 2**32
-    return _called_within(_NOTED + share * _SPREAD, own, now)
-
-
 def _last_call(own: OwnRequest) -> float:
     return own.call_time.timestamp() if own.call_time is not None else 0.0
 
 
-def _called_within(span: timedelta, own: OwnRequest, now: datetime) -> bool:
-    return own.call_time is not None and abs(now - own.call_time) < span
-
-
 def _values(change: Change[Any]) -> Iterator[tuple[str, Any]]:
-    """The namespace and what is kept, the newer first."""
+    """Yield the namespace and the cached value, the new version first."""
     for entry in (change.new, change.old):
         if entry is not None:
             yield entry.key.namespace, entry.value

@@ -1,11 +1,10 @@
-"""What people read while a pod waits for its responders. Pure.
+"""The messages of the gate.
 
-kubectl prints it behind ``error when evicting pods/"db-0" -n "default" (will retry after 5s):
-admission webhook "gate.usher.dev" denied the request:``, again and again.
+kubectl prints them at each retry, after ``admission webhook "gate.usher.dev" denied the request:``.
 """
 
 from collections.abc import Iterator, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 
 from rules.api import EvictionResponder
@@ -16,16 +15,39 @@ from webhook.gate.decision import EvictionState, Found
 from webhook.gate.progress import Progress
 
 OPENING: Final = "Eviction triggered evacuation"
-"""By these words the descheduler knows that it should wait (``EvictionInBackgroundErrorText``,
-pkg/descheduler/evictions/evictions.go)."""
+"""Do not reword: the descheduler matches this text and counts the pod as being evicted
+(``EvictionInBackgroundErrorText``, pkg/descheduler/evictions/evictions.go). A call that cannot
+start the responders must not get it."""
 UNKNOWN: Final = "the API server is too busy to say whether the pod has responders"
-"""Why a pod waits of which nothing is known. Without :data:`OPENING`: nobody evacuates it yet."""
+OVERLOADED: Final = "Usher's webhook is overloaded and has not checked the pod for responders"
 _MAX_MESSAGE: Final = 256
-"""Characters of a responder's message; it may have 4000. Our own choice."""
+"""Characters shown of a responder's message, which may have 4000."""
+
+
+def hold_message(found: Found, progress: Progress, now: datetime) -> str:
+    """Return the message of a 429."""
+    if found.problem:
+        return found.problem
+    if progress.state is EvictionState.QUEUED and progress.own is not None:
+        return f"the eviction is queued: {progress.own.blocker}"
+    return waiting_for(progress.turn, found.responders, now)
+
+
+def paused(reason: str) -> str:
+    because = f": {cut(printable(reason), _MAX_MESSAGE)}" if reason else ""
+    return f"pods with responders are held until `usher resume`{because}"
+
+
+def lookup_failed(error: str) -> str:
+    return f"Usher's webhook cannot check the pod for responders: {error}"
+
+
+def replaced(pod: str) -> str:
+    return f'pods "{pod}" not found: the pod that this eviction was held for is gone'
 
 
 def waiting_for(turn: Turn | None, responders: Sequence[EvictionResponder], now: datetime) -> str:
-    """Who is waited for: the responder whose ``turn`` it is, else all of ``responders``."""
+    """Describe the active responder's turn, or list ``responders`` if none is active yet."""
     if turn is not None:
         return f"{OPENING}: waiting for {', '.join(_turn(turn, now))}{_message(turn)}"
     if not responders:
@@ -35,12 +57,12 @@ def waiting_for(turn: Turn | None, responders: Sequence[EvictionResponder], now:
 
 
 def held(responders: Sequence[str]) -> str:
-    """What is told of a pod, once, when it begins to wait."""
-    return f"Somebody evicts the pod, which waits for its responders: {', '.join(responders)}."
+    """Return the message of the EvictionHeld Event."""
+    return f"The eviction is held until the pod's responders finish: {', '.join(responders)}."
 
 
 def unheeded(pod: str, found: Found, progress: Progress, now: datetime) -> str:
-    """Why ``pod`` is evicted without its responders."""
+    """Return the warning for a pod that is admitted without its responders."""
     if found.problem:
         why = f"they can't be called: {found.problem}"
     elif progress.state is EvictionState.UNSERVED:
@@ -57,14 +79,16 @@ def _turn(turn: Turn, now: datetime) -> Iterator[str]:
     if turn.start_time is not None:
         yield f"whose turn began {format_duration(now - turn.start_time)} ago"
     if turn.expected_completion_time is not None:
-        left = turn.expected_completion_time - now
-        yield (
-            f"expected to end in {format_duration(left)}"
-            if left.total_seconds() > 0
-            else f"expected to end {format_duration(-left)} ago"
-        )
+        yield _expected_end(turn.expected_completion_time - now)
     elif turn.heartbeat_time is None and turn.silent_until is not None:
-        yield f"silent so far; passed over in {format_duration(turn.silent_until - now)}"
+        yield f"no heartbeat yet; times out in {format_duration(turn.silent_until - now)}"
+
+
+def _expected_end(left: timedelta) -> str:
+    if abs(left) < timedelta(seconds=1):
+        return "expected to end now"
+    span = format_duration(abs(left))
+    return f"expected to end in {span}" if left > timedelta() else f"expected to end {span} ago"
 
 
 def _message(turn: Turn) -> str:

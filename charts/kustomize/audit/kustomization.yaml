@@ -129,6 +129,13 @@ patches:
       verbs:
       - get
     - apiGroups:
+      - policy
+      resources:
+      - poddisruptionbudgets
+      verbs:
+      - list
+      - watch
+    - apiGroups:
       - usher.dev
       resources:
       - clusterresponderpolicies
@@ -172,6 +179,51 @@ patches:
       - get
       - patch
 - patch: |
+    apiVersion: rbac.authorization.k8s.io/v1
+    kind: Role
+    metadata:
+      name: usher
+      namespace: usher-system
+    rules:
+    - apiGroups:
+      - coordination.k8s.io
+      resources:
+      - leases
+      verbs:
+      - create
+    - apiGroups:
+      - coordination.k8s.io
+      resources:
+      - leases
+      resourceNames:
+      - usher-controller
+      verbs:
+      - get
+      - update
+    - apiGroups:
+      - ''
+      resources:
+      - configmaps
+      resourceNames:
+      - usher-controller-surge
+      verbs:
+      - get
+    - apiGroups:
+      - ''
+      resources:
+      - secrets
+      verbs:
+      - create
+    - apiGroups:
+      - ''
+      resources:
+      - secrets
+      resourceNames:
+      - usher-tls
+      verbs:
+      - get
+      - update
+- patch: |
     apiVersion: apps/v1
     kind: Deployment
     metadata:
@@ -204,7 +256,9 @@ patches:
             - --gate=warn
             - --gate-exclude-namespace=kube-system
             - --gate-exclude-namespace=usher-system
+            - --gate-slots
             - --health-port=8080
+            - --lease=usher-system/usher-controller
             - --mode=auto
             - --mutations=fill-target-uid
             - --mutations=trim-requesters

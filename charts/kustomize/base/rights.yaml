@@ -153,6 +153,13 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - usher.dev
   resources:
   - clusterresponderpolicies
@@ -401,6 +408,14 @@ metadata:
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.1.0
 rules:
+- apiGroups:
+  - coordination.k8s.io
+  resources:
+  - leases
+  resourceNames:
+  - usher-controller
+  verbs:
+  - get
 - apiGroups:
   - coordination.k8s.io
   resources:

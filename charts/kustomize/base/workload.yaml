@@ -202,7 +202,9 @@ spec:
         - --gate=hold
         - --gate-exclude-namespace=kube-system
         - --gate-exclude-namespace=usher-system
+        - --gate-slots
         - --health-port=8080
+        - --lease=usher-system/usher-controller
         - --mode=auto
         - --mutations=fill-target-uid
         - --mutations=trim-requesters

@@ -50,7 +50,9 @@ patches:
             - --gate=hold
             - --gate-exclude-namespace=kube-system
             - --gate-exclude-namespace=usher-system
+            - --gate-slots
             - --health-port=8080
+            - --lease=usher-system/usher-controller
             - --mode=native
             - --mutations=fill-target-uid
             - --mutations=trim-requesters

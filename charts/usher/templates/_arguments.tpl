@@ -41,6 +41,8 @@
   "health-port" $v.webhook.healthPort
   "mode" $v.mode
   "gate" (include "usher.gate" .)
+  "gate-slots" $v.controller.enabled
+  "lease" (printf "%s/%s-controller" .Release.Namespace (include "usher.fullname" .))
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "concurrency" $v.webhook.concurrency
   "drain-seconds" $v.webhook.drainSeconds

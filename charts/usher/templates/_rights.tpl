@@ -109,15 +109,16 @@
   resourceNames: ["system:controller:evictionrequest-controller"]
   verbs: [get]
 {{- end }}
-{{- if .Values.controller.gatePatience }}
-# Withdraws the requests of abandoned drains, sooner if the node was uncordoned.
+# Grants slots to the gate's requests by PDB and node, and withdraws those of abandoned drains.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequests]
   verbs: [patch]
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get]
-{{- end }}
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [list, watch]
 {{- $asks := and .Values.controller.nodeHealth.enabled (not .Values.controller.nodeHealth.dryRun) }}
 {{- if .Values.controller.nodeHealth.enabled }}
 - apiGroups: [""]
@@ -190,6 +191,13 @@
 {{- end -}}
 
 {{- define "usher.webhookNamespacedRules" -}}
+{{- if eq (include "usher.gate" .) "hold" }}
+# The gate holds pods with responders during `usher pause`.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [{{ include "usher.fullname" . }}-controller]
+  verbs: [get]
+{{- end }}
 {{- end -}}
 
 {{- define "usher.controllerNamespacedRules" -}}

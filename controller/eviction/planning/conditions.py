@@ -74,6 +74,8 @@ def overdue(longest: timedelta, asked: datetime | None = None) -> Outcome:
     return _failed(DEADLINE_EXCEEDED, f"{words}.")
 
 
+# Storage format: asked_deadline() parses this ending of the message back, also after an upgrade.
+# Do not reword it.
 _ASKED: Final = "the deadline of its requests"
 _read_asked = re.compile(rf"{_ASKED}, (\S+)\.$", re.ASCII).search
 

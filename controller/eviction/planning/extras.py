@@ -19,7 +19,7 @@ from controller.eviction.planning.target import Target
 from controller.eviction.planning.writes import EVICTIONS, Plan
 from rules.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
 from rules.relevance import has_ended, relevant_eviction
-from rules.requests import wants_eviction
+from rules.requests import GATE_REQUESTER, RETRY_WINDOW, wants_eviction
 from rules.states import FINAL_CONDITIONS, condition_of
 
 _OFF: Final = timedelta()
@@ -97,7 +97,9 @@ def _found(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras: Extr
     if sync == Sync.REQUEST and extras.request_ttl > _OFF:
         request = snapshot.eviction_request(key)
         if request and _is_over(request, snapshot, key.namespace):
-            return _expiry(_end(request.status.conditions), extras.request_ttl, now)
+            # The gate needs its request to keep a retry from hitting the pod's successor.
+            minimum = RETRY_WINDOW if request.spec.requester == GATE_REQUESTER else _OFF
+            return _expiry(_end(request.status.conditions), max(extras.request_ttl, minimum), now)
     if sync == Sync.METADATA and extras.orphan_ttl > _OFF:
         eviction = snapshot.eviction(key)
         if eviction and _is_orphan(eviction, snapshot, key.namespace):

@@ -10,7 +10,6 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from controller.eviction.planning import conditions
-from controller.evictor.planning import Answer, remembered
 from rules.api import (
     EVICTOR,
     ConditionStatus,
@@ -19,6 +18,7 @@ from rules.api import (
     EvictionStatus,
     ResponderState,
 )
+from rules.progress import Stage, classify
 from rules.states import EVICTION_INVALID, PROCESSED, is_final
 
 
@@ -60,7 +60,7 @@ class End(NamedTuple):
     """Since the Eviction was created."""
 
 
-class Turn(NamedTuple):
+class FinishedTurn(NamedTuple):
     """A responder's turn is over."""
 
     kind: Kind
@@ -101,7 +101,7 @@ _OUTCOMES: Final[dict[str, Outcome]] = {
 }
 
 
-def turns(before: EvictionStatus, after: EvictionStatus, now: datetime) -> Iterator[Turn]:
+def turns(before: EvictionStatus, after: EvictionStatus, now: datetime) -> Iterator[FinishedTurn]:
     """The turns that a write at ``now`` has ended."""
     states = {responder.name: responder.state for responder in before.target_responders}
     starts = {report.name: report.start_time for report in before.responders}
@@ -109,7 +109,7 @@ def turns(before: EvictionStatus, after: EvictionStatus, now: datetime) -> Itera
         was = states.get(responder.name)
         if was == ResponderState.ACTIVE and responder.state in PROCESSED:
             kind = Kind.EVICTOR if responder.name == EVICTOR else Kind.OTHER
-            yield Turn(kind, responder.state, _span(starts.get(responder.name), now))
+            yield FinishedTurn(kind, responder.state, _span(starts.get(responder.name), now))
 
 
 def _span(start: datetime | None, end: datetime | None) -> timedelta | None:
@@ -117,10 +117,14 @@ def _span(start: datetime | None, end: datetime | None) -> timedelta | None:
     return max(end - start, timedelta()) if start and end else None
 
 
+_WAITING: Final = {
+    Stage.RESPONDING: Waiting.RESPONDER,
+    Stage.EVICTING: Waiting.EVICTOR,
+    Stage.DEFERRED: Waiting.EVICTOR,
+    Stage.BLOCKED: Waiting.REFUSED,
+}
+
+
 def waiting(eviction: Eviction) -> Waiting:
-    """What ``eviction``, which has not ended, waits for."""
-    states = {responder.name: responder.state for responder in eviction.status.target_responders}
-    if states.get(EVICTOR) == ResponderState.ACTIVE:
-        is_refused = remembered(eviction).answer is Answer.REFUSED
-        return Waiting.REFUSED if is_refused else Waiting.EVICTOR
-    return Waiting.RESPONDER if ResponderState.ACTIVE in states.values() else Waiting.START
+    """Return the metric label for what an unfinished Eviction waits for."""
+    return _WAITING.get(classify(eviction).stage, Waiting.START)

@@ -12,7 +12,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules.api import ResponderState, ResponderStatus, TargetResponder
+from rules.api import EVICTOR, Eviction, ResponderState, ResponderStatus, TargetResponder
+from rules.relevance import has_ended
 from rules.states import HEARTBEAT_DEADLINE, PROCESSED, heard_from
 
 UNCOUNTED_PAUSE: Final = timedelta(minutes=1)
@@ -138,6 +139,18 @@ def called_off(
     if any(report.name == name and report.completion_time is not None for report in reports):
         state = ResponderState.COMPLETED
     return _moved(responders, active, state)
+
+
+def evictor_turn(eviction: Eviction | None) -> ResponderStatus | None:
+    """The evictor's entry, if it is Active and has work left."""
+    if eviction is None or has_ended(eviction) or eviction.status.observed_generation is None:
+        return None
+    states = {r.name: r.state for r in eviction.status.target_responders}
+    if states.get(EVICTOR) != ResponderState.ACTIVE:
+        return None
+    entries = (report for report in eviction.status.responders if report.name == EVICTOR)
+    stored = next(entries, None)
+    return stored if stored and stored.completion_time is None and stored.start_time else None
 
 
 def _first(responders: Sequence[TargetResponder], state: ResponderState) -> int | None:

@@ -27,7 +27,7 @@ from rules.relevance import (
     new_eviction_name,
     relevant_eviction,
 )
-from rules.requests import wants_eviction
+from rules.requests import blocker_of, is_queued, wants_eviction
 from rules.states import EVICTION_INVALID, condition_of, is_true
 from rules.times import ZERO
 
@@ -52,7 +52,23 @@ def plan_request(key: Key, snapshot: Snapshot, now: datetime) -> Plan:
     refusal = _refusal(target, evictions, now)
     if refusal is not None:
         return _report(key, request, conditions.invalid(refusal), now)
-    relevant = relevant_eviction(evictions)
+    if is_queued(request) and not target.is_evicted:
+        return _report_queued(key, request, now)
+    return _follow_eviction(key, request, pod, snapshot, now)
+
+
+def _report_queued(key: Key, request: EvictionRequest, now: datetime) -> Plan:
+    """Show why a gate request has no slot. An earlier write would conflict with the grant."""
+    if not (blocker := blocker_of(request)):
+        return Plan()
+    return _report(key, request, conditions.awaiting(f"Queued: {blocker}."), now)
+
+
+def _follow_eviction(
+    key: Key, request: EvictionRequest, pod: PodReference, snapshot: Snapshot, now: datetime
+) -> Plan:
+    """Copy the conditions of the pod's Eviction, and create a new Eviction if one is needed."""
+    relevant = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
     outcome = conditions.copied(relevant.status.conditions if relevant else ())
     plan = _report(key, request, outcome, now)
     requests = snapshot.requests_of(key.namespace, pod)

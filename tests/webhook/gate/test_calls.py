@@ -10,17 +10,27 @@ import pytest
 
 from cluster.facts import NEIGHBOURS
 from cluster.failures import Busy, Denied, Unreachable
-from cluster.resources import EVICTION_REQUESTS, EVICTIONS, NODES
+from cluster.key import Key
+from cluster.resources import EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
 from rules.api import EVICTOR, EvictionRequest, PodReference
 from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate
+from rules.facts import EVICT_ONLY_ANNOTATION
 from rules.request import Operation, Request
+from rules.requests import (
+    BACKGROUND_ANNOTATION,
+    BLOCKER_ANNOTATION,
+    DELETE_OPTIONS_ANNOTATION,
+    OFFER_ANNOTATION,
+    QUEUED_ANNOTATION,
+)
 from tests.patience import PATIENCE
 from tests.webhook.gate.world import FAILOVER, World, call, ended, gated, under_way
 from tests.webhook.reviews import NOW, POD_UID, Json, metadata, review
 from tests.webhook.running import Answer, Running, eventually
+from webhook.gate.calls import request_document
 from webhook.gate.decision import GateMode
-from webhook.gate.requests import AT_ONCE, request_document
+from webhook.gate.requests import AT_ONCE
 from webhook.gate.words import OPENING
 
 OTHER_UID = "11111111-7064-51e5-0c98-57dd86b50043"
@@ -52,6 +62,18 @@ def told(answer: Answer) -> str:
     return str(status["message"])
 
 
+def denial(answer: Answer, code: int = 429) -> str:
+    """The message of a denial that the descheduler must not count as an eviction in progress."""
+    status = answer.response["status"]
+    assert (answer.response["allowed"], status["code"]) == (False, code)
+    assert OPENING not in status["message"]
+    return str(status["message"])
+
+
+def annotations(world: World) -> Json:
+    return world.requests()[0]["metadata"]["annotations"]
+
+
 def calls(site: Running, answer: str, reason: str) -> float:
     return site.metric("usher_webhook_gate_calls_total", answer=answer, reason=reason)
 
@@ -60,6 +82,8 @@ def begin(world: World, site: Running) -> None:
     """Call for a pod with two responders, and let the first one begin."""
     world.put_pod(FAILOVER, MESH)
     assert told(call(site))
+    eventually(world.requests)
+    world.grant()
     world.put(EVICTIONS, under_way())
     eventually(lambda: "failing over" in told(call(site)))
     world.asked.clear()
@@ -130,11 +154,13 @@ def test_the_first_call_asks_for_the_eviction(world: World, site: Running) -> No
         "usher.dev/last-caller": "jane",
         "usher.dev/last-call-time": "2026-07-01T12:00:00Z",
         "usher.dev/cordoned-node": "node-0",
+        "usher.dev/queued-time": "2026-07-01T12:00:00Z",
+        "usher.dev/caller-81f8f6dde88365f3": "2026-07-01T12:00:00Z",
     }
     assert request["spec"] == {
         "target": {"pod": {"name": "web-0", "uid": POD_UID}},
         "requester": "gate.usher.dev/eviction",
-        "intent": "Eviction",
+        "intent": "Withdrawn",
     }
     eventually(lambda: world.writes()[1:] == ["create events EvictionHeld"])
     assert site.metric("usher_webhook_gate_held_pods") == 1
@@ -182,11 +208,11 @@ def test_it_is_noted_that_calls_go_on(
     for _ in range(3):
         assert told(call(site))
     eventually(world.writes)
-    assert world.writes() == [f"apply evictionrequests/gate-{POD_UID}"]
+    assert world.writes() == [f"merge evictionrequests/gate-{POD_UID}"]
     assert world.asked.count("get pods/web-0") == 1
     (request,) = world.requests()
     assert request["metadata"]["annotations"]["usher.dev/last-call-time"] == "2026-07-01T12:00:46Z"
-    assert request["metadata"]["generation"] == 1
+    assert request["metadata"]["generation"] == 2
 
 
 def test_who_waits_goes_on_waiting_while_the_cluster_is_silent(
@@ -200,7 +226,7 @@ def test_who_waits_goes_on_waiting_while_the_cluster_is_silent(
         assert told(call(site))
     world.time.moment = NOW + timedelta(seconds=75)  # who knows whether it is still that pod
     assert told(call(site))
-    assert call(site, pod="web-1").status == 500
+    assert "connection refused" in denial(call(site, pod="web-1"))
 
 
 def test_who_waits_goes_on_waiting_while_the_cluster_is_too_busy(
@@ -249,7 +275,8 @@ def test_who_was_withdrawn_is_asked_for_anew(world: World, site: Running) -> Non
     withdrawn["metadata"]["generation"] = 2
     world.put(EVICTION_REQUESTS, withdrawn)
     world.put(EVICTIONS, ended("CanceledDueToNoRequesters"))
-    eventually(lambda: told(call(site)) and world.requests()[0]["spec"]["intent"] == "Eviction")
+    eventually(lambda: told(call(site)) and QUEUED_ANNOTATION in annotations(world))
+    world.grant()
     assert world.requests()[0]["metadata"]["generation"] == 3
     # That it was canceled is still to be read there for a moment; it is no reason to let go.
     end(world, "CanceledDueToNoRequesters")
@@ -345,12 +372,12 @@ def test_a_gate_that_is_off_looks_at_nothing(world: World, tmp_path: Path) -> No
     assert world.asked == []
 
 
-def test_who_can_not_ask_fails(world: World, site: Running, log: Any) -> None:
-    """And failurePolicy decides."""
+def test_failed_write_holds_the_pod(world: World, site: Running, log: Any) -> None:
     world.put_pod(FAILOVER)
     world.failure = Denied("no", "patch evictionrequests")
-    assert call(site).status == 500
-    assert site.metric("usher_webhook_errors_total", code="500") == 1
+    assert "patch evictionrequests" in denial(call(site))
+    assert calls(site, "hold", "write-failed") == 1
+    eventually(lambda: world.writes() == ["create events EvictionGateError"])
     assert "patch evictionrequests" in log.getvalue()
 
 
@@ -373,17 +400,17 @@ def test_who_is_throttled_for_long_waits(
     monkeypatch.setattr("webhook.gate.requests.PATIENCE_SECONDS", 0.1)
     world.put_pod(FAILOVER)
     world.failure = Busy("too many requests")
-    eventually(lambda: FAILOVER in told(call(site)) and "too many requests" in log.getvalue())
+    eventually(lambda: "too many requests" in call(site).response["status"]["message"])
+    assert "too many requests" in log.getvalue()
 
 
-def test_a_cluster_that_has_answered_nobody_for_long_is_not_busy(
+def test_pod_stays_held_when_api_server_is_unreachable_for_long(
     world: World, site: Running
 ) -> None:
-    """It is out of reach, and failurePolicy decides."""
     world.put_pod(FAILOVER)
     world.is_stuck = True
     world.silent_seconds = 11
-    assert call(site).status == 500
+    assert "too busy" in denial(call(site))
 
 
 def test_a_slow_cluster_lets_nobody_pass(
@@ -396,7 +423,7 @@ def test_a_slow_cluster_lets_nobody_pass(
         assert FAILOVER in told(call(site))
     world.is_slow = False
     eventually(world.requests)
-    assert len([each for each in world.asked if each.startswith("apply")]) == 1
+    assert len([each for each in world.asked if each.startswith("create evictionr")]) == 1
 
 
 def test_no_call_waits_for_the_writes_of_others(
@@ -436,7 +463,7 @@ def test_who_is_cut_off_for_long_fails(
     world.put_pod(FAILOVER)
     world.failure = Unreachable("connection reset by peer")
     assert told(call(site))
-    eventually(lambda: call(site).status == 500)
+    eventually(lambda: "connection reset" in call(site).response["status"]["message"])
 
 
 def test_what_is_no_eviction_is_refused(site: Running) -> None:
@@ -444,3 +471,111 @@ def test_what_is_no_eviction_is_refused(site: Running) -> None:
         "CREATE", {"metadata": metadata(), "deleteOptions": []}, kind=("policy", "v1", "Eviction")
     )
     assert site.call(asked, target="/gate").status == 400
+
+
+# --- slots, successors, pause, overload ---------------------------------------------------------
+
+
+def test_pending_pod_is_admitted(world: World, site: Running) -> None:
+    world.put_pod(FAILOVER, status={"phase": "Pending"})
+    assert not told(call(site))
+    assert world.writes() == []
+    world.put_pod(FAILOVER)
+    assert told(call(site)), "the cached phase must not admit a running pod"
+
+
+def test_blocked_call_names_the_cause_and_a_retry_claims_the_offer(world, site) -> None:
+    world.put_pod(FAILOVER)
+    assert told(call(site))
+    world.patch_request({BLOCKER_ANNOTATION: "pod web-1 is first"})
+    eventually(lambda: call(site).response["auditAnnotations"]["reason"] == "queued")
+    assert denial(call(site)) == "the eviction is queued: pod web-1 is first"
+    world.patch_request({OFFER_ANNOTATION: "2026-07-01T12:00:00Z"})
+    eventually(lambda: OPENING in call(site).response["status"]["message"])
+    assert annotations(world).keys().isdisjoint({BLOCKER_ANNOTATION, OFFER_ANNOTATION})
+    assert world.requests()[0]["spec"]["intent"] == "Withdrawn"
+
+
+def test_without_slots_the_webhook_activates_the_request(world: World, tmp_path: Path) -> None:
+    world.put_pod(FAILOVER)
+    with gated(tmp_path, world, gate_slots=False) as site:
+        assert told(call(site))
+        assert world.requests()[0]["spec"]["intent"] == "Eviction"
+        world.patch_request({}, intent="Withdrawn")
+        eventually(lambda: told(call(site)) and world.requests()[0]["spec"]["intent"] == "Eviction")
+    assert QUEUED_ANNOTATION not in annotations(world)
+
+
+@pytest.mark.parametrize("is_descheduler", [True, False])
+@pytest.mark.parametrize("is_annotated", [True, False])
+def test_background_protocol_needs_both_caller_and_pod(world, site, is_descheduler, is_annotated):
+    declared = {"usher.dev/eviction-responders": json.dumps([{"name": FAILOVER, "priority": 5000}])}
+    marks = {EVICT_ONLY_ANNOTATION: ""} if is_annotated else {}
+    world.put_pod(metadata={"annotations": declared | marks})
+    by = {"requested-by": "sigs.k8s.io/descheduler"} if is_descheduler else {}
+    assert told(call(site, {"gracePeriodSeconds": 0}, annotations=by))
+    stored = [annotations(world).get(n) for n in (BACKGROUND_ANNOTATION, DELETE_OPTIONS_ANNOTATION)]
+    is_background = is_descheduler and is_annotated
+    assert stored == (["true", '{"gracePeriodSeconds":0}'] if is_background else [None, None])
+
+
+def replace_pod(world: World, site: Running, *responders: str, **changes: Any) -> None:
+    """Replace a pod whose responders have finished, while no controller ends its Eviction."""
+    begin(world, site)
+    assert told(call(site, userInfo={"username": "kured"}))
+    world.put(EVICTIONS, under_way(EVICTOR))
+    eventually(lambda: not told(call(site)))
+    world.put_pod(*responders, metadata={"uid": OTHER_UID}, **changes)
+
+
+@pytest.mark.parametrize("responders", [(), (FAILOVER,)])
+@pytest.mark.parametrize("changes", [{}, {"spec": {}, "status": {"phase": "Pending"}}])
+def test_retry_for_a_replaced_pod_gets_404_on_any_replica(
+    world, site, tmp_path, responders, changes
+):
+    replace_pod(world, site, *responders, **changes)
+    (tmp_path / "other").mkdir()
+    with gated(tmp_path / "other", world) as other:
+        for replica in (site, other):
+            for user in ("jane", "kured"):
+                assert "not found" in denial(call(replica, userInfo={"username": user}), 404)
+    assert len(world.requests()) == 1
+
+
+@pytest.mark.parametrize("case", ["other user", "by UID", "much later", "cordoned", "tainted"])
+def test_call_that_means_the_successor_is_held(world: World, site: Running, case: str) -> None:
+    replace_pod(world, site, FAILOVER)
+    taints = [{"key": "ToBeDeletedByClusterAutoscaler"}] if case == "tainted" else []
+    spec = {"unschedulable": case == "cordoned", "taints": taints}
+    world.put(NODES, {"metadata": {"name": "node-0"}, "spec": spec})
+    world.time.moment += timedelta(minutes=2 if case == "much later" else 0)
+    options = {"preconditions": {"uid": OTHER_UID}} if case == "by UID" else None
+    assert told(
+        call(site, options, userInfo={"username": "joe" if case == "other user" else "jane"})
+    )
+    assert len(world.requests()) == 2
+
+
+def test_pause_holds_a_pod_whose_responders_have_finished(world: World, tmp_path: Path) -> None:
+    lease = {"namespace": "usher-system", "name": "usher-controller"}
+    with gated(tmp_path, world, leases=(Key("elsewhere", "x"), Key(**lease))) as site:
+        begin(world, site)
+        world.put(EVICTIONS, under_way(EVICTOR))
+        eventually(lambda: not told(call(site)))
+        world.put(LEASES, {"metadata": lease | {"annotations": {"usher.dev/paused": "incident"}}})
+        assert denial(call(site)).endswith("`usher resume`: incident")
+        world.put_pod(metadata={"name": "plain", "uid": OTHER_UID})
+        assert not told(call(site, pod="plain"))
+        world.put(LEASES, {"metadata": dict(lease)})
+        assert not told(call(site))
+
+
+@pytest.mark.parametrize("dry_run", [False, True])
+def test_overload_holds_the_pod(world: World, tmp_path: Path, dry_run) -> None:
+    world.put_pod(FAILOVER)
+    with gated(tmp_path, world, concurrency=0) as site:
+        assert "overloaded" in denial(call(site, dryRun=dry_run))
+        assert calls(site, "hold", "overloaded") == 1
+        eventually(
+            lambda: world.writes() == ([] if dry_run else ["create events EvictionGateError"])
+        )

@@ -22,14 +22,20 @@ from webhook.gate.decision import (
     look_at,
 )
 
-WAITING = {EvictionState.UNASKED, EvictionState.REQUESTED, EvictionState.RESPONDING}
+WAITING = {
+    EvictionState.QUEUED,
+    EvictionState.UNASKED,
+    EvictionState.REQUESTED,
+    EvictionState.RESPONDING,
+}
+STALLED = {PodState.UNKNOWN, PodState.PAUSED, PodState.OVERLOADED, PodState.UNRECORDED}
 HOPELESS = {EvictionState.INVALID, EvictionState.UNSERVED}
 CELLS = list(product(PodState, EvictionState, Caller, GateMode))
 
 
 def waiting(mode: GateMode) -> set[tuple[PodState, EvictionState, Caller, GateMode]]:
     """Those that wait for responders, or because nobody can say whether they have any."""
-    pods = {*product([PodState.GUARDED], WAITING), *product([PodState.UNKNOWN], EvictionState)}
+    pods = {*product([PodState.GUARDED], WAITING), *product(STALLED, EvictionState)}
     return {(pod, eviction, Caller.ANYBODY, mode) for pod, eviction in pods}
 
 
@@ -43,7 +49,16 @@ def test_a_warning_says_that_responders_are_passed_by() -> None:
     listened = [Caller.ANYBODY, Caller.BREAK_GLASS], [GateMode.HOLD, GateMode.WARN]
     hopeless = set(product([PodState.GUARDED], HOPELESS, *listened))
     unreadable = set(product([PodState.UNREADABLE], EvictionState, *listened))
-    assert warned == hopeless | unreadable | waiting(GateMode.WARN)
+    assert warned == hopeless | unreadable | waiting(GateMode.WARN) | replaced(GateMode.WARN)
+
+
+def replaced(mode: GateMode) -> set:
+    return set(product([PodState.REPLACED], EvictionState, [Caller.ANYBODY], [mode]))
+
+
+def test_only_a_retry_for_a_replaced_pod_gets_404() -> None:
+    not_found = {cell for cell in CELLS if decide(*cell).answer is Answer.NOT_FOUND}
+    assert not_found == replaced(GateMode.HOLD)
 
 
 def test_the_reason_is_one_of_the_four() -> None:

@@ -82,11 +82,12 @@ TURN = Turn("db.acme.io/failover", 1, 2, start_time=NOW - timedelta(seconds=130)
         ({"expected_completion_time": NOW - timedelta(minutes=4)}, "ago, expected to end 4m ago"),
         (
             {"silent_until": NOW + timedelta(minutes=17)},
-            "ago, silent so far; passed over in 17m",
+            "ago, no heartbeat yet; times out in 17m",
         ),
         ({"silent_until": NOW + timedelta(minutes=17), "heartbeat_time": NOW}, "2m10s ago"),
         ({"message": "moving\n\x1b[31mon"}, r"2m10s ago: moving\x0a\x1b[31mon"),
         ({"message": "x" * 4000}, "xx…"),
+        ({"expected_completion_time": NOW}, "expected to end now"),
         ({"start_time": None}, "(1 of 2)"),
     ],
 )

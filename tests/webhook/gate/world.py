@@ -1,6 +1,7 @@
 """A cluster in memory, as far as the gate looks at one, and calls of ``pods/eviction``."""
 
 import asyncio
+import copy
 import json
 from collections.abc import AsyncGenerator, Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -11,18 +12,31 @@ from typing import Any, Final
 from msgspec import Raw
 
 from cluster.client import Page, WatchEvent
-from cluster.failures import ClusterFailure, Denied, Missing, Unreachable
+from cluster.failures import ClusterFailure, Conflict, Denied, Missing, Unreachable
 from cluster.key import Key
 from cluster.questions import ClusterFacts
 from cluster.resources import EVICTION_REQUESTS, PODS, Resource
 from rules.api import RESPONDERS_ANNOTATION
-from rules.requests import GATE_LABEL
+from rules.requests import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.webhook.reviews import NOW, POD_UID, Json, eviction, review
 from tests.webhook.running import Answer, Running, running
 from webhook.gate.decision import GateMode
 
 FAILOVER: Final = "db.acme.io/failover"
 _EVICTION: Final = ("policy", "v1", "Eviction")
+
+
+def merged(stored: Json, patch: Mapping[str, Any]) -> Json:
+    """Apply a JSON merge patch to a copy. A changed spec raises the generation."""
+    result = copy.deepcopy(stored)
+    for name, value in patch.items():
+        if value is None:
+            result.pop(name, None)
+        else:
+            result[name] = merged(result.get(name, {}), value) if isinstance(value, dict) else value
+    if result.get("spec") != stored.get("spec"):
+        result["metadata"]["generation"] += 1
+    return result
 
 
 class Time:
@@ -97,6 +111,15 @@ class World:
         """All EvictionRequests."""
         return [doc for (name, _), doc in self._objects.items() if name == "evictionrequests"]
 
+    def patch_request(self, annotations: Json, **spec: str) -> None:
+        """Change the only request, as the controller would."""
+        (request,) = self.requests()
+        patch = {"metadata": {"annotations": annotations}, "spec": spec}
+        self.put(EVICTION_REQUESTS, merged(request, patch))
+
+    def grant(self) -> None:
+        self.patch_request(dict.fromkeys(QUEUE_ANNOTATIONS), intent="Eviction")
+
     def writes(self) -> list[str]:
         """What was written."""
         return [each for each in self.asked if not each.startswith(("get ", "list "))]
@@ -116,25 +139,30 @@ class World:
         except KeyError:
             raise Missing("not found") from None
 
-    async def apply(
-        self, resource: Resource, key: Key, document: Mapping[str, Any], *, manager: str
-    ) -> bytes:
-        assert manager == "usher-gate"
+    async def merge(self, resource: Resource, key: Key, patch: Mapping[str, Any]) -> Json:
+        await self._before_write()
+        self.asked.append(f"merge {resource.name}/{key.name}")
+        self.put(resource, merged(self._objects[resource.name, key], patch))
+        return self._objects[resource.name, key]
+
+    async def create(self, resource: Resource, namespace: str, document: Json) -> Json:
+        if resource is not EVICTION_REQUESTS:
+            self.asked.append(f"create {resource.name} {document['reason']}")
+            return document
+        await self._before_write()
+        name = document["metadata"]["name"]
+        if (resource.name, Key(namespace, name)) in self._objects:
+            raise Conflict("already exists")
+        self.asked.append(f"create {resource.name}/{name}")
+        created = merged(document, {"metadata": {"uid": f"uid-{name}", "generation": 1}})
+        self.put(resource, created)
+        return created
+
+    async def _before_write(self) -> None:
         while self.is_slow:  # noqa: ASYNC110 - another thread sets it
             await asyncio.sleep(0.01)
         if self.failure is not None:
             raise self.failure
-        self.asked.append(f"apply {resource.name}/{key.name}")
-        known = self._objects.get((resource.name, key), {"metadata": {"generation": 0}})
-        generation = known["metadata"]["generation"] + (known.get("spec") != document["spec"])
-        applied = known | json.loads(json.dumps(document))
-        applied["metadata"] |= {"uid": f"uid-{key.name}", "generation": generation}
-        self.put(resource, applied)
-        return json.dumps(applied).encode()
-
-    async def create(self, resource: Resource, _: str, document: Json) -> Json:
-        self.asked.append(f"create {resource.name} {document['reason']}")
-        return document
 
     async def encoded_pages(
         self, resource: Resource, namespace: str = "", selector: str = "", **options: Any
@@ -179,12 +207,18 @@ def gated(
         yield site
 
 
-def call(site: Running, options: Json | None = None, pod: str = "web-0", **changes: Any) -> Answer:
+def call(
+    site: Running,
+    options: Json | None = None,
+    pod: str = "web-0",
+    annotations: Json | None = None,
+    **changes: Any,
+) -> Answer:
     """Call for the eviction of ``pod``; ``options`` are deleteOptions."""
     document = {
         "apiVersion": "policy/v1",
         "kind": "Eviction",
-        "metadata": {"name": pod, "namespace": "default"},
+        "metadata": {"name": pod, "namespace": "default", "annotations": annotations or {}},
     }
     if options is not None:
         document["deleteOptions"] = options

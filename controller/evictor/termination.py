@@ -1,0 +1,31 @@
+"""Find out why a deleted pod still exists after its grace period."""
+
+from cluster.client import Cluster
+from cluster.failures import ClusterFailure, Missing
+from cluster.key import Key
+from cluster.resources import NODES, PODS
+
+
+async def termination_cause(cluster: Cluster, key: Key) -> str:
+    """Return the cause as a message, or "" if the pod is gone or the API server does not answer."""
+    try:
+        pod = await cluster.get(PODS, key, is_cache_enough=True)
+        node = pod["spec"].get("nodeName", "")
+        causes = await _node_problems(cluster, node) if node else []
+    except ClusterFailure:
+        return ""  # the evictor's heartbeat must not depend on this diagnosis
+    if finalizers := pod["metadata"].get("finalizers"):
+        causes.append(f"it has the finalizer {', '.join(finalizers)}")
+    return "; ".join(causes) or f"the kubelet of node {node} has not confirmed that it stopped"
+
+
+async def _node_problems(cluster: Cluster, name: str) -> list[str]:
+    try:
+        node = await cluster.get(NODES, Key("", name), is_cache_enough=True)
+    except Missing:
+        return [f"node {name} no longer exists"]
+    return [
+        f"node {name} is {'not ready' if condition['status'] == 'False' else 'unreachable'}"
+        for condition in node.get("status", {}).get("conditions", ())
+        if condition["type"] == "Ready" and condition["status"] != "True"
+    ]

@@ -1,0 +1,41 @@
+"""Read whether nodes are being drained. A watch would cache every node for the sake of a few."""
+
+import asyncio
+from time import monotonic
+from typing import Final
+
+from cachetools import TTLCache
+
+from cluster.client import Cluster
+from cluster.failures import Missing
+from cluster.key import Key
+from cluster.resources import NODES
+from rules.node_drain import NodeDrain, drain_of
+
+_CACHE_SECONDS: Final = 2.0
+_MAX_NODES: Final = 1024
+
+
+class NodeDrains:
+    """Reads a drained node once for all of its pods.
+
+    Other nodes are not cached: a stale "not drained" would withdraw a drain that has just begun.
+    """
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._drained: TTLCache[str, NodeDrain] = TTLCache(_MAX_NODES, _CACHE_SECONDS, monotonic)
+        self._lock = asyncio.Lock()
+
+    async def get(self, name: str) -> NodeDrain:
+        """Return the node's state; a deleted node counts as cordoned. Raises ClusterFailure."""
+        async with self._lock:
+            if (drain := self._drained.get(name)) is not None:
+                return drain
+            try:
+                drain = drain_of(await self._cluster.get(NODES, Key("", name)))
+            except Missing:
+                drain = NodeDrain.CORDONED
+            if drain is not NodeDrain.NONE:
+                self._drained[name] = drain
+            return drain

@@ -1,0 +1,89 @@
+"""Build the input of the slot planner from the controller's caches."""
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+from typing import Final
+
+from msgspec.structs import replace
+
+from cluster.key import Key
+from cluster.store import Change, Entry
+from controller.eviction.budgets import budgets_in, guarded_pod
+from controller.eviction.planning.target import Target
+from controller.eviction.view import KnownPod, View, pod_of
+from rules.api import EVICTOR, EvictionRequest, PodReference
+from rules.budgets import DisruptionBudget, GuardedPod, covers
+from rules.slots import SlotPod
+
+_RECREATION_TIME: Final = timedelta(seconds=15)
+"""How long a PDB that has lost a pod still expects it."""
+_STUCK_TIME: Final = timedelta(seconds=30)
+"""A pod that is still terminating this long after its grace period gives up its slot."""
+
+
+def target_of(view: View, request: EvictionRequest) -> Entry[KnownPod] | None:
+    """Return the cached pod that a request is for, never a successor of the same name."""
+    target = request.spec.target.pod or PodReference()
+    entry = view.pods.get(Key(request.metadata.namespace, target.name))
+    return entry if entry is not None and entry.uid == target.uid else None
+
+
+def slot_pod(entry: Entry[KnownPod], now: datetime, *, is_node_draining: bool = False) -> SlotPod:
+    pod = pod_of(entry.value.kept)
+    target = Target(PodReference(name=entry.key.name, uid=entry.uid), pod)
+    responders = tuple(each.name for each in target.responders if each.name != EVICTOR)
+    if now - (pod.metadata.deletion_timestamp or now) >= _STUCK_TIME:
+        responders = ()  # a finalizer or a dead node must not block the rest of the workload
+    workload = entry.value.health.workload
+    return SlotPod(entry.key.name, guarded_pod(entry), responders, workload, is_node_draining)
+
+
+class BudgetRecount:
+    """Corrects the status of PDBs, which lags behind their pods. It only ever lowers a budget."""
+
+    def __init__(self, view: View) -> None:
+        self._view = view
+        self._shrunk: dict[Key, tuple[datetime, int]] = {}
+        """When a PDB's ``expectedPods`` last dropped, and its value before that."""
+
+    def budget_changed(self, change: Change[DisruptionBudget], now: datetime) -> None:
+        """Remember that a PDB has lost a pod.
+
+        With an absolute ``minAvailable``, a PDB expects only the pods that exist. Until a deleted
+        pod is recreated, it would look like one that allows 0 with all pods healthy.
+        """
+        old, new = change
+        if old and not new:
+            self._shrunk.pop(old.key, None)
+        elif old and new and new.value.status.expected_pods < old.value.status.expected_pods:
+            self._shrunk[old.key] = now, old.value.status.expected_pods
+
+    def covering(
+        self, namespace: str, pods: Sequence[GuardedPod], now: datetime
+    ) -> list[DisruptionBudget] | None:
+        """Return the PDBs that select any of ``pods``, or None before the first list of PDBs."""
+        if self._view.budgets.seen < 0:
+            return None
+        budgets = budgets_in(self._view, namespace)
+        budgets = [each for each in budgets if any(covers(each, pod) for pod in pods)]
+        if not budgets:
+            return []
+        known = (guarded_pod(each) for each in self._view.pods if each.key.namespace == namespace)
+        healthy = [pod for pod in known if pod.is_ready and not pod.is_deleted]
+        return [self._recount(budget, healthy, now) for budget in budgets]
+
+    def _recount(
+        self, budget: DisruptionBudget, healthy: Iterable[GuardedPod], now: datetime
+    ) -> DisruptionBudget:
+        status, key = budget.status, Key(budget.metadata.namespace, budget.metadata.name)
+        count = min(status.current_healthy, sum(covers(budget, pod) for pod in healthy))
+        since, before = self._shrunk.get(key, (now, 0))
+        status = replace(
+            status,
+            current_healthy=count,
+            disruptions_allowed=min(status.disruptions_allowed, count - status.desired_healthy),
+            expected_pods=max(
+                status.expected_pods, before if now - since < _RECREATION_TIME else 0
+            ),
+        )
+        return replace(budget, status=status)

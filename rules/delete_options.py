@@ -1,0 +1,41 @@
+"""The ``deleteOptions`` of an eviction, and how an EvictionRequest stores them."""
+
+from collections.abc import Iterable
+from contextlib import suppress
+
+import msgspec
+
+from rules.api import ApiType, EvictionRequest, Int64
+from rules.decode import DecodeError, read
+from rules.requests import DELETE_OPTIONS_ANNOTATION, wants_evictor
+
+
+class Preconditions(ApiType):
+    """``metav1.Preconditions``."""
+
+    uid: str = ""
+    resource_version: str = ""
+
+
+class DeleteOptions(ApiType):
+    """``metav1.DeleteOptions``."""
+
+    dry_run: tuple[str, ...] = ()
+    grace_period_seconds: Int64 | None = None
+    orphan_dependents: bool | None = None
+    preconditions: Preconditions = Preconditions()
+    propagation_policy: str = ""
+
+
+def encode_options(options: DeleteOptions) -> str:
+    """Return the value of :data:`rules.requests.DELETE_OPTIONS_ANNOTATION`."""
+    return msgspec.json.encode(options).decode()
+
+
+def requested_options(requests: Iterable[EvictionRequest]) -> DeleteOptions:
+    """Return the options of the first request that the evictor acts for and that has valid ones."""
+    for request in filter(wants_evictor, requests):
+        if text := request.metadata.annotations.get(DELETE_OPTIONS_ANNOTATION):
+            with suppress(DecodeError):
+                return msgspec.structs.replace(read(DeleteOptions, text.encode()), dry_run=())
+    return DeleteOptions()

@@ -1,0 +1,160 @@
+"""Record held ``pods/eviction`` calls in the gate's EvictionRequest, and read them back.
+
+The request is the only state that webhook replicas share.
+"""
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import Any, Final, NamedTuple
+from zlib import crc32
+
+from rules.api import API_VERSION, Intent, PodReference
+from rules.delete_options import DeleteOptions, encode_options
+from rules.requests import (
+    AUTOSCALER_ANNOTATION,
+    BACKGROUND_ANNOTATION,
+    BLOCKER_ANNOTATION,
+    CALL_TIME_ANNOTATION,
+    CALLER_ANNOTATION,
+    CORDONED_NODE_ANNOTATION,
+    DELETE_OPTIONS_ANNOTATION,
+    GATE_LABEL,
+    GATE_REQUESTER,
+    OFFER_ANNOTATION,
+    QUEUE_ANNOTATIONS,
+    QUEUED_ANNOTATION,
+    RETRY_WINDOW,
+)
+from rules.texts import cut
+from rules.times import format_time
+from webhook.gate.progress import OwnRequest, caller_annotation
+
+_RECORD_INTERVAL: Final = timedelta(seconds=30)
+_RECORD_JITTER: Final = timedelta(seconds=15)
+"""Spreads the writes for the pods of a node, whose retries all arrive together."""
+_FIRST_RETRY: Final = timedelta(seconds=4)
+"""A blocked caller's first retry is recorded this early: only a retry can free an idle slot."""
+_NAME_TRUSTED: Final = timedelta(seconds=60)
+"""How long after a recorded call the gate holds retries without looking up the pod again."""
+_MAX_CALLER: Final = 1024
+"""Characters of a user name. All annotations of an object together are limited to 256 KiB."""
+
+
+class HeldCall(NamedTuple):
+    """A call to record."""
+
+    user: str
+    time: datetime
+    background: DeleteOptions | None = None
+    """The call's options, if it uses the descheduler's background protocol."""
+
+
+def request_document(
+    namespace: str, pod: PodReference, caller: str, now: datetime, cordoned_node: str = ""
+) -> dict[str, Any]:
+    """Return an active gate request. It is named after the pod's UID, so a pod has at most one."""
+    annotations = {
+        CALLER_ANNOTATION: cut(caller, _MAX_CALLER),
+        CALL_TIME_ANNOTATION: format_time(now),
+    }
+    if cordoned_node:
+        annotations[CORDONED_NODE_ANNOTATION] = cordoned_node
+    return {
+        "apiVersion": API_VERSION,
+        "kind": "EvictionRequest",
+        "metadata": {
+            "name": f"gate-{pod.uid}",
+            "namespace": namespace,
+            "labels": {GATE_LABEL: "true"},
+            "annotations": annotations,
+        },
+        "spec": {
+            "target": {"pod": {"name": pod.name, "uid": pod.uid}},
+            "requester": GATE_REQUESTER,
+            "intent": str(Intent.EVICTION),
+        },
+    }
+
+
+def record_call(
+    namespace: str,
+    pod: PodReference,
+    call: HeldCall,
+    own: OwnRequest | None,
+    *,
+    cordoned_node: str = "",
+    use_slots: bool = True,
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the request to create, and the merge patch to send if it already exists.
+
+    With slots the patch leaves the intent alone, so a stale cache cannot undo a grant or a
+    withdrawal. Without them the webhook activates the request itself.
+    """
+    document = request_document(namespace, pod, call.user, call.time, cordoned_node)
+    metadata, time = document["metadata"], format_time(call.time)
+    changes = _annotation_changes(call, own) | metadata["annotations"]
+    patch: dict[str, Any] = {"metadata": {"labels": metadata["labels"], "annotations": changes}}
+    if not use_slots:
+        changes |= dict.fromkeys(QUEUE_ANNOTATIONS)
+        patch["spec"] = {"intent": str(Intent.EVICTION)}
+    metadata["annotations"] = {name: value for name, value in changes.items() if value is not None}
+    if use_slots:
+        metadata["annotations"][QUEUED_ANNOTATION] = time
+        document["spec"]["intent"] = str(Intent.WITHDRAWN)
+    return document, patch
+
+
+def _annotation_changes(call: HeldCall, own: OwnRequest | None) -> dict[str, str | None]:
+    time = format_time(call.time)
+    changes: dict[str, str | None] = {
+        name: None
+        for name, called in (own.callers.items() if own else ())
+        if not _is_within(RETRY_WINDOW, called, call.time)
+    }
+    changes[caller_annotation(call.user)] = time
+    if own is None or not own.is_open:
+        changes |= dict.fromkeys((CORDONED_NODE_ANNOTATION, AUTOSCALER_ANNOTATION))
+        changes[QUEUED_ANNOTATION] = time
+    if own is None or not own.is_open or own.has_offer:
+        changes |= dict.fromkeys(
+            (BLOCKER_ANNOTATION, OFFER_ANNOTATION, BACKGROUND_ANNOTATION, DELETE_OPTIONS_ANNOTATION)
+        )
+    if call.background is not None:
+        changes[BACKGROUND_ANNOTATION] = "true"
+        changes[DELETE_OPTIONS_ANNOTATION] = encode_options(call.background)
+    return changes
+
+
+def needs_recording(call: HeldCall, own: OwnRequest) -> bool:
+    """Whether a call changes what an active or queued request says. Most retries do not."""
+    if own.has_offer or (call.background is not None and not own.is_background):
+        return True
+    if own.blocker and own.call_time == own.queued_time:
+        return not _is_within(_FIRST_RETRY, own.call_time_of(call.user), call.time)
+    return not (is_noted(own, call.time) and is_noted(own, call.time, call.user))
+
+
+def is_noted(own: OwnRequest, now: datetime, user: str | None = None) -> bool:
+    """Whether a call by ``user``, or by anyone, was recorded too recently to record another."""
+    share = crc32(own.pod.uid.encode()) / 2**32
+    return _is_within(_RECORD_INTERVAL + share * _RECORD_JITTER, own.call_time_of(user), now)
+
+
+def is_believed(own: OwnRequest, now: datetime, user: str | None = None) -> bool:
+    """Whether a retry by name can be held without checking that it is still the same pod."""
+    return _is_within(_NAME_TRUSTED, own.call_time_of(user), now)
+
+
+def was_held_for_predecessor(
+    call: HeldCall, requests: Iterable[OwnRequest], current_uid: str
+) -> bool:
+    """Whether the caller was just held for an earlier pod of this name."""
+    return any(
+        own.pod.uid != current_uid
+        and _is_within(RETRY_WINDOW, own.call_time_of(call.user), call.time)
+        for own in requests
+    )
+
+
+def _is_within(span: timedelta, time: datetime | None, now: datetime) -> bool:
+    return time is not None and abs(now - time) < span

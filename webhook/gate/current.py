@@ -1,0 +1,53 @@
+"""Uncached reads for the gate's answers that cannot be taken back: an admission and a 404."""
+
+from collections.abc import Sequence
+
+import structlog
+
+from cluster.client import Cluster
+from cluster.failures import Denied, Missing
+from cluster.key import Key
+from cluster.leader_election import pause_of
+from cluster.questions import ClusterFacts
+from cluster.resources import LEASES, NODES
+from rules.facts import Evictee, EvicteeLookup
+from rules.node_drain import NodeDrain, drain_of
+
+_log = structlog.get_logger()
+
+
+class CurrentState:
+    """Reads from the API server's storage. Every method may raise ClusterFailure."""
+
+    def __init__(self, cluster: Cluster, leases: Sequence[Key]) -> None:
+        """``leases`` are the places where the controller's Lease may be, the likeliest first."""
+        self._cluster = cluster
+        self._leases = leases
+        self._has_warned = False
+
+    async def pod(self, lookup: EvicteeLookup) -> Evictee | None:
+        return await ClusterFacts(self._cluster).get_evictee(lookup, is_cache_enough=False)
+
+    async def is_draining(self, node: str) -> bool:
+        try:
+            return drain_of(await self._cluster.get(NODES, Key("", node))) is not NodeDrain.NONE
+        except Missing:
+            return False
+
+    async def pause_reason(self) -> str | None:
+        """Return the reason given to ``usher pause``, which may be "", or None if not paused."""
+        denials = []
+        for key in self._leases:
+            try:
+                pause = pause_of(await self._cluster.get(LEASES, key))
+            except Missing:
+                continue
+            except Denied as denial:
+                denials.append(denial.explanation)
+                continue
+            return pause.reason if pause is not None else None
+        # A role written for an earlier release lacks this permission, and drains must still end.
+        if denials and not self._has_warned:
+            _log.warning("the gate cannot see whether Usher is paused", error=denials[0])
+            self._has_warned = True
+        return None
