@@ -3,6 +3,10 @@
 from rules._aliases import install
 
 ALIASES: dict[str, str] = {
+    "cli.rbac.options:rbac_options": "cli.settings._legacy:rbac_options",
+    "cli.output.destinations:report_options": "cli.settings._legacy:report_options",
+    "cli.commands.export:ROLE_PAGE": "cli.backup.export:ROLE_PAGE",
+    "cli.commands.restore:Outcome": "cli.backup.restore:Outcome",
     "cli.drain.standing": "cli.drain.planning",
     "cli.drain.options:Wish": "cli.drain.options:DrainSettings",
     "cli.drain.running:Course": "cli.drain.running:DrainRun",
@@ -26,6 +30,9 @@ ALIASES: dict[str, str] = {
     "cli.drain.options:drain_options": "cli.drain._legacy:drain_options",
     "cli.drain.options:wish_from": "cli.drain._legacy:wish_from",
     "cli.drain.taking_back:take_back": "cli.drain._legacy:take_back",
+    "cli.cases.reading:Case": "cli.cases._legacy:Case",
+    "cli.cases.reading:CaseFile": "cli.cases._legacy:CaseFile",
+    "cli.nodes.reading:read_timeline": "cli.nodes.timeline:read_timeline",
     "cli.manifests.documents": "cluster.files.documents",
     "cli.manifests.places": "cluster.files.places",
     "cli.manifests.plain_yaml": "cluster.files.plain_yaml",

@@ -5,7 +5,7 @@ A bad kubeconfig exits with code 2 and a failing cluster with code 3.
 
 import asyncio
 import os
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
@@ -17,6 +17,7 @@ from cluster.failures import ClusterFailure, Denied, Gone, Missing, Unauthentica
 from cluster.kubeconfig import (
     DEFAULT_NAMESPACE,
     ConfigurationError,
+    Impersonation,
     Kubeconfig,
     context_names,
     find_kubeconfig,
@@ -40,6 +41,11 @@ def _context_names(ctx: click.Context, _: click.Parameter, incomplete: str) -> l
     return [name for name in names if name.startswith(incomplete)]
 
 
+def _impersonation(flag: str, metavar: str, text: str) -> Option:
+    """Command line only: the configuration key ``as`` and USHER_AS belong to ``usher validate``."""
+    return Option(text, flag, metavar=metavar, allow_from_autoenv=False, envvar=None)
+
+
 class ClusterOptions(Options):
     kubeconfig: Annotated[
         Path | None,
@@ -56,13 +62,29 @@ class ClusterOptions(Options):
             shell_complete=_context_names,
         ),
     ] = None
+    as_user: Annotated[str | None, _impersonation("--as", "USER", "Impersonate this user.")] = None
+    as_group: Annotated[
+        tuple[str, ...],
+        _impersonation("--as-group", "GROUP", "Impersonate this group. May be repeated."),
+    ] = ()
+    as_uid: Annotated[str | None, _impersonation("--as-uid", "UID", "Impersonate this UID.")] = None
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if self.as_user == "":
+            yield "--as needs a name; is a variable empty?"
 
     def load_kubeconfig(self) -> Kubeconfig | None:
         """Return the kubeconfig, or None for the pod's service account. Raises InputError."""
         try:
-            return find_kubeconfig(self.kubeconfig, self.context or "", os.environ)
+            found = find_kubeconfig(self.kubeconfig, self.context or "", os.environ)
         except ConfigurationError as error:
             raise InputError(str(error)) from None
+        impersonation = Impersonation(self.as_user or "", self.as_group, self.as_uid or "")
+        if not any(impersonation):
+            return found
+        found = found or Kubeconfig((), "", own_namespace() or DEFAULT_NAMESPACE)
+        return found._replace(impersonation=impersonation)
 
 
 class NamespaceOptions(ClusterOptions):

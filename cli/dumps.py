@@ -1,12 +1,11 @@
 """Dumps of ``kubectl get … -o yaml|json`` as all that the controller can see."""
 
 import re
-from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from cli.exits import InputError
-from cli.manifests.objects import Manifest, read_manifests
-from cluster.files.documents import Unreadable
+from cli.manifests.objects import valid_manifests
+from cluster.files.content import BOM, encoding_of
 from controller.eviction.plan import EVICTOR, Sync
 from controller.eviction.planning.snapshot import Snapshot
 from rules.api import GROUP
@@ -28,12 +27,13 @@ _SYNCS: Final = {
 }
 
 
-_begins_an_object = re.compile(rb'\s*(\{\s*"(apiVersion|kind|items|metadata)"|[^{\[\s])').match
+_begins_an_object = re.compile(r'\s*(\{\s*"(apiVersion|kind|items|metadata)"|[^{\[\s])').match
 
 
 def is_dump(beginning: bytes) -> bool:
     """Whether a file that begins so holds objects, or YAML; a recording holds neither."""
-    return _begins_an_object(beginning) is not None
+    text = beginning.decode(encoding_of(beginning), "replace").removeprefix(BOM)
+    return _begins_an_object(text) is not None
 
 
 class Dump(NamedTuple):
@@ -52,7 +52,7 @@ def read_dump(name: str, data: bytes) -> Dump:
     """
     value: dict[str, Any] = {}
     due: list[tuple[str, str]] = []
-    for manifest in _manifests(name, data):
+    for manifest in valid_manifests(name, data):
         kind = _LISTS.get((manifest.group_version[0], manifest.name.kind))
         if kind is None:
             continue
@@ -64,12 +64,3 @@ def read_dump(name: str, data: bytes) -> Dump:
     except DecodeError as error:
         raise InputError(printable(f"{name}: {error}")) from None
     return Dump(value, tuple(due))
-
-
-def _manifests(name: str, data: bytes) -> Iterator[Manifest]:
-    for part in read_manifests(name, data):
-        wrong = [part] if isinstance(part, Unreadable) else part.problems
-        for problem in wrong:
-            raise InputError(printable(f"{name}:{problem.line}: {problem.message}"))
-        if isinstance(part, Manifest):
-            yield part

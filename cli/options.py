@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import click
+from click.core import ParameterSource
 
 from cli.configuration import read_configuration
 from rules.times import parse_time
@@ -60,6 +61,11 @@ common_options: Final = combined(
     ),
 )
 """``--config``, ``--log-format`` and ``--log-level``, which every command has."""
+
+
+def is_on_command_line(name: str) -> bool:
+    """Whether the option was given as a flag, not by the environment, a file or its default."""
+    return click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE
 
 
 def deprecation_notice(flag: str, advice: str) -> None:

@@ -5,10 +5,14 @@ from codecs import BOM_UTF8
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
+from io import BytesIO
 from typing import IO, Any, Final, NamedTuple
 
-from cli.exits import InputError
+import click
+
 from cli.manifests.sources import Source
+from cluster.files.content import encoding_of, read_stream
+from cluster.files.yaml_values import DEPTH_LIMIT
 from rules.decode import DecodeError, load
 from rules.facts import NO_FACTS, Facts
 from rules.field import Path
@@ -34,7 +38,16 @@ class Line:
         """The JSON value of the line, without nulls. Raises DecodeError."""
         if len(self.data) > MAX_LINE:
             raise DecodeError(f"may not be longer than {MAX_LINE >> 20} MiB")
-        return load(self.data)
+        try:
+            return load(self.data)
+        except DecodeError as error:
+            if "recursion limit" in error.detail:
+                raise DecodeError(DEPTH_LIMIT) from None
+            if BOM_UTF8 in self.data:
+                raise DecodeError(
+                    "has a byte order mark; put a newline between joined files"
+                ) from None
+            raise
 
     def __str__(self) -> str:
         return f"{self.file}:{self.number}"
@@ -42,11 +55,17 @@ class Line:
 
 def read_recording(source: Source) -> Iterator[Line]:
     """The values in a file, as :func:`read_lines` reads them. Raises InputError."""
-    try:
-        with source.open() as file:
-            yield from read_lines(source.name, file)
-    except OSError as error:
-        raise InputError(f"{source.name}: {error.strerror}") from None
+    with source.input_errors(), source.open() as file:
+        is_empty = True
+        for line in read_lines(source.name, file):
+            is_empty = False
+            yield line
+    if is_empty:
+        warn_empty(source)
+
+
+def warn_empty(source: Source) -> None:
+    click.echo(f"Warning: {source.name} is empty; did the command that wrote it fail?", err=True)
 
 
 def read_lines(name: str, file: IO[bytes]) -> Iterator[Line]:
@@ -81,12 +100,16 @@ def _numbered(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
     """The lines of ``file`` that are not blank, without what makes them too long."""
     number = 0
     while data := file.readline(MAX_LINE + 1):
+        if number == 0 and (encoding := encoding_of(data)) != "utf-8":
+            # Windows PowerShell redirects output as UTF-16.
+            file = BytesIO((data + read_stream(file)).decode(encoding, "replace").encode())
+            continue
         number += 1
         if len(data) > MAX_LINE and not data.endswith(b"\n"):
             while (rest := file.readline(MAX_LINE)) and not rest.endswith(b"\n"):
                 pass
-        if number == 1:
-            data = data.removeprefix(BOM_UTF8)
+        if len(data) <= MAX_LINE:
+            data = data.removeprefix(BOM_UTF8)  # Each of several joined files may have one.
         if data.strip():
             yield number, data
 

@@ -7,7 +7,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from cli.cases.reading import Case, CaseFile
+from cli.cases.schema import Case, CaseTable
 from cli.exits import InputError
 from cli.judgement.findings import DocumentReport, Finding, Severity
 from cli.judgement.judging import Terms, judge, report_unsound
@@ -35,7 +35,7 @@ class Result:
     """What is not as expected; empty for a case that came out right."""
 
 
-def run_cases(table: CaseFile, folder: Path, policy: Policy, now: datetime) -> Iterator[Result]:
+def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> Iterator[Result]:
     """Judge every case of a table that stands in ``folder``; ``now`` is for those that name none.
 
     Raises InputError for files that cannot be read.
@@ -59,7 +59,7 @@ def run_cases(table: CaseFile, folder: Path, policy: Policy, now: datetime) -> I
         yield Result(case.name, tuple(_faults(case, reports, terms)))
 
 
-def _authorizer(table: CaseFile, folder: Path) -> Authorizer | None:
+def _authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
     if not table.rbac:
         return None
     sources = find_sources(str(folder / path) for path in table.rbac)

@@ -1,5 +1,6 @@
 """From an object, and the stored one that it changes, to findings: the one way to the rules."""
 
+import dataclasses
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -10,7 +11,15 @@ from msgspec.structs import replace
 from cli.judgement import checks
 from cli.judgement.findings import DocumentReport, Finding, Severity
 from cli.judgement.kinds import misnamed
-from cli.judgement.placement import at, declared, mentions, misplaced, pod_roots
+from cli.judgement.placement import (
+    Mention,
+    at,
+    declared,
+    inherited_annotations,
+    mentions,
+    misplaced,
+    pod_roots,
+)
 from cli.judgement.reporting import broken_at, finding_at, json_problems, report_on
 from cli.judgement.standing import judge_standing
 from cli.judgement.suppressions import suppress
@@ -31,6 +40,7 @@ from rules.evaluate import Inquiry, Policy, Violation
 from rules.facts import NO_FACTS
 from rules.field import Path
 from rules.mutations import fill_target_uid
+from rules.pod.declaration import annotation_path
 from rules.request import Judged, Operation, Request, User
 from rules.rule import Enforcement
 
@@ -85,21 +95,34 @@ def judge(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
             # Schemas take longer to load than a manifest to judge.
             from cli.patching.patched import patched  # noqa: PLC0415
 
-            manifest = patched(manifest, terms.stored, terms.patch, terms.field_manager)
-        return _judge(manifest, terms, alone=alone)
+            manifest = patched(
+                manifest, terms.stored, terms.patch, terms.field_manager, terms.subresource
+            )
+        report = _judge(manifest, terms, alone=alone)
+        return dataclasses.replace(
+            report, findings=(*_other_namespace(manifest, terms), *report.findings)
+        )
     except NoSingleMatch as error:
         return report_on(manifest, [broken_at(manifest, checks.STORED_OBJECT, str(error))])
     except PatchError as error:
         return report_on(manifest, [broken_at(manifest, checks.FITTING_PATCH, str(error))])
 
 
+def _other_namespace(manifest: Manifest, terms: Terms) -> Iterator[Finding]:
+    if terms.is_namespace_given and manifest.name.namespace not in ("", terms.namespace):
+        yield finding_at(
+            manifest,
+            checks.GIVEN_NAMESPACE,
+            f"must be '{terms.namespace}' to match --namespace",
+            Path("metadata.namespace"),
+            severity=Severity.ERROR if terms.strict else Severity.WARNING,
+            broken=terms.strict,
+        )
+
+
 def _judge(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
     """The same. Raises NoSingleMatch."""
     new, findings = _read(manifest)
-    if terms.is_namespace_given and manifest.name.namespace not in ("", terms.namespace):
-        message = f"must be '{terms.namespace}', as --namespace says"
-        path = Path("metadata.namespace")
-        findings.append(broken_at(manifest, checks.GIVEN_NAMESPACE, message, path))
     if findings:
         return report_on(manifest, findings)
     if manifest.shape is None:
@@ -147,6 +170,11 @@ def _judge_known(
 def _judge_foreign(manifest: Manifest, terms: Terms) -> DocumentReport:
     """The report about an object of any other kind: on the pods that it will make, if any."""
     findings = list(misplaced(manifest, mode=terms.mode, strict=terms.strict))
+    if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
+        message = "skipped: a manifest is an object, not a single value"
+        findings.append(
+            finding_at(manifest, checks.JSON_VALUES, message, Path(), severity=Severity.WARNING)
+        )
     judged = False
     for root in pod_roots(manifest) if findings or mentions(manifest.value) else ():
         try:
@@ -161,13 +189,41 @@ def _judge_foreign(manifest: Manifest, terms: Terms) -> DocumentReport:
             request = _request(manifest, pod, None, shape, terms)
             violations, _ = _ask_rules(request, terms)
             findings += (_finding(manifest, each, request, terms) for each in violations)
+    for mention in inherited_annotations(manifest) if not terms.subresource else ():
+        found = list(_annotation_findings(manifest, mention, terms))
+        judged = judged or bool(found)
+        findings += found
     return report_on(manifest, list(suppress(manifest, findings)), skipped=not judged)
+
+
+def _annotation_findings(manifest: Manifest, mention: Mention, terms: Terms) -> Iterator[Finding]:
+    """Validate a responder annotation as if it were on a pod."""
+    pod = decode_model(Pod, {"metadata": {"annotations": {mention.key: mention.value}}})
+    root = Path("template")
+    request = _request(manifest, pod, None, Shape(Pod, root), terms)
+    violations, _ = _ask_rules(request, terms)
+    for violation in violations:
+        error = violation.error
+        path = Path(mention.path + error.field.partition(annotation_path(root))[2])
+        severity = SEVERITIES[violation.enforcement]
+        yield finding_at(
+            manifest, violation.rule, error.message, path, severity=severity, type_=error.type
+        )
+
+
+def _may_lose_responders(manifest: Manifest) -> bool:
+    """Whether a duplicate key in a kind without rules could have overwritten responders."""
+    keys = {problem.duplicate_key for problem in manifest.problems if problem.duplicate_key}
+    return bool(keys) and (
+        any(key == RESPONDERS_ANNOTATION or key.lower().endswith("annotations") for key in keys)
+        or bool(pod_roots(manifest))
+    )
 
 
 def _read(manifest: Manifest) -> tuple[Judged | None, list[Finding]]:
     """What is to be judged in the object, or why it cannot be; neither for kinds without rules."""
     shape = manifest.shape
-    if shape is not None or manifest.value is None:
+    if shape is not None or manifest.value is None or _may_lose_responders(manifest):
         found = list(json_problems(manifest))
         if found:
             return None, found

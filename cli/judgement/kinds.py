@@ -28,13 +28,14 @@ def misnamed(manifest: Manifest) -> Iterator[Finding]:
     """Why the object cannot be of the kind that it names; nothing for kinds of others."""
     (group, _), kind = manifest.group_version, manifest.name.kind
     if not isinstance(manifest.value, dict):
-        yield from _no_object(manifest)
+        yield from _not_an_object(manifest)
     elif kind == "List" and manifest.item is not None:
         message = "must be an object: kubectl reads no List inside a List"
         yield broken_at(manifest, checks.JSON_VALUES, message)
     elif not manifest.name.api_version:
         versions = [f"{g}/{v}".removeprefix("/") for g, v, k in SHAPES if k == kind]
-        if versions:
+        # Helm values often have a bare "kind: DaemonSet".
+        if versions and ("metadata" in manifest.value or "spec" in manifest.value):
             message = f"apiVersion must be set, for example to '{versions[0]}'"
             yield broken_at(manifest, checks.KNOWN_KIND, message)
     elif group in _API_VERSIONS:
@@ -66,12 +67,16 @@ def _meant_group(group: str, kind: str) -> str:
     return next(iter(get_close_matches(group, of_kind, cutoff=_SAME_WORD)), "")
 
 
-def _no_object(manifest: Manifest) -> Iterator[Finding]:
-    """What kubectl says of a list or a text where an object should be."""
-    value: Any = manifest.value
-    if not isinstance(value, list):
-        yield broken_at(manifest, checks.JSON_VALUES, "must be an object, not a single value")
-    elif any(isinstance(item, dict) and ("apiVersion" in item or "kind" in item) for item in value):
-        # Other lists are as little ours as objects without a kind: JSON patches, playbooks.
+def _not_an_object(manifest: Manifest) -> Iterator[Finding]:
+    """Reject invalid List items and plain lists of objects. Other values are not manifests."""
+    if manifest.item is not None:
+        yield broken_at(manifest, checks.JSON_VALUES, "must be an object")
+    elif isinstance(manifest.value, list) and any(map(_is_kubernetes_object, manifest.value)):
         message = "must be an object, not a list; write {kind: List, apiVersion: v1, items: […]}"
         yield broken_at(manifest, checks.JSON_VALUES, f"{message}, or a document for each item")
+
+
+def _is_kubernetes_object(item: Any) -> bool:
+    return isinstance(item, dict) and (
+        "apiVersion" in item or any(item.get("kind") == kind for _, _, kind in SHAPES)
+    )

@@ -14,6 +14,7 @@ from cli.judgement.findings import Finding, Severity
 from cli.judgement.reporting import finding_at
 from cli.manifests.objects import Manifest
 from cli.suggestions import nearest
+from cluster.files.places import Step, path_of
 from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.decode import DecodeError, load
 from rules.field import Path
@@ -42,6 +43,8 @@ _ALIKE: Final = 0.85
 field of Evictions, agrees with :data:`FIELD` by 0.7."""
 _UNREAD: Final = "managedFields"
 """Names fields, and declares nothing."""
+_is_placeholder = re.compile(r"\{\{|\$[({]|^[?*]").search
+"""Matches template variables, and the wildcard patterns of policy engines."""
 _worth_a_look = re.compile("usher|evict|respon", re.IGNORECASE).search
 
 
@@ -51,6 +54,7 @@ class Mention(NamedTuple):
     key: str
     parent: Path
     """Where the map stands that has the key."""
+    value: Any = None
 
     @property
     def path(self) -> Path:
@@ -64,27 +68,35 @@ class Mention(NamedTuple):
         return self.parent.endswith("annotations")
 
 
+class _TemplatePath(Path):
+    """A path that keeps its steps, because its text is ambiguous when a key contains a dot."""
+
+    steps: tuple[Step, ...]
+
+
 def pod_roots(manifest: Manifest) -> tuple[Path, ...]:
     """Where the object has a pod, or templates of pods, whatever its kind."""
     shape = manifest.shape
     if shape is not None:
         return (shape.root,) if shape.model is Pod else ()
-    return tuple(_templates(manifest.value, Path()))
+    return tuple(_templates(manifest.value, ()))
 
 
-def _templates(value: Any, path: Path) -> Iterator[Path]:
+def _templates(value: Any, steps: tuple[Step, ...]) -> Iterator[Path]:
     """Wherever there is a ``spec`` with containers."""
     if isinstance(value, list):
         for position, item in enumerate(value):
-            yield from _templates(item, path.at(position))
+            yield from _templates(item, (*steps, position))
     elif isinstance(value, dict):
         spec = value.get("spec")
         if isinstance(spec, dict) and isinstance(spec.get("containers"), list):
+            path = _TemplatePath(path_of(steps))
+            path.steps = steps
             yield path
             return
         for key, item in value.items():
             if isinstance(item, dict | list):
-                yield from _templates(item, path.child(key))
+                yield from _templates(item, (*steps, key))
 
 
 def mentions(value: Any) -> tuple[Mention, ...]:
@@ -94,7 +106,7 @@ def mentions(value: Any) -> tuple[Mention, ...]:
 
 def _is_worth_it(value: Any) -> bool:
     """The same question, answered without making a path for every value of every file."""
-    pending = [value]
+    pending: list[Any] = [[value]]
     while pending:
         part = pending.pop()
         if type(part) is dict:
@@ -112,9 +124,24 @@ def _search(value: Any, path: Path) -> Iterator[Mention]:
     elif isinstance(value, dict):
         for key, item in value.items():
             if _worth_a_look(key):
-                yield Mention(key, path)
+                yield Mention(key, path, item)
             if isinstance(item, dict | list) and key != _UNREAD:
                 yield from _search(item, path.child(key))
+
+
+def inherited_annotations(manifest: Manifest) -> Iterator[Mention]:
+    """Find responder annotations outside pod templates, which a tool may copy to pods."""
+    found = mentions(manifest.value)
+    in_templates = {annotation_path(root) for root in pod_roots(manifest)} if found else set()
+    for mention in found:
+        if (
+            mention.key == RESPONDERS_ANNOTATION
+            and mention.parent.lower().endswith("annotations")
+            and mention.path not in in_templates
+            and isinstance(mention.value, str)
+            and not _is_placeholder(mention.value)
+        ):
+            yield mention
 
 
 def misplaced(manifest: Manifest, *, mode: str, strict: bool) -> Iterator[Finding]:
@@ -247,7 +274,7 @@ def _elsewhere(
 
 def at(value: Any, path: Path) -> Mapping[str, Any]:
     """What stands at ``path`` in ``value``, a path that :func:`pod_roots` has found."""
-    for name, position in re.findall(r"([^.\[\]]+)|\[(\d+)\]", path):
-        value = value[int(position)] if position else value[name]
+    for step in path.steps if isinstance(path, _TemplatePath) else filter(None, path.split(".")):
+        value = value[step]
     found: Mapping[str, Any] = value
     return found

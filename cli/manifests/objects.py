@@ -6,12 +6,14 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
+from cli.exits import InputError
 from cli.judgement.findings import ObjectName
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cluster.files.documents import Document, Unreadable, read_documents
 from cluster.files.places import Place, locate
 from cluster.files.yaml_values import Problem
 from rules.decode import SHAPES, Shape
+from rules.texts import printable
 
 
 @dataclass(frozen=True)
@@ -92,6 +94,16 @@ def read_manifests(
             yield document
         else:
             yield from _objects(document)
+
+
+def valid_manifests(name: str, data: bytes) -> Iterator[Manifest]:
+    """Yield the objects in a file. Raises InputError at its first error."""
+    for part in read_manifests(name, data):
+        wrong = [part] if isinstance(part, Unreadable) else part.problems
+        for problem in wrong:
+            raise InputError(printable(f"{name}:{problem.line}: {problem.message}"))
+        if isinstance(part, Manifest):
+            yield part
 
 
 def _objects(document: Document) -> Iterator[Manifest]:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from cli.exits import InputError
-from cluster.files.content import MAX_BYTES, read_stream
+from cluster.files.content import MAX_BYTES, FileError, read_stream, too_large
 from rules.texts import printable
 
 STANDARD_INPUT: Final = "-"
@@ -54,7 +54,21 @@ class Source:
     def read(self, limit: int = MAX_BYTES) -> bytes:
         """Read the whole file. Raises OSError if that fails or it exceeds ``limit`` bytes."""
         with self.open() as file:
+            if self.path != STANDARD_INPUT and os.fstat(file.fileno()).st_size > limit:
+                raise OSError(errno.EFBIG, too_large(limit))
             return read_stream(file, limit)
+
+    @contextmanager
+    def input_errors(self) -> Iterator[None]:
+        """Turn a failure to read or parse this file into an InputError."""
+        try:
+            yield
+        except OSError as error:
+            raise InputError(f"{self.name}: {error.strerror}") from None
+        except FileError as error:
+            raise InputError(str(error)) from None
+        except MemoryError:
+            raise InputError(f"{self.name}: does not fit in the available memory") from None
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +111,9 @@ def search(paths: Iterable[str], excluded: Sequence[str] = ()) -> Sources:
             if not inside:
                 suffixes = ", ".join(f"*{suffix}" for suffix in _SUFFIXES)
                 but = f", but for what is left out: {', '.join(outside)}" if outside else ""
-                raise NoManifests(f"{path}: no {suffixes} in this directory or below{but}")
+                raise NoManifests(
+                    f"{_printable(path)}: no {suffixes} in this directory or below{but}"
+                )
             files += inside
             left_out += outside
         else:  # a file, or a pipe such as the shell makes of <(command)
@@ -110,9 +126,9 @@ def is_directory(path: str) -> bool:
     try:
         return stat.S_ISDIR(Path(path).stat().st_mode)
     except FileNotFoundError:
-        raise NoManifests(f"{path}: no such file or directory") from None
+        raise NoManifests(f"{_printable(path)}: no such file or directory") from None
     except (OSError, ValueError) as error:  # ValueError: a null byte
-        raise InputError(f"{path}: {getattr(error, 'strerror', error)}") from None
+        raise InputError(f"{_printable(path)}: {getattr(error, 'strerror', error)}") from None
 
 
 def _search_below(directory: str, excluded: Sequence[str]) -> tuple[list[Source], list[str]]:

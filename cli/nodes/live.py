@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import click
 
-from cli.clients import explained, run
+from cli.clients import connect, explained, run
 from cli.exits import ClusterError, InputError
 from cli.nodes.reading import Dump, Found
 from cli.pausing import find_lease
@@ -55,7 +55,7 @@ def read_live(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Ke
 
 async def _read(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]) -> Live:
     found = Found(requester)
-    async with Cluster(kubeconfig, _USER_AGENT) as cluster:
+    async with connect(kubeconfig, _USER_AGENT) as cluster:
         await _all(cluster, NODES, found.node)
         if not found.nodes:
             raise ClusterError("the cluster has no nodes: there is nothing to show")

@@ -5,33 +5,27 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Final
 
-from msgspec import structs
-
 from cli.exits import InputError
-from cli.manifests.objects import Manifest, read_manifests
+from cli.manifests.objects import valid_manifests
 from cli.manifests.sources import Source, find_sources
 from cli.nodes.budgets import GuardedObject, Refusal, refusals
 from cli.progress import track
-from cli.suggestions import nearest
-from cluster.files.documents import Document, read_documents
+from cluster.files.content import MAX_DUMP_BYTES
+from cluster.files.documents import MAX_ELEMENTS
 from cluster.key import Key
 from controller.node_health.planning.budget import StoredBudgets, restored
 from controller.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller.node_health.planning.pods import NodePod, OwnRequest, Pods
-from controller.node_health.planning.simulation import Timeline, TimelineEvent
 from controller.node_health.planning.zones import Node, NodeObject
 from rules.api import GROUP, EvictionRequest
 from rules.budgets import DisruptionBudget, GuardedPod
-from rules.decode import DecodeError, decode_model, load, unknown_fields
+from rules.decode import DecodeError, decode_model, load
 from rules.texts import printable
 
 DEFAULT_TOLERATION: Final = timedelta(seconds=300)
 """What API servers give to pods that say nothing about failed nodes (the admission plugin
 DefaultTolerationSeconds)."""
 _DUMP_HELP: Final = "make one with 'kubectl get nodes,pods -A -o json'"
-_TIMELINE_WORDS: Final = [
-    field.encode_name for model in (Timeline, TimelineEvent) for field in structs.fields(model)
-]
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,26 +131,6 @@ def read_dump(paths: Iterable[str], requester: str) -> Dump:
     return found.dump()
 
 
-def read_timeline(path: str) -> Timeline:
-    """The timeline in the file ``path``, YAML or JSON. Raises InputError."""
-    source = Source(path)
-    documents = list(read_documents(source.name, _read(source)))
-    if len(documents) != 1:
-        raise InputError(f"{source.name}: must hold one timeline")
-    (document,) = documents
-    if not isinstance(document, Document):
-        raise InputError(f"{source.name}:{document.line}: {printable(document.message)}")
-    for problem in document.problems:
-        raise InputError(f"{source.name}:{problem.line}: {printable(problem.message)}")
-    for field in unknown_fields(Timeline, document.value):
-        hint = nearest(field.rpartition(".")[2], _TIMELINE_WORDS)
-        raise InputError(printable(f"{source.name}: {field}: no such field{hint}"))
-    try:
-        return decode_model(Timeline, document.value)
-    except DecodeError as error:
-        raise InputError(printable(f"{source.name}: {error}")) from None
-
-
 def _take(value: Any, found: Found) -> None:
     group, _, _ = str(value.get("apiVersion", "")).rpartition("/")
     match group, value.get("kind"):
@@ -173,19 +147,18 @@ def _take(value: Any, found: Found) -> None:
 
 
 def _objects(source: Source) -> Iterator[dict[str, Any]]:
-    data = _read(source)
-    if data.lstrip().startswith(b"{"):
-        # Not as manifests are read: a large cluster's dump is larger than those may be.
-        try:
-            yield from _items(load(data))
-        except DecodeError as error:
-            raise InputError(printable(f"{source.name}: {error}")) from None
-        return
-    for part in read_manifests(source.name, data):
-        if not isinstance(part, Manifest):
-            raise InputError(f"{source.name}:{part.line}: {printable(part.message)}")
-        if isinstance(part.value, dict):
-            yield part.value
+    with source.input_errors():
+        data = source.read(MAX_DUMP_BYTES)
+        is_json = data.lstrip().startswith(b"{")
+        if is_json and len(data) > MAX_ELEMENTS:  # It may exceed the limits for manifests.
+            try:
+                yield from _items(load(data))
+            except DecodeError as error:
+                raise InputError(printable(f"{source.name}: {error}")) from None
+            return
+        for manifest in valid_manifests(source.name, data):
+            if isinstance(manifest.value, dict):
+                yield manifest.value
 
 
 def _items(value: dict[str, Any]) -> Iterator[dict[str, Any]]:
@@ -197,14 +170,6 @@ def _items(value: dict[str, Any]) -> Iterator[dict[str, Any]]:
     # API servers leave both out in typed lists, kubectl does not.
     typed = {"apiVersion": value.get("apiVersion"), "kind": kind.removesuffix("List")}
     yield from (typed | item for item in items if isinstance(item, dict))
-
-
-def _read(source: Source) -> bytes:
-    try:
-        with source.open() as file:
-            return file.read()  # a large cluster's dump is larger than manifests may be
-    except OSError as error:
-        raise InputError(f"{source.name}: {error.strerror}") from None
 
 
 def _name(value: Any) -> str:

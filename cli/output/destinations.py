@@ -1,16 +1,16 @@
 """Where reports go: ``-o FORMAT`` to standard output, ``-o FORMAT=FILE`` to a file."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Annotated, Any, NamedTuple
 
 import click
 from click.shell_completion import CompletionItem
 
 from cli.exits import InputError
 from cli.judgement.findings import Report
-from cli.options import combined
 from cli.output import FOR_PEOPLE, FORMATS, render
+from cli.settings.model import Option, Options
 
 
 class Destination(NamedTuple):
@@ -34,6 +34,9 @@ class _DestinationType(click.ParamType[Destination]):
             self.fail(f"'{format_}' is not one of {known}", param, ctx)
         return Destination(format_, file)
 
+    def format(self, default: Iterable[Destination]) -> list[str]:
+        return [destination.format for destination in default]
+
     def shell_complete(
         self,
         ctx: click.Context,  # noqa: ARG002 - click's signature
@@ -44,23 +47,26 @@ class _DestinationType(click.ParamType[Destination]):
         return [CompletionItem(name) for name in FORMATS if name.startswith(incomplete)]
 
 
-report_options: Final = combined(
-    click.option("--fail-on-warnings", is_flag=True, help="Exit with 1 for warnings, too."),
-    click.option(
-        "-o",
-        "--output",
-        default=["text"],
-        multiple=True,
-        type=_DestinationType(),
-        metavar="FORMAT[=FILE]",
-        help="How to write the findings, and to which file instead of standard output: text, json, "
-        "junit, sarif or github. May be repeated.",
-    ),
-    click.option(
-        "-q", "--quiet", is_flag=True, help="Write findings only: no summary, no notices."
-    ),
-)
-"""``--fail-on-warnings``, ``--output`` and ``--quiet``; see :func:`write_report`."""
+class ReportOptions(Options):
+    fail_on_warnings: Annotated[bool, Option("Exit with 1 for warnings too.")] = False
+    output: Annotated[
+        tuple[Destination, ...],
+        Option(
+            "Output format, with an optional file: text, json, junit, sarif or github. "
+            "May be repeated.",
+            "-o",
+            type=_DestinationType(),
+            metavar="FORMAT[=FILE]",
+        ),
+    ] = (Destination("text"),)
+    quiet: Annotated[bool, Option("Print only findings, with no summary or notices.", "-q")] = False
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        try:
+            check_destinations(self.output)
+        except click.UsageError as error:
+            yield error.message
 
 
 def check_destinations(destinations: Sequence[Destination]) -> None:

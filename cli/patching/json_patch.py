@@ -1,11 +1,20 @@
 """The patches that know nothing of schemas: merge patch (RFC 7386), JSON patch (RFC 6902)."""
 
-import copy
-from collections.abc import Mapping, Sequence
-from typing import Any
+import json
+from collections.abc import Sequence
+from typing import Any, Final
+
+import jsonpatch  # type: ignore[import-untyped]
 
 from cli.patching import PatchError
 from cli.suggestions import nearest
+from rules.texts import cut
+
+_OPERATIONS: Final = ("add", "remove", "replace", "move", "copy", "test")
+_MAX_COPIED_BYTES: Final = 3 * 2**20
+"""The API server's ``JSONPatchMaxCopyBytes``. Each copy could otherwise double the object."""
+_MAX_MESSAGE: Final = 120
+"""In characters. The library's errors can quote the whole object."""
 
 
 def merge(stored: Any, patch: Any) -> Any:
@@ -22,85 +31,30 @@ def merge(stored: Any, patch: Any) -> Any:
 
 
 def follow(stored: Any, steps: Sequence[Any]) -> Any:
-    """``stored`` after all ``steps`` of a JSON patch. Raises PatchError."""
-    document = copy.deepcopy(stored)
-    for number, step in enumerate(steps):
-        if not isinstance(step, dict) or step.get("op") not in _OPERATIONS:
+    """Return a copy of ``stored`` with a JSON patch applied. Raises PatchError."""
+    document = _copy(stored)
+    copied = 0
+    for number, step in enumerate(_copy(steps)):
+        operation = str(step.get("op", "")) if isinstance(step, dict) else ""
+        if operation not in _OPERATIONS:
             known = ", ".join(_OPERATIONS)
-            given = str(step.get("op", "")) if isinstance(step, dict) else ""
-            raise PatchError(f"[{number}].op: must be one of {known}{nearest(given, _OPERATIONS)}")
+            raise PatchError(
+                f"[{number}].op: must be one of {known}{nearest(operation, _OPERATIONS)}"
+            )
+        where = f"[{number}]: {operation} {step.get('path')}"
         try:
-            document = _take(document, step)
-        except (KeyError, IndexError, ValueError, TypeError) as error:
-            reason = error.args[0] if isinstance(error, _MisfitError) else "there is no such place"
-            raise PatchError(f"[{number}]: {step['op']} {step.get('path')}: {reason}") from None
+            if operation == "copy" and "from" in step:
+                copied += len(json.dumps(jsonpatch.JsonPointer(step["from"]).resolve(document)))
+            document = jsonpatch.apply_patch(document, [step], in_place=True)
+        except (jsonpatch.JsonPatchException, jsonpatch.JsonPointerException) as error:
+            raise PatchError(f"{where}: {cut(str(error), _MAX_MESSAGE)}") from None
+        except (LookupError, TypeError, ValueError):
+            raise PatchError(f"{where}: the path does not match the object") from None
+        if copied > _MAX_COPIED_BYTES:
+            raise PatchError(f"{where}: may not copy more than {_MAX_COPIED_BYTES >> 20} MiB")
     return document
 
 
-_OPERATIONS = ("add", "remove", "replace", "move", "copy", "test")
-
-
-class _MisfitError(ValueError):
-    """A step does not fit the object, for a reason of its own."""
-
-
-def _take(document: Any, step: Mapping[str, Any]) -> Any:
-    operation, way = step["op"], _way(step["path"])
-    if operation in ("add", "replace", "test") and "value" not in step:
-        raise _MisfitError("needs a value")
-    if operation == "test":
-        if _at(document, way) != step["value"]:
-            raise _MisfitError("the value there is another one")
-        return document
-    if operation in ("add", "replace"):
-        value = step["value"]
-    elif operation in ("move", "copy"):
-        value = copy.deepcopy(_at(document, _way(step["from"])))
-    if operation in ("replace", "remove"):
-        document = _removed(document, way)
-    elif operation == "move":
-        document = _removed(document, _way(step["from"]))
-    return document if operation == "remove" else _added(document, way, value)
-
-
-def _way(pointer: str) -> list[str]:
-    """The steps of a JSON Pointer (RFC 6901)."""
-    if pointer and not pointer.startswith("/"):
-        raise _MisfitError("a path must begin with '/'")
-    return [part.replace("~1", "/").replace("~0", "~") for part in pointer.split("/")[1:]]
-
-
-def _at(document: Any, way: Sequence[str]) -> Any:
-    for name in way:
-        document = document[_place(document, name)]
-    return document
-
-
-def _place(parent: Any, name: str) -> Any:
-    if not isinstance(parent, list):
-        return name
-    if not name.isdecimal():
-        raise _MisfitError(f"'{name}' is no position in a list")
-    return int(name)
-
-
-def _removed(document: Any, way: Sequence[str]) -> Any:
-    if not way:
-        return None
-    parent = _at(document, way[:-1])
-    del parent[_place(parent, way[-1])]
-    return document
-
-
-def _added(document: Any, way: Sequence[str], value: Any) -> Any:
-    if not way:
-        return value
-    parent, name = _at(document, way[:-1]), way[-1]
-    if isinstance(parent, list):
-        position = len(parent) if name == "-" else _place(parent, name)
-        if position > len(parent):
-            raise _MisfitError("the list is shorter")
-        parent.insert(position, value)
-    else:
-        parent[name] = value
-    return document
+def _copy(value: Any) -> Any:
+    """Copy deeply. Unlike deepcopy, this also separates values that YAML aliases share."""
+    return json.loads(json.dumps(value))

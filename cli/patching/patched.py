@@ -18,7 +18,13 @@ _KEYS: Final = ("name", "type")
 """By which the items of our lists are known."""
 
 
-def patched(manifest: Manifest, stored: StoredObjects, type_: PatchType, manager: str) -> Manifest:
+def patched(
+    manifest: Manifest,
+    stored: StoredObjects,
+    type_: PatchType,
+    manager: str,
+    subresource: str | None = None,
+) -> Manifest:
     """What an API server makes of the patch in ``manifest`` and the stored object that it changes.
 
     ``manager`` is who applies. Findings about the new object lead to the places of the patch.
@@ -27,6 +33,8 @@ def patched(manifest: Manifest, stored: StoredObjects, type_: PatchType, manager
     changed = stored.changed_by(manifest)
     if changed is None:
         raise NoSingleMatch(f"--old must hold the object that this one changes: {manifest.name}")
+    if not changed.sound:
+        raise PatchError("cannot be applied, because the object in --old is invalid")
     old, patch = changed.manifest.value, manifest.value
     if type_ == PatchType.JSON:
         if not isinstance(patch, list):
@@ -37,7 +45,7 @@ def patched(manifest: Manifest, stored: StoredObjects, type_: PatchType, manager
     elif type_ == PatchType.MERGE:
         value = merge(old, patch)
     else:
-        value = apply(old, patch, schema_of(changed.manifest.name.kind), manager)
+        value = apply(old, patch, schema_of(changed.manifest.name.kind), manager, subresource)
     document = manifest.document
     places = _placed(lambda: manifest.locate(""), value, patch)
     return Manifest(
@@ -84,6 +92,10 @@ def _twin(item: Any, position: int, patch: Sequence[Any]) -> int | None:
     """Which item of the patch has become ``item``."""
     for key in _KEYS if isinstance(item, dict) else ():
         if key in item:
-            named = (n for n, each in enumerate(patch) if each.get(key) == item[key])
+            named = (
+                n
+                for n, each in enumerate(patch)
+                if isinstance(each, dict) and each.get(key) == item[key]
+            )
             return next(named, None)
     return position if position < len(patch) else None

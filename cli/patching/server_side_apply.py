@@ -1,110 +1,129 @@
-"""Server-side apply: what a field manager states is merged by the keys of lists.
+"""Offline server-side apply, as with ``force=true``: conflicts are not reported.
 
-What it has stated before and leaves out now is removed, unless somebody else states it as well.
-That stands in ``metadata.managedFields`` (``kubectl get --show-managed-fields``). Conflicts with
-other managers are not looked for, as with ``force=true``.
+The applied configuration is merged into the stored object. Then the fields that the manager applied
+before and now omits are removed, unless another manager owns them too. Ownership comes from
+``metadata.managedFields`` (``kubectl get --show-managed-fields``).
 
 Source: sigs.k8s.io/structured-merge-diff.
 """
 
 import json
+from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 
+from cli.patching import PatchError
 from rules.crd.annotations import Schema
 
 Fields: TypeAlias = Mapping[str, Any]
-"""``fieldsV1``: a set of fields as a tree, keyed by ``f:NAME`` and ``k:{"KEY":"VALUE"}``."""
+"""A ``fieldsV1`` tree, keyed by ``f:NAME``, ``k:{"KEY":"VALUE"}`` and ``v:VALUE``."""
 
-_ITSELF: Final = "."
-_FIELD: Final = "f:"
-_ITEM: Final = "k:"
+_LIST_TYPE: Final = "x-kubernetes-list-type"
+_LIST_KEYS: Final = "x-kubernetes-list-map-keys"
+_MAP_TYPE: Final = "x-kubernetes-map-type"
+_METADATA: Final = {
+    "properties": {
+        "finalizers": {_LIST_TYPE: "set"},
+        "ownerReferences": {_LIST_TYPE: "map", _LIST_KEYS: ["uid"], "items": {_MAP_TYPE: "atomic"}},
+    }
+}
+"""The merged lists of ``metav1.ObjectMeta``, which CRD schemas do not describe."""
 
 
-def apply(stored: Any, statement: Any, schema: Schema, manager: str) -> Any:
-    """What becomes of ``stored`` when ``manager`` applies ``statement``; both without nulls."""
-    entries = _managed(stored)
-    own = [entry["fieldsV1"] for entry in entries if _is_applied_by(entry, manager)]
-    others = [entry["fieldsV1"] for entry in entries if not _is_applied_by(entry, manager)]
+def apply(
+    stored: Any, statement: Any, schema: Schema, manager: str, subresource: str | None = None
+) -> Any:
+    """Apply the configuration ``statement`` to ``stored``. Neither may contain nulls.
+
+    ``subresource`` defaults to "status" if the configuration has a status and no spec.
+    Raises PatchError.
+    """
+    if subresource is None:
+        subresource = "status" if "status" in statement and "spec" not in statement else ""
+    own: list[Fields] = []
+    others: list[Fields] = []
+    for entry in stored.get("metadata", {}).get("managedFields", []):
+        if isinstance(entry.get("fieldsV1"), dict):
+            owner = entry.get("manager"), entry.get("operation"), entry.get("subresource", "")
+            (own if owner == (manager, "Apply", subresource) else others).append(entry["fieldsV1"])
+    properties = {**schema.get("properties", {}), "metadata": _METADATA}
+    result = _merge(stored, statement, {"properties": properties})
     for fields in own:
-        stored = _released(stored, statement, fields, others)
-    return _merged(stored, statement, schema)
+        result = _prune(result, statement, fields, others)
+    return result
 
 
-def _managed(stored: Any) -> Sequence[Any]:
-    entries = stored.get("metadata", {}).get("managedFields", [])
-    return [entry for entry in entries if isinstance(entry.get("fieldsV1"), dict)]
-
-
-def _is_applied_by(entry: Mapping[str, Any], manager: str) -> bool:
-    return entry.get("manager") == manager and entry.get("operation") == "Apply"
-
-
-def _released(value: Any, statement: Any, own: Fields, others: Sequence[Fields]) -> Any:
-    """``value`` without what ``own`` names, ``statement`` leaves out, and no other set holds."""
-    kept = dict(value) if isinstance(value, dict) else value
-    for key, below in own.items():
-        if key == _ITSELF or (place := _find(kept, key)) is None:
+def _prune(value: Any, applied: Any, own: Fields, others: Sequence[Fields]) -> Any:
+    """Remove the fields in ``own`` that ``applied`` omits and no other manager owns."""
+    result: Any = value.copy() if isinstance(value, dict | list) else value
+    for element, children in own.items():
+        if (index := _find(result, element)) is None:
             continue
-        held = [fields[key] for fields in others if key in fields]
-        stated = _find(statement, key)
-        if stated is not None:
-            part = _released(kept[place], statement[stated], below, held)
-        elif held:
-            part = _released(kept[place], None, below, held)
+        shared = [fields[element] for fields in others if element in fields]
+        if (applied_index := _find(applied, element)) is not None:
+            result[index] = _prune(result[index], applied[applied_index], children, shared)
+        elif shared:
+            result[index] = _prune(result[index], None, children, shared)
         else:
-            part = None
-        kept = _without(kept, place) if part is None else _with(kept, place, part)
-    return kept
+            del result[index]
+    return result
 
 
-def _find(parent: Any, key: str) -> Any:
-    """Where the member or item ``key`` of a field set stands in ``parent``; None if nowhere."""
-    name = key[len(_FIELD) :]
-    if key.startswith(_FIELD):
+def _find(parent: Any, element: str) -> Any:
+    """Return the key or index in ``parent`` that a ``fieldsV1`` element selects, or None."""
+    kind, _, name = element.partition(":")
+    if kind == "f":
         return name if isinstance(parent, dict) and name in parent else None
-    if not key.startswith(_ITEM) or not isinstance(parent, list):
+    if kind not in ("k", "v") or not isinstance(parent, list):
         return None
     wanted = json.loads(name)
-    return next((n for n, item in enumerate(parent) if wanted.items() <= item.items()), None)
+    for index, item in enumerate(parent):
+        if item == wanted or (
+            kind == "k" and isinstance(item, dict) and wanted.items() <= item.items()
+        ):
+            return index
+    return None
 
 
-def _with(parent: Any, place: Any, value: Any) -> Any:
-    if isinstance(parent, dict):
-        return {**parent, place: value}
-    return [*parent[:place], value, *parent[place + 1 :]]
-
-
-def _without(parent: Any, place: Any) -> Any:
-    if isinstance(parent, dict):
-        return {name: value for name, value in parent.items() if name != place}
-    return [*parent[:place], *parent[place + 1 :]]
-
-
-def _merged(stored: Any, statement: Any, schema: Schema) -> Any:
-    if isinstance(statement, dict) and isinstance(stored, dict):
-        if schema.get("x-kubernetes-map-type") == "atomic":
-            return statement
-        members = schema.get("properties", {})
+def _merge(stored: Any, applied: Any, schema: Schema) -> Any:
+    if isinstance(applied, dict) and isinstance(stored, dict) and schema.get(_MAP_TYPE) != "atomic":
+        properties = schema.get("properties", {})
         return stored | {
-            name: _merged(stored.get(name), value, members.get(name, {}))
-            for name, value in statement.items()
+            name: _merge(stored.get(name), value, properties.get(name, {}))
+            for name, value in applied.items()
         }
-    if isinstance(statement, list) and schema.get("x-kubernetes-list-type") == "map":
-        keys = schema["x-kubernetes-list-map-keys"]
-        return list(_merged_items(stored or [], statement, schema["items"], keys))
-    return statement
+    if (
+        isinstance(applied, list)
+        and isinstance(stored, list)
+        and schema.get(_LIST_TYPE) in ("map", "set")
+    ):
+        old, new = _by_key(stored, schema), _by_key(applied, schema)
+        if len(new) < len(applied):
+            raise PatchError("a list has several items with the same key")
+        return [
+            _merge(old.get(key), new[key], schema.get("items", {})) if key in new else old[key]
+            for key in _merged_order(old, new)
+        ]
+    return applied
 
 
-def _merged_items(
-    stored: Sequence[Any], statement: Sequence[Any], schema: Schema, keys: Sequence[str]
-) -> Iterator[Any]:
-    """The items of both, the stored ones first; who is in both is merged."""
+def _by_key(items: Sequence[Any], schema: Schema) -> dict[str, Any]:
+    names = schema.get(_LIST_KEYS)
+    return {
+        json.dumps([*map(item.get, names)] if names and isinstance(item, dict) else item): item
+        for item in items
+    }
 
-    def key(item: Any) -> tuple[Any, ...]:
-        return tuple(item.get(name) for name in keys)
 
-    stated = {key(item): item for item in statement}
-    for item in stored:
-        yield _merged(item, stated.pop(key(item)), schema) if key(item) in stated else item
-    yield from stated.values()
+def _merged_order(stored: Mapping[str, Any], applied: Mapping[str, Any]) -> Iterator[str]:
+    """Interleave the keys: applied items keep the applied order, and the rest the stored order."""
+    pending = deque(applied)
+    shared = deque(key for key in applied if key in stored)
+    for key in stored:
+        if key not in applied:
+            yield key
+        elif key == shared[0]:
+            while (earlier := pending.popleft()) != key:
+                yield earlier
+            yield shared.popleft()
+    yield from pending

@@ -1,30 +1,23 @@
-"""The options that name RBAC manifests."""
+"""Options for evaluating permissions offline."""
 
-from typing import Final
+from typing import Annotated, Final
 
-import click
-
-from cli.options import PATH, combined
+from cli.options import PATH
+from cli.settings.model import Option, Options
 
 DEFAULT_NAMESPACE: Final = "default"
-"""Where kubectl works unless its configuration says otherwise."""
 
 
-rbac_options: Final = combined(
-    click.option(
-        "--rbac",
-        type=PATH,
-        multiple=True,
-        metavar="FILE|DIR|-",
-        help="Roles, ClusterRoles and their bindings: all that anybody may do, for the guards "
-        "that ask what a user may. May be repeated; other kinds in there are left alone.",
-    ),
-    click.option(
-        "-n",
-        "--namespace",
-        default=DEFAULT_NAMESPACE,
-        metavar="NAMESPACE",
-        help="Where objects belong that need a namespace and name none, as with kubectl.",
-    ),
-)
-"""``--rbac`` and ``--namespace``."""
+class RbacOptions(Options):
+    rbac: Annotated[
+        tuple[str, ...],
+        Option(
+            "All Roles, ClusterRoles and bindings, for the guards that check permissions. "
+            "Other kinds are ignored. May be repeated.",
+            type=PATH,
+            metavar="FILE|DIR|-",
+        ),
+    ] = ()
+    namespace: Annotated[
+        str, Option("The namespace of objects that do not specify one.", "-n", metavar="NAMESPACE")
+    ] = DEFAULT_NAMESPACE

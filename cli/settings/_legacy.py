@@ -16,6 +16,8 @@ from cli.judgement.options import GuardOptions, Mutations, PolicyOptions
 from cli.leases import LeaseHolderOptions, LeaseOptions
 from cli.nodes.rates import NodeRateOptions
 from cli.options import CommandT
+from cli.output.destinations import ReportOptions
+from cli.rbac.options import RbacOptions
 from cli.settings.model import Options, OptionsT
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
@@ -43,6 +45,8 @@ policy_options: Final = PolicyOptions.click_options()
 guards_option: Final = GuardOptions.click_options("guards")
 mutations_option: Final = _SingleOptions.click_options("mutations")
 node_rate_options: Final = NodeRateOptions.click_options(*_RATES)
+rbac_options: Final = RbacOptions.click_options()
+report_options: Final = ReportOptions.click_options()
 lead_option: Final = NodeRateOptions.click_options("node_health_lead")
 
 

@@ -5,8 +5,10 @@ Source: ``k8s.io/client-go/tools/clientcmd/api/v1/types.go``.
 
 from typing import Annotated, Any, Literal
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, StrictBool, model_validator
+from pydantic import BeforeValidator, ConfigDict, Field, StrictBool
 from pydantic.alias_generators import to_camel
+
+from cluster.files.models import FileModel
 
 
 def _restore_letter(value: Any) -> Any:
@@ -17,18 +19,13 @@ def _restore_letter(value: Any) -> Any:
 _Name = Annotated[str, BeforeValidator(_restore_letter)]
 
 
-class _Section(BaseModel):
+class _Section(FileModel):
     model_config = ConfigDict(
-        alias_generator=lambda name: name.replace("_", "-"), coerce_numbers_to_str=True
+        alias_generator=lambda name: name.replace("_", "-"),
+        coerce_numbers_to_str=True,
+        extra="ignore",
+        use_attribute_docstrings=False,
     )
-
-    @model_validator(mode="before")
-    @classmethod
-    def _drop_nulls(cls, value: Any) -> Any:
-        """Treat null as absent: kubectl itself writes ``env: null`` and ``users: null``."""
-        if isinstance(value, dict):
-            return {key: item for key, item in value.items() if item is not None}
-        return value
 
 
 class _Extension(_Section):

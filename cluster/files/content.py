@@ -9,6 +9,8 @@ from rules.texts import printable
 
 MAX_BYTES: Final = 32 * 2**20
 """The default size limit. A List of 5,000 pods takes about 25 MiB."""
+MAX_DUMP_BYTES: Final = 2**30
+"""The limit for JSON that covers a whole cluster: node and pod dumps, and exports."""
 BOM: Final = "\ufeff"
 _CHUNK_BYTES: Final = 64 * 1024
 """Python allocates all that read() is asked for, which takes longer than parsing a small file."""

@@ -1,16 +1,19 @@
 """Validate a YAML or JSON file with a pydantic model, reporting every error with its line."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from difflib import get_close_matches
-from typing import Any, Final, TypeVar, get_args
+from typing import Annotated, Any, Final, TypeVar, get_args
 
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel, BeforeValidator, ConfigDict, ValidationError, model_validator
+from pydantic.alias_generators import to_camel
 from pydantic_core import ErrorDetails
 
 from cluster.files.content import FileError
 from cluster.files.documents import Document, read_document
 from cluster.files.places import Step, follow
 from cluster.files.yaml_values import Problem
+from rules.times import parse_time
 
 ModelT = TypeVar("ModelT", bound=BaseModel)
 
@@ -23,6 +26,25 @@ _MESSAGES: Final = {
     "tuple_type": "must be a list",
 }
 """Replacements for pydantic's messages that speak of Python types, by error type."""
+
+
+Timestamp = Annotated[datetime, BeforeValidator(lambda value: parse_time(str(value)))]
+"""An RFC 3339 timestamp, parsed as the API server parses it."""
+
+
+class FileModel(BaseModel):
+    """A part of a Kubernetes-style file: camelCase keys, no unknown keys, and null means absent."""
+
+    model_config = ConfigDict(
+        alias_generator=to_camel, extra="forbid", frozen=True, use_attribute_docstrings=True
+    )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _drop_nulls(cls, value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: item for key, item in value.items() if item is not None}
+        return value
 
 
 def load_model(

@@ -64,8 +64,9 @@ def locate(root: Place, path: str) -> Place:
     while rest:
         members = place.members or _inside(place)
         rest = rest.removeprefix(".")
-        if isinstance(members, dict) and rest in members:  # also a key that contains dots
-            return members[rest]
+        if isinstance(members, dict) and (key := _leading_key(members, rest)):
+            place, rest = members[key], rest.removeprefix(key)
+            continue
         step = _STEP.match(rest)
         if step is None:
             break
@@ -78,6 +79,12 @@ def locate(root: Place, path: str) -> Place:
             break
         place, rest = child, rest[step.end() :]
     return place
+
+
+def _leading_key(members: dict[str, Place], path: str) -> str:
+    """Return the longest key that ``path`` starts with. Keys can contain dots and brackets."""
+    ends = [found.start() for found in re.finditer(r"[.\[]|\Z", path)]
+    return next((path[:end] for end in reversed(ends) if path[:end] in members), "")
 
 
 def _inside(place: Place) -> "dict[str, Place] | list[Place] | None":

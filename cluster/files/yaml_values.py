@@ -40,6 +40,8 @@ class Problem:
     steps: tuple[Step, ...] = ()
     """The keys and indexes that lead to the value with the error."""
 
+    duplicate_key: str = ""
+
     @property
     def path(self) -> str:
         """The steps as a field path."""
@@ -215,7 +217,7 @@ class _Builder:
         if not isinstance(value, str):
             self._report(f"the key {text or 'null'} must be a string; put it in quotes", place)
         if text in frame.keys:
-            self._report(f"the key '{text}' appears twice; remove one", place)
+            self._report(f"the key '{text}' appears twice; remove one", place, text)
         frame.keys.add(text)
         frame.size += len(text) // _CHARACTERS_PER_VALUE
         frame.key, frame.key_place = text, place
@@ -283,13 +285,13 @@ class _Builder:
         short = tag.replace("tag:yaml.org,2002:", "!!")
         self._report(f"must be plain JSON values, without the tag {short}", place)
 
-    def _report(self, message: str, place: Place) -> None:
+    def _report(self, message: str, place: Place, duplicate_key: str = "") -> None:
         keys = (
             frame.key if isinstance(frame.value, dict) else len(frame.value)
             for frame in self._frames
         )
         steps = tuple(key for key in keys if key is not None)
-        self.problems.append(Problem(message, place.line, place.column, steps))
+        self.problems.append(Problem(message, place.line, place.column, steps, duplicate_key))
 
     def _place_of(self, event: yaml.Event) -> Place:
         mark: Any = event.start_mark  # libyaml sets it on every event

@@ -69,7 +69,7 @@ def folder(usher: Usher, tmp_path: Path) -> Path:
 @pytest.mark.usefixtures("folder")
 def test_a_table_that_is_right(usher: Usher) -> None:
     run = usher("test", "tests/cases.yaml")
-    assert (run.exit_code, run.stdout) == (0, "4 cases: 4 right, 0 wrong\n")
+    assert (run.exit_code, run.stdout) == (0, "4 cases: 4 passed, 0 failed\n")
 
 
 @pytest.mark.parametrize(
@@ -104,12 +104,12 @@ def test_what_is_not_as_expected(
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
-        ("denied:", "denyed:", "cases.yaml:11: cases[1].denyed: no such field; did you mean 'den"),
+        ("denied:", "denyed:", "cases.yaml:11: cases[1].denyed: unknown key; did you mean 'den"),
         ("eviction-right]", "eviction-rite]", "no rule 'eviction-rite'; did you mean 'eviction-r"),
         ("name: others may not", "user: x", "'user' appears twice"),
         ("object: request.yaml", "object: other.yaml", "other.yaml: no such file or directory"),
         ("patch: apply", "patch: applied", "cases.yaml:16: cases[2].patch: "),
-        ("- name: a drainer may ask\n  user", "- user", "cases[0]: must have a name"),
+        ("- name: a drainer may ask\n  user", "- user", "cases[0].name: is required"),
         ("cases:", "cases: [", "must be valid YAML"),
         ("rbac: [rbac/]", "rbac: [request.yaml, missing]", "missing: no such file"),
     ],

@@ -386,11 +386,11 @@ def test_what_is_judged_anyway_is_told_once(usher: Usher) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["--rbac", "."], "--rbac is about a user: name one with --as USER"),
-        (["--as-group", "x"], "--as-group is about a user: name one with --as USER"),
+        (["--rbac", "."], "--rbac requires --as USER"),
+        (["--as-group", "x"], "--as-group requires --as USER"),
         (["--as", "x", "--rbac", "missing"], "missing: no such file or directory"),
-        (["--as", "x", "--rbac", "-", "-"], "'-' can be named once"),
-        (["--as", "x", "--rbac", "-", "--old", "-"], "'-' can be named once"),
+        (["--as", "x", "--rbac", "-", "-"], "can be read only once"),
+        (["--as", "x", "--rbac", "-", "--old", "-"], "can be read only once"),
     ],
 )
 def test_bad_usage_says_what_to_do(usher: Usher, arguments: list[str], message: str) -> None:

@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 import pytest
 
-from cli.commands import validate
+from cli.judgement import validate
 from cli.main import usher as group
 from rules.api import API_VERSION, UPSTREAM_VERSION
 from tests.cli.conftest import Usher

@@ -271,7 +271,7 @@ def test_a_file_of_nodes_and_one_of_pods(usher: Usher) -> None:
     [
         ("", "the input must hold nodes"),
         (dump([]), "the input must hold nodes; make one with 'kubectl get nodes,pods -A -o json'"),
-        ("{", "<stdin>: must be valid JSON"),
+        ("{", "<stdin>:1: must be valid YAML"),
         ("a: [", "<stdin>:1: must be valid YAML"),
         (dump([{"kind": "Node", "metadata": {"name": 1}}]), "must be a string"),
         (dump([{"kind": "Pod", "metadata": {"name": "p"}, "spec": 1}]), "Pod 'p': spec: must be"),
@@ -286,15 +286,15 @@ def test_bad_dumps(usher: Usher, text: str, message: str) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("", "must hold one timeline"),
-        ("events: []\n---\nevents: []", "must hold one timeline"),
+        ("", "t.yaml: is empty"),
+        ("events: []\n---\nevents: []", "t.yaml:3: must contain only one document"),
         ("events: [", "t.yaml:1: must be valid YAML"),
         ("events: []\nevents: []", "t.yaml:2: the key 'events' appears twice"),
-        ("event: []", "t.yaml: event: no such field; did you mean 'events'?"),
-        ("events: [{after: 1}]", "t.yaml: events[0].after: no such field"),
-        ("events: 1", "t.yaml: events: must be a list"),
-        ("events: [{state: down}]", "t.yaml: events[0].state: must be one of ready, not-ready"),
-        ("- 1", "must be an object"),
+        ("event: []", "t.yaml:1: event: unknown key; did you mean 'events'?"),
+        ("events: [{after: 1}]", "t.yaml:1: events[0].after: unknown key"),
+        ("events: 1", "t.yaml:1: events: must be a list"),
+        ("events: [{state: down}]", "t.yaml:1: events[0].state: must be 'ready', 'not-ready'"),
+        ("- 1", "must be a mapping"),
     ],
 )
 def test_bad_timelines(usher: Usher, folder: Path, text: str, message: str) -> None:
@@ -307,7 +307,7 @@ def test_bad_timelines(usher: Usher, folder: Path, text: str, message: str) -> N
 def test_bad_usage(usher: Usher, folder: Path) -> None:
     for arguments, message in (
         (("--kubeconfig", "nowhere"), "nowhere: there is no such kubeconfig"),
-        (("cluster.json", "--kubeconfig", "x"), "leave it out, or the FILEs"),
+        (("cluster.json", "--kubeconfig", "x"), "cannot be combined with FILE"),
         (("nowhere.json",), "no such file or directory"),
         (("cluster.json", "--simulate", "nowhere.yaml"), "No such file or directory"),
         (("-", "--simulate", "-"), "standard input can be read only once"),

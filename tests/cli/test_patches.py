@@ -99,11 +99,11 @@ def test_a_merge_patch_replaces_lists(usher: Usher) -> None:
     [
         ([{"op": "replace", "path": "/status/responders/0/message", "value": "x"}], 0, ""),
         ([{"op": "remove", "path": "/status/responders/1"}], 1, "[matching-responders]"),
-        ([{"op": "remove", "path": "/status/nothing"}], 2, "there is no such place [fitting-p"),
+        ([{"op": "remove", "path": "/status/nothing"}], 2, "object 'nothing' [fitting-p"),
         ([{"op": "set", "path": "/status"}], 2, "must be one of add, remove"),
-        ([{"op": "test", "path": "/kind", "value": "x"}], 2, "the value there is another one"),
-        ([{"op": "add", "path": "/status/responders/7", "value": 1}], 2, "the list is shorter"),
-        ([{"op": "add", "path": "status", "value": 1}], 2, "must begin with '/'"),
+        ([{"op": "test", "path": "/kind", "value": "x"}], 2, "is not equal to tested value"),
+        ([{"op": "add", "path": "/status/responders/7", "value": 1}], 2, "outside of list"),
+        ([{"op": "add", "path": "status", "value": 1}], 2, "must start with /"),
         ([5], 2, "must be one of add, remove"),
         ({"op": "add"}, 2, "must be a list of steps"),
     ],
@@ -115,7 +115,7 @@ def test_a_json_patch(usher: Usher, steps: Any, code: int, message: str) -> None
 
 def test_a_patch_needs_something_that_it_changes(usher: Usher) -> None:
     run = usher("validate", "--patch", "merge", "-", stdin="{}")
-    assert "--patch judges a change: name the stored objects with --old" in run.stderr
+    assert "--patch requires --old" in run.stderr
     other = REPORT.replace("pod-1-db-0", "pod-2-db-1")
     assert (
         "--old must hold the object that this one changes" in _judge(usher, "apply", other).stdout

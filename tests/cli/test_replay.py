@@ -140,7 +140,7 @@ def test_other_kinds_are_admitted(usher: Usher) -> None:
         ('{"now": 5, "review": {}}', "now: must be an RFC 3339 time"),
         (_lines(_request(intent=5)).strip(), "request.object.spec.intent: must be a string"),
         ('{"' + "a" * MAX_LINE + '": 1}', "may not be longer than 8 MiB"),
-        ("[" * 100_000, "must be valid JSON"),
+        ("[" * 100_000, "100 levels"),
     ],
     ids=lambda value: value[:30],
 )
@@ -170,7 +170,7 @@ def test_a_bad_line_is_told_about_and_the_others_are_answered(
         (["-", "--diff", "missing.jsonl"], "missing.jsonl"),
         (["-", "--guards", "maybe"], "'on', 'off'"),
         (["-", "--rbac", "missing"], "missing: no such file or directory"),
-        (["-", "--rbac", "-"], "'-' can be named once"),
+        (["-", "--rbac", "-"], "can be read only once"),
     ],
 )
 def test_bad_usage(usher: Usher, arguments: list[str], message: str) -> None:

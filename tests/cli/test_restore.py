@@ -252,7 +252,7 @@ def test_a_failing_cluster_is_left_in_peace(
     assert run.exit_code == 3
     assert made == ["a"]
     assert f"line 2, EvictionRequest db/b: {text}" in run.stderr
-    assert "the command may be run again" in run.stderr
+    assert "safe to run the command again" in run.stderr
 
 
 def test_a_dry_run_makes_nothing(usher: Usher, exported: str) -> None:
@@ -269,7 +269,7 @@ def test_of_a_damaged_file_nothing_is_restored(usher: Usher, exported: str) -> N
     with api() as made:
         run = usher("restore", exported, *_K)
     assert (run.exit_code, made) == (2, [])
-    assert "nothing is restored" in run.stderr
+    assert "nothing was restored" in run.stderr
     assert "\nf:5: must be valid JSON" in run.stderr
 
 

@@ -165,7 +165,7 @@ def test_a_pull_request_that_adds_the_directory(usher: Usher, base: str) -> None
     Path("new/a.yaml").write_text(REQUEST, encoding="utf-8")
     run = usher("validate", "--old", base, "new")
     assert run.exit_code == 0
-    assert f"nothing is stored: {base} holds no manifests" in run.stderr
+    assert f"{base} contains no manifests" in run.stderr
 
 
 def test_a_pull_request_that_replaces_the_only_object(usher: Usher) -> None:
@@ -200,13 +200,17 @@ def test_a_run_in_which_nothing_was_judged(usher: Usher) -> None:
         (json.dumps([{"kind": "Pod"}]), "must be an object, not a list"),
         (f"-\n{indent(REQUEST, '  ')}", "not a list"),
         ("kind: List\nitems: [{kind: List, items: []}]\n", "no List inside a List"),
-        ("just a text\n", "not a single value"),
-        ("5", "not a single value"),
     ],
 )
 def test_documents_that_are_no_objects(usher: Usher, text: str, message: str) -> None:
     run = usher("validate", "-", stdin=text)
     assert (run.exit_code, message in run.stdout) == (2, True)
+
+
+@pytest.mark.parametrize("text", ["just a text\n", "5"])
+def test_piped_scalar_is_skipped_with_a_warning(usher: Usher, text: str) -> None:
+    run = usher("validate", "-", stdin=text)
+    assert (run.exit_code, "not a single value" in run.stdout) == (0, True)
 
 
 def test_patches_of_kustomize_are_left_alone(usher: Usher) -> None:
@@ -233,9 +237,9 @@ def test_usage_that_would_do_something_else(
 
 def test_another_namespace_than_the_flag_names(usher: Usher) -> None:
     for namespace, code in (("shop", 0), ("db", 2)):
-        run = usher("validate", "-n", namespace, "-", stdin=EVICTION)
+        run = usher("validate", "--strict", "-n", namespace, "-", stdin=EVICTION)
         assert run.exit_code == code, run.stdout
-    assert "metadata.namespace: must be 'db', as --namespace says" in run.stdout
+    assert "metadata.namespace: must be 'db' to match --namespace" in run.stdout
     # Elsewhere than in the flag it is where objects belong that name none.
     assert usher("validate", "-", stdin=EVICTION, env={"USHER_NAMESPACE": "db"}).exit_code == 0
 
@@ -243,7 +247,7 @@ def test_another_namespace_than_the_flag_names(usher: Usher) -> None:
 def test_roles_that_are_none(usher: Usher) -> None:
     Path("other.yaml").write_text("apiVersion: v1\nkind: Secret\n", encoding="utf-8")
     run = usher("validate", "--as", "jane", "--rbac", "other.yaml", "-", stdin=REQUEST)
-    assert "--rbac holds no role and no binding" in run.stderr
+    assert "--rbac contains no roles or bindings" in run.stderr
 
 
 def test_characters_that_turn_a_text_around_are_written_out(usher: Usher) -> None:

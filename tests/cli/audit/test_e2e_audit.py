@@ -84,7 +84,7 @@ def test_a_terminal_sees_how_far_it_is(cluster: Cluster, namespace: str) -> None
     command = [sys.executable, "-m", "cli.main", "audit", "--kubeconfig", kubeconfig]
     with Terminal([*command, "-n", namespace]) as terminal:
         terminal.wait_for("1 kind, 1 object: 0 errors")
-        assert "Judging 1" in terminal.text
+        assert "Auditing 1" in terminal.text
 
 
 @pytest.mark.parametrize("make", [eviction, request], ids=["eviction", "request"])

@@ -1,0 +1,91 @@
+"""Audit a cluster or a dump, and write the report."""
+
+from collections.abc import Iterator
+from typing import Annotated, Final
+
+from cli.clients import (
+    ClusterOptions,
+    connect,
+    run,
+)
+from cli.exits import BAD_INPUT, CLEAN
+from cli.judgement.findings import Report
+from cli.judgement.judging import Terms
+from cli.judgement.notices import notices
+from cli.judgement.options import (
+    GuardOptions,
+)
+from cli.judgement.run import judge_file
+from cli.manifests.sources import find_sources
+from cli.output.destinations import ReportOptions, write_report
+from cli.progress import counting, track
+from cli.settings.model import Option
+from cli.settings.values import Now
+from cluster import clock
+from cluster.kubeconfig import Kubeconfig
+
+_PAGE: Final = "docs/validate-and-audit.md"
+
+
+class AuditOptions(ClusterOptions, GuardOptions, ReportOptions):
+    files: tuple[str, ...] = ()
+    namespace: Annotated[
+        str | None, Option("Audit only this namespace.  [default: all]", "-n", metavar="NAMESPACE")
+    ] = None
+    report: Annotated[
+        bool, Option("Also store the findings in the cluster, as one PolicyReport per namespace.")
+    ] = False
+    now: Now = None
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if self.files and self.report:
+            yield "--report writes to the audited cluster: leave out FILE"
+
+
+def audit(options: AuditOptions) -> int:
+    """Run ``usher audit`` and return its exit code."""
+    if options.files:
+        report = _audit_dump(options)
+    else:
+        options.configure_logs(quiet=True)
+        kubeconfig = options.load_kubeconfig()
+        report = run(_audit_cluster(kubeconfig, options), page=_PAGE)
+    write_report(report, options.output, quiet=options.quiet)
+    code = report.exit_code
+    return CLEAN if options.report and code != BAD_INPUT else code
+
+
+def _audit_dump(options: AuditOptions) -> Report:
+    report = Report(options.now or clock.now(), fails_on_warnings=options.fail_on_warnings)
+    terms = _terms(report, options)
+    for source in track(find_sources(options.files), "Auditing"):
+        report.files.append(judge_file(source, terms, is_only=False))
+    report.notices += notices(report, [], expects_objects=True)
+    return report
+
+
+async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:
+    # Importing the client takes longer than reading a small dump.
+    from cli.audit.publishing import publish  # noqa: PLC0415
+    from cli.audit.reading import Stored  # noqa: PLC0415
+
+    namespace = options.namespace or ""
+    async with connect(kubeconfig, "usher-audit") as cluster:
+        await cluster.ask_time()
+        report = Report(
+            options.now or cluster.time.now(),
+            fails_on_warnings=options.fail_on_warnings,
+            units=("kind", "object"),
+        )
+        with counting("Auditing") as count:
+            stored = Stored(cluster, namespace, _terms(report, options), count)
+            report.files += await stored.judge()
+        if options.report:
+            await publish(cluster, report, namespace)
+        return report
+
+
+def _terms(report: Report, options: AuditOptions) -> Terms:
+    policy = options.policy()
+    return Terms(now=report.now, policy=policy, standing=True)

@@ -1,0 +1,1 @@
+"""Export EvictionRequests and Evictions from a cluster, and restore the requests."""

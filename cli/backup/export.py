@@ -1,0 +1,81 @@
+"""Write a cluster's EvictionRequests and Evictions as JSON lines."""
+
+import os
+import sys
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import IO, Any, Final
+
+import click
+import msgspec
+
+from cli.clients import (
+    ClusterOptions,
+    connect,
+    run,
+)
+from cli.exits import InputError
+from cli.progress import Count, counting
+from cluster.kubeconfig import Kubeconfig
+from cluster.resources import EVICTION_REQUESTS, EVICTIONS
+from rules.api import API_VERSION
+from rules.texts import counted
+
+_KINDS: Final = {EVICTION_REQUESTS: "EvictionRequest", EVICTIONS: "Eviction"}
+_DROPPED: Final = ("managedFields", "resourceVersion", "selfLink")
+"""Metadata that is only meaningful to the original API server."""
+ROLE_PAGE: Final = "docs/modes.md"
+"""The page with the RBAC role for export and restore."""
+_STANDARD_OUTPUT: Final = "-"
+
+
+def export(file: str, namespace: str | None, options: ClusterOptions) -> None:
+    """Export one namespace, or all, to a new file."""
+    with _new_file(file) as output, counting("Exporting") as count:
+        kubeconfig = options.load_kubeconfig()
+        counts = run(_export(kubeconfig, namespace or "", output, count), page=ROLE_PAGE)
+    found = ", ".join(counted(number, kind) for kind, number in counts.items())
+    click.echo(f"{found} exported", err=True)
+
+
+async def _export(
+    kubeconfig: Kubeconfig | None, namespace: str, output: IO[bytes], count: Count
+) -> dict[str, int]:
+    counts = dict.fromkeys(_KINDS.values(), 0)
+    async with connect(kubeconfig, "usher-export") as cluster:
+        for resource, kind in _KINDS.items():
+            async for page in cluster.pages(resource, namespace):
+                for document in page.items:
+                    output.write(msgspec.json.encode(_cleaned(kind, document)) + b"\n")
+                counts[kind] += len(page.items)
+                count(advance=len(page.items))
+    return counts
+
+
+def _cleaned(kind: str, document: Mapping[str, Any]) -> dict[str, Any]:
+    metadata = {key: value for key, value in document["metadata"].items() if key not in _DROPPED}
+    # API servers leave version and kind out of the items of a list.
+    return {**document, "apiVersion": API_VERSION, "kind": kind, "metadata": metadata}
+
+
+@contextmanager
+def _new_file(name: str) -> Iterator[IO[bytes]]:
+    """Open standard output, or a file that appears only if the block succeeds."""
+    if name == _STANDARD_OUTPUT:
+        yield sys.stdout.buffer
+        sys.stdout.buffer.flush()
+        return
+    path = Path(name)
+    try:
+        if path.exists():
+            # Repeating the command after a mode switch would overwrite the backup with nothing.
+            raise InputError(f"{path}: exists already. Choose another name, or move it away.")
+        with tempfile.NamedTemporaryFile(dir=path.parent, prefix=f".{path.name}-") as file:
+            yield file
+            file.flush()
+            os.fsync(file.fileno())
+            os.link(file.name, path)  # Fails if the file has appeared since the check.
+    except OSError as error:
+        raise InputError(f"{path}: {error.strerror}. Choose another path.") from None

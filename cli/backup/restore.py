@@ -1,0 +1,193 @@
+"""Recreate the unfinished EvictionRequests of an export."""
+
+import json
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import aclosing
+from enum import StrEnum
+from io import BytesIO
+from typing import Any, Final, NamedTuple
+
+import click
+
+from cli.backup.export import ROLE_PAGE
+from cli.clients import ClusterOptions, connect, explained, run
+from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli.manifests.sources import Source
+from cli.progress import track
+from cli.recordings import read_lines, warn_empty
+from cluster.client import Cluster, Document
+from cluster.failures import ClusterFailure, Conflict, Denied, Missing, Refused
+from cluster.files.content import MAX_DUMP_BYTES
+from cluster.files.documents import MAX_UNREADABLE
+from cluster.key import Key
+from cluster.kubeconfig import Kubeconfig
+from cluster.resources import EVICTION_REQUESTS
+from controller.eviction.planning.restoration import Restoration, plan_restoration, read_exported
+from rules.decode import DecodeError
+from rules.texts import printable
+
+
+class Outcome(StrEnum):
+    """The result of restoring one object."""
+
+    CREATED = "created"
+    EXISTS = "exists"
+    LEFT_OUT = "leftOut"
+    DIFFERS = "differs"
+    REFUSED = "refused"
+
+
+_LABELS: Final = {
+    Outcome.CREATED: "created",
+    Outcome.EXISTS: "exists",
+    Outcome.LEFT_OUT: "left out",
+    Outcome.DIFFERS: "differs",
+    Outcome.REFUSED: "refused",
+}
+_FAILURES: Final = {Outcome.DIFFERS, Outcome.REFUSED}
+
+
+class _Item(NamedTuple):
+    line: int
+    restoration: Restoration
+
+
+_Report = Callable[[_Item, Outcome, str], None]
+
+
+def restore(file: str, output: str, options: ClusterOptions, *, dry_run: bool) -> int:
+    """Run ``usher restore`` and return its exit code."""
+    counts: Counter[Outcome] = Counter()
+    show = _as_json if output == "json" else _as_text
+
+    def report(item: _Item, outcome: Outcome, reason: str) -> None:
+        counts[outcome] += 1
+        click.echo(show(item, outcome, printable(reason)))
+
+    source = Source(file)
+    with source.input_errors():
+        items = _read(source)
+    kubeconfig = options.load_kubeconfig()
+    try:
+        run(_restore(kubeconfig, items, report, dry_run=dry_run), page=ROLE_PAGE)
+    finally:
+        summary = ", ".join(f"{counts[outcome]} {words}" for outcome, words in _LABELS.items())
+        click.echo(f"{summary}{' (dry run)' if dry_run else ''}", err=True)
+    return VIOLATIONS if any(counts[outcome] for outcome in _FAILURES) else CLEAN
+
+
+# --- reading ------------------------------------------------------------------------------------
+
+
+def _read(source: Source) -> list[_Item]:
+    """Read the whole export first, so that a damaged one restores nothing. Raises InputError."""
+    lines, documents, bad = [], [], []
+    for line in read_lines(source.name, BytesIO(source.read(MAX_DUMP_BYTES))):
+        try:
+            document = line.load()
+            read_exported(document)
+        except DecodeError as error:
+            bad.append(printable(f"{line}: {error}"))
+            if len(bad) == MAX_UNREADABLE:
+                break
+        else:
+            lines.append(line.number)
+            documents.append(document)
+    if bad:
+        raise InputError(
+            "\n".join(["nothing was restored, because these lines are invalid:", *bad])
+        )
+    if not lines:
+        warn_empty(source)
+    return [_Item(*pair) for pair in zip(lines, plan_restoration(documents), strict=True)]
+
+
+# --- writing ------------------------------------------------------------------------------------
+
+
+async def _restore(
+    kubeconfig: Kubeconfig | None, items: Sequence[_Item], report: _Report, *, dry_run: bool
+) -> None:
+    tracked: Iterable[_Item] = items
+    if not sys.stdout.isatty():  # On a terminal the report shows the progress.
+        tracked = track(items, "Restoring")
+    async with connect(kubeconfig, "usher-restore") as cluster:
+        await _require_api(cluster)
+        for item in tracked:
+            kind, key, document, reason = item.restoration
+            if document is None:
+                report(item, Outcome.LEFT_OUT, reason)
+                continue
+            try:
+                outcome, reason = await _create(cluster, key, document, dry_run=dry_run)
+            except ClusterFailure as failure:
+                place = f"line {item.line}, {kind} {'/'.join(key)}"
+                reason = explained(failure, page=ROLE_PAGE)
+                hint = "Restored objects are kept; it is safe to run the command again."
+                raise ClusterError(f"{place}: {reason} {hint}") from None
+            report(item, outcome, reason)
+
+
+async def _require_api(cluster: Cluster) -> None:
+    """Fail once if the API is not served, instead of once per line."""
+    async with aclosing(cluster.pages(EVICTION_REQUESTS)) as pages:
+        await anext(pages)
+
+
+async def _create(
+    cluster: Cluster, key: Key, document: Mapping[str, Any], *, dry_run: bool
+) -> tuple[Outcome, str]:
+    """Create one request. Raises ClusterFailure if a retry could succeed."""
+    try:
+        await cluster.create(EVICTION_REQUESTS, key.namespace, dict(document), dry_run=dry_run)
+    except (Conflict, Refused, Missing, Denied) as failure:
+        if isinstance(failure, Denied) and not failure.is_terminating:
+            raise
+        # Admission runs before the name check, and denies an existing request whose pod is gone.
+        stored = await _find(cluster, key)
+        if stored is not None:
+            return _compared(stored["spec"], document["spec"])
+        return Outcome.REFUSED, str(failure)
+    return Outcome.CREATED, ""
+
+
+async def _find(cluster: Cluster, key: Key) -> Document | None:
+    try:
+        return await cluster.get(EVICTION_REQUESTS, key)
+    except Missing:
+        return None
+
+
+def _compared(stored: Mapping[str, Any], exported: Mapping[str, Any]) -> tuple[Outcome, str]:
+    """Compare the specs of two requests with the same name. Only the intent may differ."""
+    if stored == exported:
+        return Outcome.EXISTS, ""
+    if {**stored, "intent": exported.get("intent")} == exported:
+        return Outcome.EXISTS, f"its intent is now '{stored.get('intent')}'"
+    return Outcome.DIFFERS, f"the existing request has the spec {json.dumps(stored)}"
+
+
+# --- reporting ----------------------------------------------------------------------------------
+
+
+def _as_text(item: _Item, outcome: Outcome, reason: str) -> str:
+    restoration = item.restoration
+    name = "/".join(restoration.key)
+    text = f"line {item.line}: {restoration.kind} {name}: {_LABELS[outcome]}"
+    return f"{text}: {reason}" if reason else text
+
+
+def _as_json(item: _Item, outcome: Outcome, reason: str) -> str:
+    kind, key = item.restoration.kind, item.restoration.key
+    return json.dumps(
+        {
+            "line": item.line,
+            "kind": kind,
+            "namespace": key.namespace,
+            "name": key.name,
+            "outcome": outcome.value,
+            "reason": reason,
+        }
+    )

@@ -1,0 +1,29 @@
+"""The released case classes, which take positional arguments. ``run_cases`` accepts them too."""
+
+from typing import Any
+
+from cli.patching import PatchType
+from rules.api import ApiType, Time
+from rules.request import Operation
+
+
+class Case(ApiType):
+    name: str = ""
+    object: Any = None
+    old: Any = None
+    operation: Operation | None = None
+    subresource: str = ""
+    patch: PatchType | None = None
+    field_manager: str = "kubectl"
+    user: str = ""
+    groups: tuple[str, ...] = ()
+    now: Time | None = None
+    denied: tuple[str, ...] = ()
+    warned: tuple[str, ...] | None = None
+
+
+class CaseFile(ApiType):
+    now: Time | None = None
+    namespace: str = "default"
+    rbac: tuple[str, ...] = ()
+    cases: tuple[Case, ...] = ()

@@ -1,0 +1,58 @@
+"""Run case files, and print the results as text or JUnit XML."""
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import click
+
+from cli.cases.reading import read_cases
+from cli.cases.running import Result, run_cases
+from cli.exits import CLEAN, VIOLATIONS
+from cli.manifests.sources import find_sources
+from cli.output.junit import attribute, text
+from cluster import clock
+from rules.evaluate import Policy
+from rules.texts import counted, printable
+
+
+def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
+    """Run ``usher test`` and return its exit code."""
+    now = clock.now()
+    results = {
+        source.name: list(run_cases(read_cases(source), Path(source.path).parent, policy, now))
+        for source in find_sources(files)
+    }
+    for line in _as_text(results) if output == "text" else _as_junit(results):
+        click.echo(line)
+    failed = any(result.faults for found in results.values() for result in found)
+    return VIOLATIONS if failed else CLEAN
+
+
+def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
+    for file, found in results.items():
+        for result in found:
+            if result.faults:
+                yield f"{file}: {click.style('failed', fg='red')}: {printable(result.name)}"
+                yield from (f"    {fault}" for fault in result.faults)
+    total, failed = _counted([result for found in results.values() for result in found])
+    yield f"{counted(total, 'case')}: {total - failed} passed, {failed} failed"
+
+
+def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
+    yield '<?xml version="1.0" encoding="UTF-8"?>'
+    yield '<testsuites name="usher test">'
+    for file, found in results.items():
+        total, failed = _counted(found)
+        yield f'  <testsuite name={attribute(file)} tests="{total}" failures="{failed}" errors="0">'
+        for result in found:
+            yield f"    <testcase name={attribute(result.name)} classname={attribute(file)}>"
+            for fault in result.faults:
+                yield f"      <failure message={attribute(fault)}>{text(fault)}</failure>"
+            yield "    </testcase>"
+        yield "  </testsuite>"
+    yield "</testsuites>"
+
+
+def _counted(results: Sequence[Result]) -> tuple[int, int]:
+    """Return the total number of cases and the number of failures."""
+    return len(results), sum(bool(result.faults) for result in results)

@@ -1,0 +1,131 @@
+"""Validate the manifests named on the command line, and write the report."""
+
+from collections.abc import Sequence
+
+import click
+
+from cli.judgement.findings import Notice, Report
+from cli.judgement.judging import Terms
+from cli.judgement.notices import notices
+from cli.judgement.run import judge_file, read_stored
+from cli.judgement.unanswered import RBAC, USER
+from cli.manifests.sources import (
+    STANDARD_INPUT,
+    NoManifests,
+    Source,
+    find_sources,
+    is_directory,
+    search,
+)
+from cli.manifests.stored import StoredObjects
+from cli.options import (
+    is_on_command_line,
+    logger,
+)
+from cli.output.destinations import write_report
+from cli.progress import track
+from cli.rbac.authorizer import Authorizer, with_implied_groups
+from cli.rbac.reading import RbacManifests
+from cli.settings.validate import ValidateOptions
+from cluster import clock
+from rules.mutations import fill_target_uid
+from rules.request import User
+
+
+def validate(options: ValidateOptions) -> int:
+    """Run ``usher validate`` and return its exit code."""
+    paths = options.paths
+    sources = search(paths, options.exclude)
+    report = Report(
+        now=options.now or clock.now(),
+        left_out=sources.left_out,
+        fails_on_warnings=options.fail_on_warnings,
+        rules_url=options.rules_url,
+    )
+    named = all(path != STANDARD_INPUT and not is_directory(path) for path in paths)
+    terms = _terms(options, report, _stored(options.old, report, named=named), sources.files)
+    is_only = named and len(sources.files) == 1
+    for source in track(sources.files, "Validating"):
+        report.files.append(judge_file(source, terms, is_only=is_only))
+    _log_skipped(report, options)
+    given = [flag for flag, it in {USER: terms.user, RBAC: terms.authorizer}.items() if it]
+    report.notices += notices(report, given, expects_objects=not named)
+    write_report(report, options.output, quiet=options.quiet)
+    return report.exit_code
+
+
+def _user(options: ValidateOptions) -> User | None:
+    if not options.user:
+        return None
+    return with_implied_groups(User(options.user, options.groups))
+
+
+def _terms(
+    options: ValidateOptions, report: Report, stored: StoredObjects, judged: Sequence[Source]
+) -> Terms:
+    user = _user(options)
+    return Terms(
+        now=report.now,
+        policy=options.policy(),
+        operation=options.operation,
+        subresource=options.subresource or "",
+        user=user,
+        authorizer=_read_rbac(options, user, judged, report),
+        namespace=options.namespace,
+        is_namespace_given=is_on_command_line("namespace"),
+        mode=options.mode,
+        strict=options.strict,
+        stored=stored,
+        patch=options.patch,
+        field_manager=options.field_manager,
+        standing=options.stored,
+        fills_uids=not options.stored
+        and options.guards == "on"
+        and fill_target_uid.MUTATION.name in options.mutations,
+    )
+
+
+def _read_rbac(
+    options: ValidateOptions, user: User | None, judged: Sequence[Source], report: Report
+) -> Authorizer | None:
+    """Build the authorizer from --rbac. If that is invalid, add its errors to the report."""
+    if user is None or not options.rbac:
+        return None
+    manifests = RbacManifests(
+        find_sources(options.rbac), options.namespace, [source.path for source in judged]
+    )
+    report.files += manifests.reports
+    if manifests.is_empty:
+        message = "--rbac contains no roles or bindings, so every permission is denied"
+        report.notices.append(Notice(message, is_warning=True))
+    for line in manifests.dangling(user):
+        click.echo(line, err=True)
+    return manifests.authorizer if manifests.is_sound else None
+
+
+def _stored(old: str | None, report: Report, *, named: bool) -> StoredObjects:
+    """Read --old. When directories are compared, a missing one counts as empty."""
+    if old is None:
+        return StoredObjects(())
+    try:
+        is_file = old == STANDARD_INPUT or not is_directory(old)
+        sources = find_sources([old])
+    except NoManifests:
+        if named:
+            raise
+        message = f"{old} contains no manifests, so every object is validated as new"
+        report.notices.append(Notice(message))
+        return StoredObjects(())
+    return read_stored(sources, report, is_file=is_file)
+
+
+def _log_skipped(report: Report, options: ValidateOptions) -> None:
+    if options.log_level != "debug":
+        return
+    log = logger(dict(options))
+    for file in report.files:
+        for document in file.documents:
+            if document.skipped:
+                log.debug(
+                    "skipped", file=file.name, document=document.number, kind=document.object.kind
+                )

@@ -1,0 +1,130 @@
+"""Read a cluster or a dump, simulate node evictions, and print the result."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Annotated, Literal
+
+import click
+
+from cli.clients import ClusterOptions
+from cli.exits import InputError
+from cli.leases import LeaseHolderOptions, LeaseOptions
+from cli.nodes import as_json, svg, text
+from cli.nodes.outlook import Outlook
+from cli.nodes.rates import NodeRateOptions
+from cli.nodes.reading import Dump, read_dump
+from cli.nodes.timeline import read_timeline
+from cli.options import (
+    PATH,
+    deprecation_notice,
+    is_on_command_line,
+)
+from cli.progress import counting
+from cli.settings.model import Option
+from cli.settings.values import Now
+from cluster import clock
+from cluster.key import Key
+from controller.node_health.planning import simulation
+from controller.node_health.planning.budget import Budget
+from controller.node_health.planning.plan import REQUESTER, Timing, plan_node_health
+from controller.node_health.planning.simulation import (
+    Timeline,
+    TimelineError,
+    changes,
+    with_full_budgets,
+)
+from rules.texts import printable
+
+
+class NodesOptions(ClusterOptions, LeaseOptions, NodeRateOptions):
+    files: tuple[str, ...] = ()
+    simulate: Annotated[
+        str | None,
+        Option("Simulate the node failures in this timeline.", type=PATH, metavar="FILE"),
+    ] = None
+    output: Annotated[Literal["text", "json", "svg"], Option("Output format.", "-o")] = "text"
+    node_health_requester: Annotated[
+        str, Option("The requester name that the controller uses for failed nodes.", metavar="NAME")
+    ] = REQUESTER
+    now: Now = None
+    lease_name: Annotated[str | None, Option("Use --lease.", hidden=True, metavar="NAME")] = None
+    lease_namespace: Annotated[
+        str | None, Option("Use --lease.", hidden=True, metavar="NAMESPACE")
+    ] = None
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if self.simulate == "-" and "-" in self.files:
+            yield "--simulate -: standard input can be read only once"
+        # A configuration file that all commands share may set these.
+        for name in filter(is_on_command_line, ("kubeconfig", "context") if self.files else ()):
+            yield f"--{name} cannot be combined with FILE"
+
+    def leases(self) -> tuple[Key, ...]:
+        given = self.model_dump(include={"lease_name", "lease_namespace"}, exclude_none=True)
+        if not given or self.lease:
+            return super().leases()
+        deprecation_notice(f"--{min(given)}".replace("_", "-"), "Use --lease NAMESPACE/NAME.")
+        return (LeaseHolderOptions(**given).lease_key(),)
+
+
+def show_nodes(options: NodesOptions) -> None:
+    """Run ``usher nodes``."""
+    simulate, output = options.simulate, options.output
+    timeline = read_timeline(simulate) if simulate is not None else Timeline()
+    dump, present = _read(options)
+    try:
+        start = options.now or timeline.start or present
+        outlook = _outlook(dump, timeline, start, options)
+    except TimelineError as error:
+        raise InputError(printable(f"{simulate}: {error}")) from None
+    if output == "json":
+        click.echo(as_json.render(outlook))
+    else:
+        lines = svg.render(outlook) if output == "svg" else text.render(outlook)
+        click.echo("\n".join(lines))
+    if not outlook.knows_pods:
+        click.echo("no pods in the input: one on each node is assumed", err=True)
+
+
+def _read(options: NodesOptions) -> tuple[Dump, datetime]:
+    """Return the cluster's state and the current time."""
+    requester, leases = options.node_health_requester, options.leases()
+    if options.files:
+        return read_dump(options.files, requester), clock.now()
+    from cli.nodes.live import read_live  # noqa: PLC0415 - the client is slow to import
+
+    options.configure_logs()
+    live = read_live(options.load_kubeconfig(), requester, leases)
+    return live.dump, live.now
+
+
+def _outlook(dump: Dump, timeline: Timeline, start: datetime, options: NodesOptions) -> Outlook:
+    """Plan for ``start``, and simulate the timeline from there. Raises TimelineError."""
+    limits, timing = options.limits(), Timing(lead=options.node_health_lead)
+    is_simulated = options.simulate is not None
+    nodes = {name: node.after(None, start) for name, node in dump.snapshot.nodes.items()}
+    snapshot = replace(dump.snapshot, nodes=nodes)
+    if not dump.knows_budgets:
+        snapshot = with_full_budgets(snapshot, start, limits)
+    events = changes(timeline, snapshot.nodes.values(), start)
+    plan = plan_node_health(snapshot, start, limits, timing)
+    span = timedelta(seconds=timeline.until_seconds)
+    with counting("simulating", span.total_seconds()) as count:
+        course = simulation.simulate(
+            snapshot,
+            events,
+            start,
+            span,
+            limits,
+            timing,
+            lambda done: count(completed=done.total_seconds()),
+        )
+    budgets = None
+    if dump.knows_budgets:
+        budgets = {
+            zone: snapshot.budgets.get(zone, Budget(start)).advanced(status.rate, start).tokens
+            for zone, status in plan.status.zones.items()
+        }
+    return Outlook(start, plan, course, dump.knows_pods, is_simulated, budgets, dump.refusals)

@@ -1,0 +1,42 @@
+"""The file format of ``usher nodes --simulate``."""
+
+from pydantic import Field, StrictFloat
+
+from cli.exits import InputError
+from cli.manifests.sources import Source
+from cluster.files.models import FileModel, Timestamp, load_model
+from controller.node_health.planning.simulation import HORIZON, Timeline, TimelineEvent
+from controller.node_health.planning.zones import Health
+
+
+class NodeEvent(FileModel):
+    """A failure or recovery of the named nodes, or of a fraction of a zone."""
+
+    after_seconds: StrictFloat = Field(default=0.0, ge=0)
+    state: Health
+    nodes: tuple[str, ...] = ()
+    zone: str | None = None
+    """A zone as usher nodes prints it. Defaults to all zones."""
+    fraction: StrictFloat = Field(default=1.0, ge=0, le=1)
+    """The share of the selected nodes, taken in name order and rounded to whole nodes."""
+
+
+class TimelineFile(FileModel):
+    """Node failures and recoveries to simulate."""
+
+    start: Timestamp | None = None
+    until_seconds: StrictFloat = Field(default=HORIZON, ge=0, le=366 * 24 * 3600)
+    """The duration of the simulation."""
+    events: tuple[NodeEvent, ...] = ()
+
+
+def read_timeline(path: str) -> Timeline:
+    """Read and validate a timeline. Raises InputError with every error in it."""
+    source = Source(path)
+    with source.input_errors():
+        data = source.read()
+        if not data.strip():
+            raise InputError(f"{source.name}: is empty")
+        file = load_model(TimelineFile, source.name, data)
+    events = tuple(TimelineEvent(**dict(event)) for event in file.events)
+    return Timeline(start=file.start, until_seconds=file.until_seconds, events=events)

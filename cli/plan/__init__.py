@@ -1,0 +1,1 @@
+"""Run the controller's planners offline, for ``usher plan``."""

@@ -1,0 +1,102 @@
+"""Plan one object, and convert the plan to the JSON that ``usher plan`` prints."""
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+from typing import Any, NamedTuple
+
+from cli.preflight.outlook import outlook_of
+from cli.preflight.pods import DrainedPod
+from cli.preflight.reason import Effect, Surroundings
+from cluster.key import Key
+from controller.eviction.plan import EVICTOR, Sync, plan
+from controller.eviction.planning.extras import Extras, extended
+from controller.eviction.planning.snapshot import Snapshot
+from controller.eviction.planning.writes import Plan, Write
+from controller.evictor.planning import Answer, plan_evictor, remembered, report_write
+from rules.api import ApiType, PodReference
+from rules.budgets import DisruptionBudget
+
+
+class Budgets(ApiType):
+    """PDBs, and the pods decoded with the fields that a PDB check needs."""
+
+    pods: tuple[DrainedPod, ...] = ()
+    pod_disruption_budgets: tuple[DisruptionBudget, ...] = ()
+
+
+class PlanInput(NamedTuple):
+    """The object to plan, and the cluster state around it."""
+
+    sync: str
+    key: Key
+    snapshot: Snapshot
+    budgets: Budgets | None = None
+    refusal: str = ""
+    """The API server's response to the evictor. Empty if it accepts the eviction."""
+
+    @property
+    def target(self) -> PodReference | None:
+        find = (
+            self.snapshot.eviction_request if self.sync == Sync.REQUEST else self.snapshot.eviction
+        )
+        found = find(self.key)
+        return found.spec.target.pod if found is not None else None
+
+
+def plan_as_json(given: PlanInput, now: datetime) -> dict[str, Any]:
+    key, snapshot = given.key, given.snapshot
+    if given.sync == EVICTOR:
+        content = _plan_evictor(snapshot, key, now, given.refusal)
+    else:
+        sync = Sync(given.sync)
+        planned = plan(sync, key, snapshot, now)
+        content = _encode_plan(extended(sync, planned, key, snapshot, now, Extras()))
+    if given.budgets is not None:
+        content["blockedBy"] = list(_blockers(given, given.budgets, now))
+    return content
+
+
+def _plan_evictor(snapshot: Snapshot, key: Key, now: datetime, refusal: str) -> dict[str, Any]:
+    """Plan, simulate the eviction call if one is due, and plan again, as the controller does."""
+    planned, eviction = plan_evictor(key, snapshot, now, None), snapshot.eviction(key)
+    evicts = {}
+    if planned.calls is not None and eviction is not None:
+        evicts = {"evicts": {"name": planned.calls.name, "uid": planned.calls.uid}}
+        answer = Answer.REFUSED if refusal else Answer.ACCEPTED
+        attempts = remembered(eviction).after(now, answer, refusal)
+        planned = plan_evictor(key, snapshot, now, attempts)
+    writes = (report_write(key, planned.report),) if planned.report is not None else ()
+    return evicts | _encode_plan(Plan(writes, planned.requeue_after))
+
+
+def _blockers(given: PlanInput, budgets: Budgets, now: datetime) -> Iterator[dict[str, str]]:
+    """Yield the reasons why the API server would refuse to evict the target."""
+    surroundings = Surroundings(now, budgets=budgets.pod_disruption_budgets)
+    for pod in budgets.pods:
+        reference = PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
+        if pod.metadata.namespace == given.key.namespace and reference == given.target:
+            for remark in outlook_of(pod, surroundings).remarks:
+                if remark.effect is Effect.BLOCK:
+                    yield {"reason": remark.reason, "message": f"The pod {remark.text}."}
+
+
+def _encode_plan(planned: Plan) -> dict[str, Any]:
+    content: dict[str, Any] = {"writes": [_encode_write(write) for write in planned.writes]}
+    if planned.requeue_after is not None:
+        content["requeueAfterSeconds"] = _seconds(planned.requeue_after)
+    return content
+
+
+def _encode_write(write: Write) -> dict[str, Any]:
+    subresource = {"subresource": write.subresource} if write.subresource else {}
+    return {
+        "resource": write.resource,
+        **subresource,
+        "name": write.key.name,
+        "apply": write.apply,
+    }
+
+
+def _seconds(span: timedelta) -> float:
+    seconds = span.total_seconds()
+    return int(seconds) if seconds.is_integer() else seconds

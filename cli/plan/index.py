@@ -1,0 +1,65 @@
+"""Index a dump by pod, so that the cost of one plan does not grow with the dump."""
+
+import re
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from typing import Final, Generic, TypeVar
+
+from cli.plan.answers import Budgets, PlanInput
+from cli.preflight.pods import DrainedPod
+from cluster.key import Key
+from controller.eviction.plan import Sync
+from controller.eviction.planning.snapshot import Pod, Snapshot
+from rules.api import Eviction, EvictionRequest, PodReference
+
+_NAME_PREFIX: Final = 200
+"""How much of a pod's name survives in an Eviction's name, which is cut to 253 characters."""
+_generated_name = re.compile(r"pod-[0-9]+-(.*)", re.DOTALL).fullmatch
+
+_ObjectT = TypeVar("_ObjectT", Pod, DrainedPod, Eviction, EvictionRequest)
+
+
+class DumpIndex:
+    """Selects the objects that :class:`Snapshot` lists as relevant for one key."""
+
+    def __init__(self, snapshot: Snapshot, budgets: Budgets | None) -> None:
+        self._pods = _Index(snapshot.pods)
+        self._evictions = _Index(snapshot.evictions)
+        self._requests = _Index(snapshot.eviction_requests)
+        self._budgets = budgets
+        self._budget_pods = _Index(budgets.pods if budgets else ())
+
+    def select(self, sync: str, key: Key) -> PlanInput:
+        namespace, own = key.namespace, ("name", key.name)
+        index = self._requests if sync == Sync.REQUEST else self._evictions
+        pod = index.find(namespace, own)[0].spec.target.pod or PodReference()
+        by_name, by_target = ("name", pod.name), ("target", pod.name, pod.uid)
+        by_prefix = ("prefix", pod.name[:_NAME_PREFIX])
+        snapshot = Snapshot(
+            pods=self._pods.find(namespace, by_name, ("uid", pod.uid)),
+            evictions=self._evictions.find(namespace, own, by_target, by_prefix),
+            eviction_requests=self._requests.find(namespace, own, by_target),
+        )
+        if self._budgets is None:
+            return PlanInput(sync, key, snapshot)
+        pods = self._budget_pods.find(namespace, by_name)
+        return PlanInput(sync, key, snapshot, Budgets(pods, self._budgets.pod_disruption_budgets))
+
+
+class _Index(Generic[_ObjectT]):
+    def __init__(self, objects: Sequence[_ObjectT]) -> None:
+        self._objects: Sequence[_ObjectT] = objects
+        self._positions: defaultdict[Hashable, list[int]] = defaultdict(list)
+        for position, item in enumerate(objects):
+            terms: list[Hashable] = [("name", item.metadata.name), ("uid", item.metadata.uid)]
+            if isinstance(item, Eviction | EvictionRequest) and (pod := item.spec.target.pod):
+                terms.append(("target", pod.name, pod.uid))
+            if generated := _generated_name(item.metadata.name):
+                terms.append(("prefix", generated[1][:_NAME_PREFIX]))
+            for term in terms:
+                self._positions[item.metadata.namespace, term].append(position)
+
+    def find(self, namespace: str, *terms: Hashable) -> tuple[_ObjectT, ...]:
+        """Return the objects that match any of the terms, in dump order."""
+        found = {each for term in terms for each in self._positions.get((namespace, term), ())}
+        return tuple(self._objects[position] for position in sorted(found))

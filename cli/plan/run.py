@@ -1,0 +1,117 @@
+"""Read snapshots or a kubectl dump, and print one plan per line."""
+
+import sys
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from io import BufferedReader, RawIOBase
+from typing import Any, Final, cast
+
+import click
+import msgspec
+
+from cli.dumps import COMMAND, is_dump, read_dump
+from cli.exits import BAD_INPUT, CLEAN, InputError
+from cli.manifests.sources import Source
+from cli.plan.answers import Budgets, PlanInput, plan_as_json
+from cli.plan.index import DumpIndex
+from cli.progress import track
+from cli.recordings import Line, read_lines
+from cli.suggestions import nearest
+from cluster.files.content import read_stream
+from cluster.key import Key
+from controller.eviction.plan import EVICTOR, Sync
+from controller.eviction.planning.snapshot import Snapshot
+from rules.api import Time
+from rules.decode import DecodeError, decode_model
+from rules.field import Path
+from rules.texts import counted, printable
+
+
+class _SnapshotLine(Snapshot):
+    now: Time | None = None
+    sync: str = ""
+    key: str = ""
+    refusal: str = ""
+
+
+_BUDGETS: Final = "podDisruptionBudgets"
+_KEYS: Final = {_BUDGETS, *(field.encode_name for field in msgspec.structs.fields(_SnapshotLine))}
+
+
+def print_plans(source: Source, now: datetime) -> int:
+    """Run ``usher plan`` and return its exit code. ``now`` applies to dumps."""
+    results: Iterable[dict[str, Any]] = _plan_file(source, now)
+    if not sys.stdout.isatty():  # On a terminal the plans show the progress.
+        results = track(results, "Planning")
+    planned = bad = 0
+    for content in results:
+        if "error" in content:
+            bad += 1
+            click.echo(printable("{file}:{line}: {error}".format_map(content)), err=True)
+        else:
+            planned += 1
+        # Line by line, so that a pipeline sees each plan at once.
+        sys.stdout.buffer.write(msgspec.json.encode(content) + b"\n")
+        sys.stdout.buffer.flush()
+    unread = f"; {counted(bad, 'line')} could not be read" if bad else ""
+    click.echo(f"{planned} planned{unread}", err=True)
+    return BAD_INPUT if bad else CLEAN
+
+
+def _plan_file(source: Source, now: datetime) -> Iterator[dict[str, Any]]:
+    with source.input_errors(), source.open() as file:
+        reader = BufferedReader(cast("RawIOBase", file))  # for peek()
+        try:
+            if is_dump(reader.peek(1)):
+                yield from _plan_dump(source.name, read_stream(reader), now.replace(microsecond=0))
+                return
+            for line in read_lines(source.name, reader):
+                try:
+                    yield _plan_line(line)
+                except DecodeError as error:
+                    yield {"file": line.file, "line": line.number, "error": str(error)}
+        finally:
+            reader.detach()  # Otherwise it would close standard input.
+
+
+def _plan_dump(name: str, data: bytes, now: datetime) -> Iterator[dict[str, Any]]:
+    dump = read_dump(name, data)
+    if not dump.due:
+        raise InputError(f"{name}: holds no Eviction and no EvictionRequest; use {COMMAND}")
+    try:
+        index = DumpIndex(decode_model(Snapshot, dump.value), _budgets(dump.value))
+    except DecodeError as error:
+        raise InputError(printable(f"{name}: {error}")) from None
+    for number, (sync, key) in enumerate(dump.due, 1):
+        try:
+            yield {"sync": sync, "key": key} | plan_as_json(index.select(sync, _key(key)), now)
+        except DecodeError as error:
+            yield {"file": name, "line": number, "error": str(error)}
+
+
+def _plan_line(line: Line) -> dict[str, Any]:
+    value = line.load()
+    for name in value if isinstance(value, dict) else ():
+        # Extra keys are allowed, but a misspelled one would silently change the plan.
+        if name not in _KEYS and (hint := nearest(name, _KEYS)):
+            raise DecodeError(f"no such key{hint}", Path(name))
+    snapshot = decode_model(_SnapshotLine, value)
+    if snapshot.now is None:
+        raise DecodeError("now: must be the instant to plan at")
+    if snapshot.sync not in (*Sync, EVICTOR):
+        raise DecodeError(f"sync: must be one of {', '.join((*Sync, EVICTOR))}")
+    given = PlanInput(
+        snapshot.sync, _key(snapshot.key), snapshot, _budgets(value), snapshot.refusal
+    )
+    return plan_as_json(given, snapshot.now)
+
+
+def _budgets(value: dict[str, Any]) -> Budgets | None:
+    return decode_model(Budgets, value) if _BUDGETS in value else None
+
+
+def _key(text: str) -> Key:
+    try:
+        return Key.parse(text)
+    except ValueError as error:
+        raise DecodeError(f"key: {error}") from None

@@ -1,0 +1,195 @@
+"""Evaluate recorded admission requests, and print the responses or how they changed."""
+
+import sys
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from datetime import datetime
+from itertools import chain, zip_longest
+from typing import Annotated, Any, NamedTuple
+
+import click
+import msgspec
+
+from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
+from cli.judgement.options import (
+    GuardOptions,
+)
+from cli.judgement.unanswered import RBAC, USER, left_out
+from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
+from cli.options import PATH
+from cli.progress import track
+from cli.rbac.authorizer import Authorizer
+from cli.rbac.options import RbacOptions
+from cli.rbac.reading import RbacManifests
+from cli.recordings import Line, differences, read_answer, read_recorded, read_recording
+from cli.settings.model import Option
+from cli.settings.values import Now
+from cluster import clock
+from rules.decode import DecodeError
+from rules.evaluate import ADMITTED, Inquiry, Policy
+from rules.facts import Facts
+from rules.texts import counted, printable
+from webhook.review import decode, respond
+
+
+class ReplayOptions(RbacOptions, GuardOptions):
+    files: tuple[str, ...] = ()
+    now: Now = None
+    diff: Annotated[
+        str | None,
+        Option(
+            "Compare with the recorded responses in this file, and print the differences in the "
+            "decision and its causes. Without another FILE it must contain the requests too, as "
+            "'usher serve --record' writes them.",
+            type=PATH,
+            metavar="FILE|-",
+        ),
+    ] = None
+    fail_on_deny: Annotated[bool, Option("Exit with 1 if a request is denied.")] = False
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if not self.files and not self.diff:
+            yield "name a FILE, or '-' for standard input"
+        if (*self.files, self.diff, *self.rbac).count(STANDARD_INPUT) > 1:
+            yield "standard input ('-') can be read only once"
+
+
+def replay(options: ReplayOptions) -> int:
+    """Run ``usher replay`` and return its exit code."""
+    files = options.files or tuple(filter(None, [options.diff]))
+    answers_from = options.diff if options.files else None
+    policy = options.policy()
+    authorizer = _read_rbac(options.rbac, options.namespace) if options.rbac else None
+    now = options.now or clock.now()
+    lines: Iterable[Line] = chain.from_iterable(read_recording(Source(file)) for file in files)
+    if not sys.stdout.isatty():  # On a terminal the responses show the progress.
+        lines = track(lines, "Replaying")
+    tally = _Tally()
+    answers = (_answer(line, policy, authorizer, now, tally) for line in lines)
+    if options.diff is None:
+        for answer in answers:
+            _print(msgspec.json.encode(answer.content, enc_hook=str))
+    else:
+        _compare(answers, answers_from, tally)
+    if tally.unanswered:
+        given = [USER] if authorizer is None else [USER, RBAC]
+        click.echo(left_out(tally.unanswered, given), err=True)
+    click.echo(tally.summary, err=True)
+    return tally.exit_code(fail_on_deny=options.fail_on_deny)
+
+
+@dataclass(slots=True)
+class _Tally:
+    """The counters of one run."""
+
+    answered: int = 0
+    denied: int = 0
+    bad: int = 0
+    """Lines that are not a valid request or response."""
+    different: int | None = None
+    """Responses that differ from the recording. None without --diff."""
+    unanswered: set[str] = field(default_factory=set)
+    """Guards that were skipped for at least one request."""
+
+    @property
+    def summary(self) -> str:
+        parts = [f"{self.answered} answered, {self.denied} of them denied"]
+        if self.different is not None:
+            parts.append(f"{self.different} not as recorded")
+        if self.bad:
+            parts.append(f"{counted(self.bad, 'line')} could not be read")
+        return "; ".join(parts)
+
+    def exit_code(self, *, fail_on_deny: bool) -> int:
+        if self.bad:
+            return BAD_INPUT
+        return VIOLATIONS if self.different or (fail_on_deny and self.denied) else CLEAN
+
+
+def _read_rbac(paths: Iterable[str], namespace: str) -> Authorizer:
+    """Build the authorizer from --rbac. Raises InputError with every error in the manifests."""
+    manifests = RbacManifests(find_sources(paths), namespace)
+    errors = [
+        f"{file.name}:{finding.line}:{finding.column}: {finding.text}"
+        for file in manifests.reports
+        for document in file.documents
+        for finding in document.findings
+    ]
+    if errors:
+        raise InputError("\n".join(("the manifests of --rbac are invalid", *errors)))
+    return manifests.authorizer
+
+
+class _Answer(NamedTuple):
+    """The output for one input line."""
+
+    line: Line
+    content: dict[str, Any]
+    """An AdmissionReview, or the error."""
+
+
+def _answer(
+    line: Line, policy: Policy, authorizer: Authorizer | None, now: datetime, tally: _Tally
+) -> _Answer:
+    try:
+        recorded = read_recorded(line, now)
+        review = decode(msgspec.json.encode(recorded.review), recorded.now)
+    except DecodeError as error:
+        _report_bad_line(line, error, tally)
+        return _Answer(line, {"file": line.file, "line": line.number, "error": str(error)})
+    verdict = ADMITTED
+    if review.request is not None:
+        inquiry = Inquiry(review.request, policy)
+        facts = recorded.facts
+        if authorizer is not None:
+            found = authorizer.facts(review.user, inquiry.questions())
+            facts = Facts({**facts.answers, **found.answers})
+        verdict = inquiry.verdict(facts)
+    tally.answered += 1
+    tally.denied += not verdict.allowed
+    tally.unanswered.update(verdict.unanswered)
+    return _Answer(line, respond(review, verdict))
+
+
+def _report_bad_line(line: Line, error: DecodeError, tally: _Tally) -> None:
+    tally.bad += 1
+    click.echo(f"{line}: {printable(str(error))}", err=True)
+
+
+def _print(data: bytes) -> None:
+    # Line by line, so that a pipeline sees each answer at once.
+    sys.stdout.buffer.write(data + b"\n")
+    sys.stdout.buffer.flush()
+
+
+def _compare(answers: Iterable[_Answer], recorded: str | None, tally: _Tally) -> None:
+    """Print the differences from the file ``recorded``, or from each request's own line if None."""
+    tally.different = 0
+    pairs: Iterable[tuple[_Answer | None, Line | None]] = (
+        ((answer, answer.line) for answer in answers)
+        if recorded is None
+        else zip_longest(answers, read_recording(Source(recorded)))
+    )
+    for answer, line in pairs:
+        if answer is None:
+            found = ["a recorded answer without a request"]
+        elif line is None:
+            found = ["no recorded answer"]
+        else:
+            found = _differences(answer, line, tally)
+        for difference in found:
+            place = answer.line if answer is not None else line
+            _print(printable(f"{place}: {difference}").encode())
+        tally.different += bool(found)
+
+
+def _differences(answer: _Answer, line: Line, tally: _Tally) -> list[str]:
+    try:
+        recorded = read_answer(line.load())
+    except DecodeError as error:
+        _report_bad_line(line, error, tally)
+        return []
+    if "error" in answer.content:
+        return []  # counted as a bad line already
+    return list(differences(recorded, read_answer(answer.content)))
