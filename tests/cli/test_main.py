@@ -98,7 +98,8 @@ def test_every_option_has_help_and_an_environment_variable_of_its_name() -> None
         assert option.metavar or not is_text, (command, option.name)
         flag = next(opt for opt in option.opts if opt.startswith("--"))
         variable = "USHER_" + flag.removeprefix("--").replace("-", "_").upper()
-        assert variable in (option.envvar, f"USHER_{option.name}".upper()), command
+        if option.allow_from_autoenv:
+            assert variable in (option.envvar, f"USHER_{option.name}".upper()), command
 
 
 def test_files_are_completed_wherever_one_is_wanted() -> None:

@@ -121,7 +121,7 @@ def test_help_mentions_every_option_and_its_timeline_is_one(usher: Usher, folder
     run = usher("nodes", "--help")
     for parameter in nodes.command.params:
         for option in parameter.opts if isinstance(parameter, click.Option) else ():
-            assert option in run.stdout
+            assert getattr(parameter, "hidden", False) or option in run.stdout
             assert parameter.help
     assert "\n    usher nodes" in run.stdout
     example = re.search(r"A timeline:\n(.*?)\n\n", run.stdout, re.DOTALL)

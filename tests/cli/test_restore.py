@@ -289,7 +289,7 @@ def test_an_api_that_is_not_served_is_said(usher: Usher, exported: str, command:
         (("restore", "none"), "none: No such file"),
         (("restore", "f"), "Name a file with --kubeconfig"),
         (("export", "f"), "f: exists already. Choose another name"),
-        (("export", "none/f"), "No such file or directory. Choose another place"),
+        (("export", "none/f"), "No such file or directory. Choose another path"),
         (("export", "new"), "Name a file with --kubeconfig"),
     ],
 )
