@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 from cli.exits import InputError
 from cli.status.leadership import Leadership, leadership_of
 from cluster.client import Cluster, Document
+from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster.failures import Missing
 from cluster.key import Key
-from cluster.leader_election import PAUSED, PAUSED_TIME, Pause
 from cluster.resources import LEASES
 from rules.times import format_time
 

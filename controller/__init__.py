@@ -1,3 +1,3 @@
-"""The controller: EvictionRequests become Evictions, responders take turns, evictions end."""
+"""The controller: Eviction reconciliation, the default evictor and add-ons. See ``app.py``."""
 
 from controller import _compat  # noqa: F401

@@ -10,8 +10,8 @@ from types import MappingProxyType
 from typing import Any
 
 from cluster.client import Cluster
+from cluster.controller_lease import Lead
 from cluster.informer import Informer
-from cluster.leader_election import Lead
 from cluster.recorder import Record
 from cluster.store import Change
 from controller.eviction.loop import Handler

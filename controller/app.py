@@ -13,10 +13,10 @@ from typing import Any, Final, TypeAlias
 import structlog
 
 from cluster.client import Cluster
+from cluster.controller_lease import Alone, Elector, Lead
 from cluster.failures import ClusterFailure
 from cluster.health import serving
 from cluster.informer import Informer
-from cluster.leader_election import BUDGETS, Alone, Elector, Lead
 from cluster.pauses import pause, waits
 from cluster.recorder import Recorder
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS
@@ -41,9 +41,10 @@ from controller.eviction.writer import NotLeadingError, Writer
 from controller.evictor.evictor import Evictor
 from controller.evictor.termination import termination_cause
 from controller.leadership import LeaderLifecycle
-from controller.metrics import Metrics, StateCollector
+from controller.metrics import Metrics
 from controller.other_controller import StandDown
 from controller.settings import Settings, add_ons
+from controller.state_metrics import StateCollector
 from rules.api import Eviction, EvictionRequest
 from rules.budgets import DisruptionBudget
 from rules.decode import Encoded
@@ -168,7 +169,7 @@ class Controller:
             settings.identity,
             settings.terms,
             self._metrics.lease_held.set,
-            lambda: self._lease_annotations().get(BUDGETS),
+            annotations=self._lease_annotations,
         )
 
     def _lease_annotations(self) -> dict[str, str]:

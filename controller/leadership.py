@@ -9,7 +9,7 @@ from typing import Any, Final
 import structlog
 from prometheus_client import Gauge
 
-from cluster.leader_election import Lead, Pause
+from cluster.controller_lease import Lead, Pause
 
 _RELEASE_SECONDS: Final = 5.0
 

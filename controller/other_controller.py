@@ -1,10 +1,9 @@
-"""Whether the cluster runs the controller of Kubernetes itself, which 1.38 brings.
+"""Detects the eviction controller of Kubernetes 1.38, so that Usher can stand down.
 
-Two controllers with two field managers would take turns at the same statuses for ever, so that ours
-stands down. There are two signs: the role that the other one works with, where the API server
-serves the API itself, and a fresh entry of its field manager on an Eviction that has not ended. API
-servers never remove a role that they have made, so that the role alone says nothing where the API
-comes from definitions. Source: lifecycle of Kubernetes 1.38.0-beta.0. See ADR 82.
+Two controllers would overwrite each other's status updates forever. There are two signs of the
+upstream controller: its ClusterRole, and a recent write by its field manager to an active Eviction.
+API servers never delete their bootstrap roles, so the role counts only if the API is built in and
+not served from CRDs. Source: Kubernetes 1.38.0-beta.0.
 """
 
 import asyncio
@@ -25,72 +24,71 @@ from rules.api import ApiType, Condition, ConditionStatus
 from rules.decode import DecodeError, Encoded, decode
 
 MANAGER: Final = "evictionrequest-controller"
-"""The other one's field manager."""
+"""The upstream controller's field manager."""
 ROLE: Final = f"system:controller:{MANAGER}"
 LOOK_SECONDS: Final = 30.0
-"""Between two looks at the role. Our own choice."""
+"""The interval between checks for the ClusterRole."""
 TRACE_AGE: Final = timedelta(minutes=10)
-"""For how long what the other one has written counts, by the time of that write: Evictions outlive
-controllers that were turned off. Our own choice."""
+"""How long an upstream write counts as a sign. Evictions outlive a disabled controller."""
 
 _log = structlog.get_logger()
 
 
-class _SeenMeta(ApiType):
+class _Metadata(ApiType):
     managed_fields: tuple[ManagedFields, ...] = ()
 
 
-class _SeenStatus(ApiType):
+class _Status(ApiType):
     conditions: tuple[Condition, ...] = ()
 
 
-class _Seen(ApiType):
-    """What an Eviction tells of who writes it."""
+class _Eviction(ApiType):
+    """The fields of an Eviction that show its writers and whether it has ended."""
 
-    metadata: _SeenMeta = _SeenMeta()
-    status: _SeenStatus = _SeenStatus()
+    metadata: _Metadata = _Metadata()
+    status: _Status = _Status()
 
 
 class OtherController:
-    """Looks out for the other controller."""
+    """Collects the signs of the upstream controller."""
 
     def __init__(self, cluster: Cluster, now: Callable[[], datetime]) -> None:
-        """``now`` is the API server's time, which stamps what the other one writes."""
+        """``now`` returns the API server's time, which ``managedFields`` entries use."""
         self._cluster = cluster
         self._now = now
         self._has_role = False
         self._logged = False
-        self._trace: datetime | None = None
+        self._last_write: datetime | None = None
         self._appeared = asyncio.Event()
 
     def reason(self) -> str | None:
-        """Why to stand down; None if there is nobody else."""
+        """Return the reason to stand down, or None without an upstream controller."""
         if self._has_role:
             return (
                 "standing down: the API server serves the API itself, and has made a role for its "
                 f"own controller (ClusterRole {ROLE}); where that controller is turned off, use "
                 "--no-stand-down"
             )
-        if self._trace is not None and self._now() - self._trace < TRACE_AGE:
+        if self._last_write is not None and self._now() - self._last_write < TRACE_AGE:
             return f"standing down: '{MANAGER}' writes Evictions of this cluster"
         return None
 
     def saw(self, eviction: Encoded) -> None:
-        """An Eviction as a list or a watch tells it; answers to own writes tell nothing new."""
+        """Check a listed or watched Eviction for writes by the upstream controller."""
         try:
-            seen = decode(_Seen, eviction)
+            seen = decode(_Eviction, eviction)
         except DecodeError:
-            return  # who keeps it says so
+            return  # the informer logs it
         if any(each.status == ConditionStatus.TRUE for each in seen.status.conditions):
             return
         entries = seen.metadata.managed_fields
         times = [entry.time for entry in entries if entry.manager == MANAGER and entry.time]
-        self._trace = max((*times, *filter(None, [self._trace])), default=None)
+        self._last_write = max((*times, *filter(None, [self._last_write])), default=None)
         if self.reason() is not None:
             self._appeared.set()
 
     async def look(self) -> None:
-        """Look for the role, and where it is found for who serves the API."""
+        """Check for the upstream controller's ClusterRole."""
         try:
             await self._cluster.get(CLUSTER_ROLES, Key("", ROLE))
             self._has_role = await self._cluster.is_built_in(EVICTIONS)
@@ -101,23 +99,23 @@ class OtherController:
                 _log.warning(failure.explanation, role=ROLE)
                 self._logged = True
         except ClusterFailure:
-            pass  # as it was before
+            pass  # keep the previous result
 
     async def appear(self) -> None:
-        """Return when there is a reason to stand down."""
+        """Wait until the upstream controller is detected."""
         while self.reason() is None:
             self._appeared.clear()
-            await self._pause()
+            await self._wait_for_next_check()
             await self.look()
 
     async def leave(self) -> None:
-        """Return when there is none (any more)."""
+        """Wait until the upstream controller is no longer detected."""
         await self.look()
         while self.reason() is not None:
             await asyncio.sleep(jittered(LOOK_SECONDS))
             await self.look()
 
-    async def _pause(self) -> None:
+    async def _wait_for_next_check(self) -> None:
         try:
             async with asyncio.timeout(LOOK_SECONDS):
                 await self._appeared.wait()

@@ -13,10 +13,10 @@ from cli.nodes.reading import Dump, Found
 from cli.pausing import find_lease
 from cli.progress import counting
 from cluster.client import Cluster
+from cluster.controller_lease import BUDGETS
 from cluster.failures import Denied, Missing
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
-from cluster.leader_election import BUDGETS
 from cluster.resources import (
     DISRUPTION_BUDGETS,
     EVICTION_REQUESTS,

@@ -4,8 +4,8 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from cluster.client import Document
+from cluster.controller_lease import Pause, instant_of, pause_of
 from cluster.key import Key
-from cluster.leader_election import Pause, instant_of, pause_of
 
 
 class Leadership(NamedTuple):

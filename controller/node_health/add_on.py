@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from cluster.leader_election import BUDGETS
+from cluster.controller_lease import BUDGETS
 from cluster.store import Change
 from controller.add_on import AddOn, Core
 from controller.eviction.view import KnownPod

@@ -1,7 +1,6 @@
-"""Deletes pods of failed nodes that were asked to leave and have not gone in time.
+"""Deletes the pods of failed nodes that were not evicted within ``--node-health-deadline``.
 
-As Kubernetes' own taint eviction does, which asks no budget and no responder. Off unless there is a
-deadline. See ADR 64.
+Like Kubernetes' taint eviction, this bypasses PDBs and responders.
 """
 
 from collections.abc import Iterator
@@ -27,7 +26,7 @@ _log = structlog.get_logger()
 
 
 class NodeDeadline:
-    """Each pod is an item of the work queue."""
+    """Deletes overdue pods, with one work queue item for each."""
 
     def __init__(
         self,
@@ -38,7 +37,6 @@ class NodeDeadline:
         record: Record,
         metrics: NodeMetrics,
     ) -> None:
-        """Bind to the parts of a controller."""
         self._cluster = cluster
         self._nodes = nodes
         self._informer = informer
@@ -48,13 +46,13 @@ class NodeDeadline:
         self.clear()
 
     def clear(self) -> None:
-        """Forget everything; nobody may be at work."""
+        """Reset the state. No item may be in progress."""
         self._overdue: set[Item] = set()
-        """What the last plan has found."""
+        """The overdue pods of the last plan."""
         self._pending: set[Item] = set()
 
     def schedule(self, plan: NodeHealthPlan) -> Iterator[Item]:
-        """Take over what is overdue; gives the items that are new."""
+        """Adopt the plan's overdue pods, and yield the new work queue items."""
         self._overdue = {Item(NODE_DEADLINE, own.key, own.pod_uid) for own in plan.overdue}
         new = self._overdue - self._pending
         self._pending |= new
@@ -65,7 +63,11 @@ class NodeDeadline:
 
         Raises ClusterFailure, and what :class:`controller.eviction.writer.Writer` raises.
         """
-        if self._is_overdue(item) and await self._look(item.target) and self._is_overdue(item):
+        if (
+            self._is_overdue(item)
+            and await self._refresh_node(item.target)
+            and self._is_overdue(item)
+        ):
             await self._delete(item)
         self._pending.discard(item)
 
@@ -73,22 +75,22 @@ class NodeDeadline:
         node = self._nodes.node_of(item.target)
         return item in self._overdue and node is not None and not node.is_healthy
 
-    async def _look(self, uid: str) -> bool:
-        """Have the node of the pod seen as it is at this moment; False: it is gone."""
+    async def _refresh_node(self, uid: str) -> bool:
+        """Refresh the pod's node from the API server. Return False if the node is gone."""
         node = self._nodes.node_of(uid)
         if node is None:
             return False
         try:
             self._informer.learn(await self._cluster.get(NODES, Key("", node.name)))
         except Missing:
-            return False  # the pod garbage collector sees to what was on it
+            return False  # the pod garbage collector deletes its pods
         return True
 
     async def _delete(self, item: Item) -> None:
         pod, node = self._nodes.pod_of(item.target), self._nodes.node_of(item.target)
         if pod is None or node is None:
             return
-        # Somebody was faster, or it is another pod by now.
+        # The pod may already be deleted or recreated.
         with suppress(Missing, Conflict):
             await self._writer.delete_pod(pod.key, pod.uid)
             self._metrics.overdue.labels(*node.zone).inc()

@@ -1,4 +1,4 @@
-"""What is counted and shown of failed nodes. All labels are zones, of which there are few."""
+"""Node health's Prometheus metrics, labelled by zone."""
 
 from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime
@@ -14,57 +14,55 @@ from controller.node_health.planning.zones import Zone, ZoneState
 
 _NODE_HEALTH: Final = f"{PREFIX}node_health_"
 _ZONE: Final = ("region", "zone")
-"""Labels of what is counted zone by zone; "" where nodes have none."""
+"""The labels of per-zone series. They are empty for nodes without topology labels."""
 
 
 class NodeMetrics:
-    """Counters of one process."""
+    """Node health's counters."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
-        """``registry`` shows them."""
         self.turns = Counter(
             f"{_NODE_HEALTH}turns",
-            "Turns of failed nodes: times at which the pods of one were asked to leave.",
+            "Rate-limited batches of EvictionRequests, each for the pods of one failed node.",
             _ZONE,
             registry=registry,
         )
         self.asked = Counter(
             f"{_NODE_HEALTH}evictions_requested",
-            "Pods of failed nodes that were asked to leave.",
+            "EvictionRequests created for pods on failed or tainted nodes.",
             _ZONE,
             registry=registry,
         )
         self.withdrawn = Counter(
             f"{_NODE_HEALTH}evictions_withdrawn",
-            "Pods that were no longer asked to leave, because their node has recovered.",
+            "EvictionRequests withdrawn after a node recovered or all nodes failed.",
             _ZONE,
             registry=registry,
         )
         self.overdue = Counter(
             f"{_NODE_HEALTH}pods_deleted",
-            "Pods of failed nodes that were deleted, because they had not left in time.",
+            "Pods of failed nodes that were deleted after the node health deadline.",
             _ZONE,
             registry=registry,
         )
         self.dry_run = Gauge(
             f"{_NODE_HEALTH}dry_run",
-            "1 while evictions of failed nodes are counted, but not asked for.",
+            "1 in a dry run, which counts evictions without requesting them.",
             registry=registry,
         )
 
 
 class ZoneCollector(Collector):
-    """How the zones stand, as the leader has planned with them; a standby shows none."""
+    """Exports the zone states of the leader's last plan. A standby exports none."""
 
     def __init__(
         self, plan: Callable[[], NodeHealthPlan | None], now: Callable[[], datetime]
     ) -> None:
-        """``plan`` returns the last one, with the budgets of the present."""
+        """``plan`` returns the last plan with up-to-date token buckets."""
         self._plan = plan
         self._now = now
 
     def collect(self) -> Iterator[Metric]:
-        """Everything as of the last plan."""
         plan = self._plan()
         statuses = plan.status.zones if plan else {}
         states = GaugeMetricFamily(
@@ -77,10 +75,14 @@ class ZoneCollector(Collector):
                 states.add_metric((*zone, state), float(status.state is state))
         yield states
         for name, text, values in (
-            ("zone_nodes", "Nodes; from the leader.", {z: s.nodes for z, s in statuses.items()}),
+            (
+                "zone_nodes",
+                "Nodes in the zone; from the leader.",
+                {z: s.nodes for z, s in statuses.items()},
+            ),
             (
                 "zone_unhealthy_fraction",
-                "Unhealthy nodes, from 0 to 1; from the leader.",
+                "Fraction of unhealthy nodes; from the leader.",
                 {z: s.unhealthy_fraction for z, s in statuses.items()},
             ),
             (
@@ -90,12 +92,12 @@ class ZoneCollector(Collector):
             ),
             (
                 "zone_budget",
-                "What the zone has saved up for the next node, from 0 to 1; from the leader.",
+                "Tokens in the zone's rate limiter, from 0 to 1; from the leader.",
                 {z: b.tokens for z, b in plan.budgets.items()} if plan else {},
             ),
             (
                 "zone_queue_length",
-                "Nodes with pods that are due, and that wait for their turn; from the leader.",
+                "Failed nodes that wait for the rate limiter; from the leader.",
                 {z: len(q) for z, q in plan.queues.items()} if plan else {},
             ),
         ):
@@ -109,7 +111,7 @@ class ZoneCollector(Collector):
         yield down
         oldest = GaugeMetricFamily(
             f"{_NODE_HEALTH}oldest_request_seconds",
-            "Since the oldest request was made for a pod that is there, and not being deleted; 0: "
+            "Age of the oldest node health request whose pod is not terminating yet, or 0 if "
             "there is none; from the leader.",
         )
         if plan is not None:

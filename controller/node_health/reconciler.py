@@ -1,7 +1,7 @@
-"""Cares for the pods of failed nodes: plans, and has requests made and taken back.
+"""Runs the node health planner and queues the resulting writes.
 
-What a turn costs is in the Lease before its first request is sent, so that no leader after this one
-spends it again. See ADR 61.
+A node's rate limit token is recorded as spent in the Lease before its first request is sent, so the
+next leader cannot spend it again.
 """
 
 import asyncio
@@ -14,10 +14,10 @@ from uuid import UUID
 
 from cluster import clock
 from cluster.client import Cluster
+from cluster.controller_lease import Lead
 from cluster.failures import ClusterFailure, Missing
 from cluster.informer import Informer
 from cluster.key import Key
-from cluster.leader_election import Lead
 from cluster.recorder import Record
 from cluster.resources import NODES
 from cluster.store import Change
@@ -34,9 +34,9 @@ from controller.node_health.metrics import NodeMetrics, ZoneCollector
 from controller.node_health.planning.plan import (
     REQUESTER,
     TIMING,
+    NodeBatch,
     NodeHealthPlan,
     Timing,
-    Turn,
     plan_node_health,
 )
 from controller.node_health.planning.zones import DEFAULTS, Limits, Node
@@ -48,27 +48,26 @@ from rules.api import EvictionRequest, Intent, PodReference
 from rules.evaluate import evaluate
 
 TICK: Final = Item(PLANNING, Key("", ""), "")
-"""The one item that plans for all nodes."""
+"""The work queue item that plans for all nodes."""
 GATHERING_SECONDS: Final = 0.5
-"""For how long further changes are waited for, so that a storm of them leads to few plans. Our own
-choice: a plan takes up to a tenth of a second, and the rates are far slower."""
+"""The debounce delay before a plan. A plan can take 0.1 seconds, and the rates are far slower."""
 BLIND_SECONDS: Final = 5.0
-"""Until it is looked again whether nodes can be read, or are what they were. Our own choice."""
+"""The retry delay when the node cache is unavailable or turned out to be stale."""
 
 
 @dataclass(frozen=True)
 class NodeHealth:
-    """How to care for the pods of failed nodes."""
+    """The settings of node health evictions."""
 
     limits: Limits = DEFAULTS
     requester: str = REQUESTER
     dry_run: bool = False
-    """Whether only to report what would be asked for."""
+    """Whether to only log and count the evictions."""
     timing: Timing = TIMING
 
 
 def requester_error(requester: str) -> str | None:
-    """Why no EvictionRequest can have ``requester``; None if one can."""
+    """Return the validation error of a requester name, or None if it is valid."""
     pod = PodReference(name="pod", uid=str(UUID(int=0)))
     write = request_write(Key("default", "request"), pod, requester, Intent.EVICTION)
     denied = evaluate(as_request(write, Snapshot(), clock.now())).denied
@@ -76,7 +75,7 @@ def requester_error(requester: str) -> str | None:
 
 
 class NodeReconciler:
-    """Watches nodes, and plans again and again while this process leads."""
+    """Watches nodes, and plans evictions while this replica leads."""
 
     def __init__(
         self,
@@ -89,7 +88,7 @@ class NodeReconciler:
         metrics: Metrics,
         add: Callable[[Item, float], None],
     ) -> None:
-        """Bind to the parts of a controller; ``add`` adds an item to the queue, after seconds."""
+        """``add`` queues an item after a delay in seconds."""
         self._settings = settings
         self._cluster = cluster
         self._lead = lead
@@ -113,7 +112,6 @@ class NodeReconciler:
 
     @property
     def handlers(self) -> Mapping[str, Handler]:
-        """The kinds of work that are done here."""
         return {
             PLANNING: self._tick,
             NODE_REQUEST: self._requests.run,
@@ -121,10 +119,7 @@ class NodeReconciler:
         }
 
     async def begin(self) -> None:
-        """This process leads from now on; returns when nodes are known as they are by now.
-
-        Where they can't be read that may never be, while all other work goes on.
-        """
+        """Wait until the node cache is current, then start planning."""
         await self.informer.catch_up()
         self._requests.clear()
         self._deadline.clear()
@@ -134,50 +129,46 @@ class NodeReconciler:
         self._add(TICK, 0.0)
 
     def end(self) -> None:
-        """It does not any more. What zones may spend is still to be told to the next leader."""
+        """Stop planning. The token buckets are kept for the Lease."""
         self._leading = False
         self._plan = None
 
     def node_changed(self, change: Change[Node]) -> None:
-        """A node has come, gone, or changed in what counts."""
         self._plan_soon(self._nodes.node(change, self._budgets.now()))
 
     def pod_changed(self, change: Change[KnownPod]) -> None:
-        """The same about a pod."""
         self._plan_soon(self._nodes.pod(change))
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:
-        """The same about an EvictionRequest."""
         self._plan_soon(self._nodes.request(change))
 
-    def _plan_soon(self, is_called_for: bool) -> None:  # noqa: FBT001 - what each change says
-        if is_called_for and self._leading:
+    def _plan_soon(self, is_needed: bool) -> None:  # noqa: FBT001 - NodeView's result
+        if is_needed and self._leading:
             self._add(TICK, GATHERING_SECONDS)
 
     @property
     def plan(self) -> NodeHealthPlan | None:
-        """The last plan, with the budgets of the present; None where this process does not lead."""
+        """The last plan with up-to-date token buckets, or None on a standby."""
         return replace(self._plan, budgets=self._budgets.present()) if self._plan else None
 
     def stored_budgets(self) -> str | None:
-        """What zones may spend, for the next leader; None: as it is stored."""
+        """Encode the token buckets for the Lease. None keeps the stored value."""
         return None if self._settings.dry_run else self._budgets.stored()
 
     async def _tick(self, _: Item) -> timedelta | None:
-        """Plan, and see to what is planned.
+        """Make a plan and queue its writes.
 
-        Raises ClusterFailure where nodes can't be looked at or the Lease can't be written: then
-        nobody has had a turn.
+        Raises ClusterFailure, with nothing queued, if reading a node or writing the Lease fails.
         """
         if self.informer.trouble is not None:
-            # What was seen last is kept, but nobody is to lose a pod for news that may be old.
+            # Never evict a pod based on a cache that may be stale.
             return timedelta(seconds=BLIND_SECONDS)
         plan = self._new_plan()
         self._requests.end_turns(plan)
         self._budgets.after(plan.budgets, plan.outage)
         planned, tainted = plan.turns, self._requests.unscheduled(plan.tainted)
-        turns, real = await self._pay(planned, tainted)
-        plan = replace(plan, turns=turns, tainted=real)
+        turns, verified = await self._spend_tokens(planned, tainted)
+        plan = replace(plan, turns=turns, tainted=verified)
         try:
             self._plan = plan
             self._recorder.record(plan, self._requests.new_withdrawals(plan))
@@ -200,49 +191,50 @@ class NodeReconciler:
         )
         return plan_node_health(snapshot, now, self._settings.limits, self._settings.timing)
 
-    async def _pay(
-        self, planned: tuple[Turn, ...], tainted: tuple[Turn, ...]
-    ) -> tuple[tuple[Turn, ...], tuple[Turn, ...]]:
-        """Those of both that are to be had. The ``planned`` turns among them are not closed yet.
+    async def _spend_tokens(
+        self, planned: tuple[NodeBatch, ...], tainted: tuple[NodeBatch, ...]
+    ) -> tuple[tuple[NodeBatch, ...], tuple[NodeBatch, ...]]:
+        """Verify both kinds of batches, and record the tokens of ``planned`` in the Lease.
 
-        It is stored that they are paid for, and that they have not ended. The others cost nothing.
+        Returns the verified batches. The caller must close those of ``planned``, which stay in
+        flight. Batches of ``tainted`` nodes cost no token.
         """
         for turn in planned:
             self._budgets.open(turn.node.zone)
         try:
-            real = await self._real(tainted)
-            turns = await self._real(planned)
+            verified = await self._verified(tainted)
+            turns = await self._verified(planned)
             if turns and not self._settings.dry_run:
                 await self._lead.keep()
         except ClusterFailure:
             self._cancel(planned)
             raise
         self._cancel([turn for turn in planned if turn not in turns])
-        return turns, real
+        return turns, verified
 
-    async def _real(self, turns: tuple[Turn, ...]) -> tuple[Turn, ...]:
-        """Those of ``turns`` whose node is what the plan goes by. Raises ClusterFailure."""
-        real = await asyncio.gather(*(self._is_as_seen(turn.node) for turn in turns))
-        return tuple(compress(turns, real))
+    async def _verified(self, turns: tuple[NodeBatch, ...]) -> tuple[NodeBatch, ...]:
+        """Return the batches whose node is unchanged on the API server. Raises ClusterFailure."""
+        verified = await asyncio.gather(*(self._is_unchanged(turn.node) for turn in turns))
+        return tuple(compress(turns, verified))
 
-    async def _is_as_seen(self, node: Node) -> bool:
-        """Whether ``node`` is at this moment what the plan goes by; else the view learns better.
+    async def _is_unchanged(self, node: Node) -> bool:
+        """Refresh ``node`` from the API server and return whether it is unchanged.
 
-        A watch may be silent for long before anybody notices. Raises ClusterFailure.
+        A stalled watch can go unnoticed for minutes. Raises ClusterFailure.
         """
         try:
             self.informer.learn(await self._cluster.get(NODES, Key("", node.name)))
         except Missing:
-            return False  # the watch has yet to tell; its pods go with it
+            return False  # the pod garbage collector deletes its pods
         return self._nodes.nodes.get(node.name) == node
 
-    def _cancel(self, turns: Iterable[Turn]) -> None:
-        """These turns do not come to be."""
+    def _cancel(self, turns: Iterable[NodeBatch]) -> None:
+        """Cancel the batches and refund their tokens."""
         self._close(turns)
         for turn in turns:
             self._budgets.give_back(turn.node.zone, turn.node.name)
 
-    def _close(self, turns: Iterable[Turn]) -> None:
-        """From now on each request of these turns counts for itself."""
+    def _close(self, turns: Iterable[NodeBatch]) -> None:
+        """Stop counting the batches as in flight. Their requests now count individually."""
         for turn in turns:
             self._budgets.close(turn.node.zone, has_arrived=False)

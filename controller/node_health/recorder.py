@@ -1,12 +1,12 @@
-"""Records what happens to nodes and zones: log lines, Events, and the count of turns."""
+"""Reports node health's actions as log lines, Events and metrics."""
 
 from collections import Counter
 from collections.abc import Iterable
 
 import structlog
 
+from cluster.controller_lease import Lead
 from cluster.event import Event
-from cluster.leader_election import Lead
 from cluster.recorder import Record
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.events import (
@@ -24,7 +24,7 @@ _log = structlog.get_logger()
 
 
 class NodeRecorder:
-    """Records each thing when it begins. A dry run has log lines, and no Events."""
+    """Reports each action and zone change once. A dry run logs them and writes no Events."""
 
     def __init__(
         self, nodes: NodeView, lead: Lead, record: Record, metrics: NodeMetrics, *, dry_run: bool
@@ -38,11 +38,11 @@ class NodeRecorder:
         self.clear()
 
     def clear(self) -> None:
-        """Forget how the zones stood; what is normal then is no news."""
+        """Reset the known zone states. Zones that start out normal are not reported."""
         self._seen: dict[Zone, tuple[ZoneState, float]] = {}
 
     def record(self, plan: NodeHealthPlan, withdrawals: Iterable[OwnRequest]) -> None:
-        """Record the zones and turns of ``plan``, and these ``withdrawals``."""
+        """Report the plan's zone changes and evictions, and the given ``withdrawals``."""
         self._record_zones(plan)
         for node, pods in plan.turns:
             self._metrics.turns.labels(*node.zone).inc()
@@ -63,7 +63,7 @@ class NodeRecorder:
                 continue
             event = zone_changed(zone, status)
             self._log(event, zone=str(zone))
-            # Zones are no objects. The Lease is the controller's own, and stands for all of it.
+            # A zone is not an API object, so its Events go on the controller's Lease.
             if self._lead.reference is not None and not self._dry_run:
                 self._record(event, [self._lead.reference])
 

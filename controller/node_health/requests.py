@@ -1,7 +1,6 @@
-"""Makes, withdraws and deletes the EvictionRequests that plans about failed nodes call for.
+"""Creates, withdraws and deletes node health's EvictionRequests.
 
-Each is an item of the work queue, so that failures are handled as those of all other work: one
-request that is refused holds up nobody.
+Each request is a work queue item, so a rejected one does not delay the others.
 """
 
 from collections.abc import Iterable, Iterator
@@ -21,7 +20,7 @@ from controller.eviction.routing import NODE_REQUEST, Item, target_uid
 from controller.eviction.view import View
 from controller.eviction.writer import RefusedPlanError, Writer
 from controller.node_health.metrics import NodeMetrics
-from controller.node_health.planning.plan import NodeHealthPlan, Turn, request_key
+from controller.node_health.planning.plan import NodeBatch, NodeHealthPlan, request_key
 from controller.node_health.planning.pods import NodePod, OwnRequest
 from controller.node_health.planning.zones import Node, Zone
 from controller.node_health.view import NodeView
@@ -29,34 +28,33 @@ from controller.node_health.zone_budgets import ZoneBudgets
 from rules.api import EvictionRequest, Intent, PodReference
 
 REFUSED_SECONDS: Final = 300.0
-"""For how long nobody asks again for a pod whose request was refused. Our own choice."""
+"""The delay before a rejected request is retried."""
 _MAY_HAVE_WORKED: Final = (Unreachable, ServerFailure)
-"""Failures of writes that may have had their effect nevertheless."""
+"""The failures after which a write may still have been applied."""
 
 
 class _Task(NamedTuple):
-    """What to do about one EvictionRequest."""
+    """A pending write to one EvictionRequest."""
 
     intent: Intent | None
-    """What it is to say; None: it is to be deleted."""
+    """The intent to write. None deletes the request."""
     pod_name: str
     zone: Zone
-    """That of the node."""
     is_limited: bool = True
-    """Whether the zone's budget has paid for it."""
+    """Whether the write counts against the zone's rate limit."""
 
 
 class _Refusal(NamedTuple):
-    """A pod that is not asked for at present."""
+    """A rejected request that waits for its retry."""
 
     until: float
-    """By the steady clock, in seconds."""
-    stand_in: OwnRequest
-    """What plans see in the place of a request."""
+    """The retry time on the monotonic clock."""
+    placeholder: OwnRequest
+    """A placeholder that keeps the planner from requesting the pod again."""
 
 
 class NodeRequests:
-    """What is to be done, and what has come of it."""
+    """Carries out the EvictionRequest writes of node health plans."""
 
     def __init__(
         self,
@@ -67,7 +65,6 @@ class NodeRequests:
         budgets: ZoneBudgets,
         metrics: NodeMetrics,
     ) -> None:
-        """``requester``: as whom pods are asked to leave."""
         self._requester = requester
         self._nodes = nodes
         self._view = view
@@ -77,33 +74,35 @@ class NodeRequests:
         self.clear()
 
     def clear(self) -> None:
-        """Forget everything; nobody may be at work."""
+        """Reset the state. No item may be in progress."""
         self._tasks: dict[Item, _Task] = {}
-        self._opened: dict[Item, Zone] = {}
-        """Those that :class:`ZoneBudgets` has been told of."""
+        self._in_flight: dict[Item, Zone] = {}
+        """The items that :class:`ZoneBudgets` counts as in flight."""
         self._sending: set[Item] = set()
         self._refused: dict[str, _Refusal] = {}
         self._deleted: set[str] = set()
-        """UIDs of requests that the watch has not told the end of."""
+        """The UIDs of deleted requests that are still in the cache."""
         self._is_down = False
 
     # --- for plans ------------------------------------------------------------------------------
 
     def known(self) -> dict[str, OwnRequest]:
-        """UID of a pod → the request for it, or what stands in its place."""
+        """Return the requests and the placeholders of rejected ones, by pod UID."""
         now = monotonic()
         self._refused = {uid: each for uid, each in self._refused.items() if each.until > now}
-        return {uid: each.stand_in for uid, each in self._refused.items()} | self._nodes.requests()
+        return {
+            uid: each.placeholder for uid, each in self._refused.items()
+        } | self._nodes.requests()
 
     def next_release(self) -> timedelta | None:
-        """When the next pod whose request was refused may be asked again."""
+        """Return the time until the next rejected request may be retried."""
         until = min((each.until for each in self._refused.values()), default=None)
         return timedelta(seconds=max(until - monotonic(), 0.0)) if until is not None else None
 
     def end_turns(self, plan: NodeHealthPlan) -> None:
-        """Give up what earlier turns have left over in zones where there is a new one.
+        """Drop the unsent requests of earlier batches in each zone that starts a new batch.
 
-        In a total outage that is everywhere: after it, everybody's grace starts anew.
+        A total outage drops them in all zones, because tolerations restart afterwards.
         """
         zones = {turn.node.zone for turn in plan.turns}
         for item, task in tuple(self._tasks.items()):
@@ -112,9 +111,9 @@ class NodeRequests:
                 self._finish(item)
 
     def schedule(self, plan: NodeHealthPlan) -> Iterator[Item]:
-        """Take over what is to be done; gives the items that are new."""
+        """Adopt the plan's writes, and yield the new work queue items."""
         self._is_down = plan.status.is_down
-        wanted = dict(self._wanted(plan))
+        wanted = dict(self._planned_tasks(plan))
         for item, task in tuple(self._tasks.items()):
             if task.intent is not Intent.EVICTION and item not in wanted:
                 self._finish(item)
@@ -124,30 +123,30 @@ class NodeRequests:
             self._finish(item)
             self._tasks[item] = task
             if task.intent is Intent.EVICTION:
-                self._open(item, task)
+                self._begin_write(item, task)
             yield item
 
-    def unscheduled(self, turns: Iterable[Turn]) -> tuple[Turn, ...]:
-        """What is new of ``turns`` that no budget pays for: plans have them until all is asked."""
+    def unscheduled(self, turns: Iterable[NodeBatch]) -> tuple[NodeBatch, ...]:
+        """Remove the already queued pods from the batches of tainted nodes."""
         left = (
-            Turn(node, tuple(pod for pod in pods if not self._is_scheduled(pod, node)))
+            NodeBatch(node, tuple(pod for pod in pods if not self._is_scheduled(pod, node)))
             for node, pods in turns
         )
         return tuple(turn for turn in left if turn.pods)
 
     def _is_scheduled(self, pod: NodePod, node: Node) -> bool:
         item = Item(NODE_REQUEST, request_key(pod), pod.uid)
-        return self._tasks.get(item) == _tainted(pod, node)
+        return self._tasks.get(item) == _taint_task(pod, node)
 
     def new_withdrawals(self, plan: NodeHealthPlan) -> list[OwnRequest]:
-        """The requests to withdraw that no plan before has told of."""
+        """Return the plan's withdrawals that are not queued yet."""
         return [own for own in plan.withdrawals if self._intent(own) is not Intent.WITHDRAWN]
 
     def _intent(self, own: OwnRequest) -> Intent | None:
         task = self._tasks.get(Item(NODE_REQUEST, own.key, own.pod_uid))
         return task.intent if task is not None else None
 
-    def _wanted(self, plan: NodeHealthPlan) -> Iterator[tuple[Item, _Task]]:
+    def _planned_tasks(self, plan: NodeHealthPlan) -> Iterator[tuple[Item, _Task]]:
         for own in plan.withdrawals:
             node = self._nodes.node_of(own.pod_uid)
             task = _Task(Intent.WITHDRAWN, own.pod_name, node.zone if node else Zone())
@@ -163,21 +162,18 @@ class NodeRequests:
                 yield Item(NODE_REQUEST, request_key(pod), pod.uid), task
         for node, pods in plan.tainted:
             for pod in pods:
-                yield Item(NODE_REQUEST, request_key(pod), pod.uid), _tainted(pod, node)
+                yield Item(NODE_REQUEST, request_key(pod), pod.uid), _taint_task(pod, node)
 
     # --- the work -------------------------------------------------------------------------------
 
     async def run(self, item: Item) -> None:
-        """Do what is to be done about one request, if anything still is.
-
-        Raises what :meth:`controller.eviction.writer.Writer.apply` raises.
-        """
+        """Make the item's pending write, if any. Raises the errors of ``Writer.apply``."""
         task = self._tasks.get(item)
         if task is None:
             return
         entry = self._view.requests.get(item.key)
         if task.intent is Intent.EVICTION:
-            await self._ask(item, task, entry)
+            await self._create(item, task, entry)
         elif entry is not None and task.intent is Intent.WITHDRAWN:
             await self._apply(item, task.pod_name, task.intent, entry.value)
             self._metrics.withdrawn.labels(*task.zone).inc()
@@ -186,25 +182,25 @@ class NodeRequests:
         if self._tasks.get(item) is task:
             self._finish(item)
 
-    async def _ask(self, item: Item, task: _Task, entry: Entry[EvictionRequest] | None) -> None:
+    async def _create(self, item: Item, task: _Task, entry: Entry[EvictionRequest] | None) -> None:
         node = self._nodes.node_of(item.target)
         if node is None or self._is_down or not self._nodes.has_to_leave(item.target):
-            return  # nodes recover while requests wait
+            return  # the node recovered while the item was queued
         if task.is_limited and node.is_healthy:
             return
         if entry is not None:
-            self._refuse(item, task)  # its name is taken: nobody can ask for the pod
+            self._defer_rejected(item, task)  # another request has this name
             return
-        self._open(item, task)
+        self._begin_write(item, task)
         self._sending.add(item)
         try:
             await self._apply(item, task.pod_name, Intent.EVICTION)
         except (ClusterFailure, RefusedPlanError) as failure:
-            self._close(item, has_arrived=isinstance(failure, _MAY_HAVE_WORKED))
+            self._end_write(item, has_arrived=isinstance(failure, _MAY_HAVE_WORKED))
             if isinstance(failure, (Denied, Refused, RefusedPlanError)):
-                self._refuse(item, task)
+                self._defer_rejected(item, task)
             raise
-        self._close(item, has_arrived=True)
+        self._end_write(item, has_arrived=True)
         self._metrics.asked.labels(*task.zone).inc()
 
     async def _apply(
@@ -217,43 +213,43 @@ class NodeRequests:
         await self._writer.apply(write, judged, NODE_HEALTH_MANAGER)
 
     async def _delete(self, entry: Entry[EvictionRequest]) -> None:
-        with suppress(Missing):  # somebody was faster
+        with suppress(Missing):  # already deleted
             await self._writer.delete(EVICTION_REQUESTS, entry.key, entry.value.metadata)
         self._deleted.add(entry.uid)
 
-    def _refuse(self, item: Item, task: _Task) -> None:
-        stand_in = OwnRequest(item.key, item.target, task.pod_name, is_deleted=True)
-        self._refused[item.target] = _Refusal(monotonic() + REFUSED_SECONDS, stand_in)
+    def _defer_rejected(self, item: Item, task: _Task) -> None:
+        placeholder = OwnRequest(item.key, item.target, task.pod_name, is_deleted=True)
+        self._refused[item.target] = _Refusal(monotonic() + REFUSED_SECONDS, placeholder)
         self._finish(item)
 
-    def _open(self, item: Item, task: _Task) -> None:
-        if item not in self._opened and task.is_limited:
-            self._opened[item] = task.zone
+    def _begin_write(self, item: Item, task: _Task) -> None:
+        if item not in self._in_flight and task.is_limited:
+            self._in_flight[item] = task.zone
             self._budgets.open(task.zone)
 
-    def _close(self, item: Item, *, has_arrived: bool) -> None:
+    def _end_write(self, item: Item, *, has_arrived: bool) -> None:
         self._sending.discard(item)
-        if item in self._opened:
-            self._budgets.close(self._opened.pop(item), has_arrived=has_arrived)
+        if item in self._in_flight:
+            self._budgets.close(self._in_flight.pop(item), has_arrived=has_arrived)
 
     def _finish(self, item: Item) -> None:
-        """There is nothing to be done about the request any more, or something else."""
+        """Drop the item's pending write."""
         self._tasks.pop(item, None)
-        if item in self._opened and item not in self._sending:
-            self._close(item, has_arrived=False)
+        if item in self._in_flight and item not in self._sending:
+            self._end_write(item, has_arrived=False)
 
 
 _DELETE: Final = _Task(None, "", Zone())
 
 
-def _tainted(pod: NodePod, node: Node) -> _Task:
+def _taint_task(pod: NodePod, node: Node) -> _Task:
     return _Task(Intent.EVICTION, pod.key.name, node.zone, is_limited=False)
 
 
 class PretendedRequests:
-    """The same for a dry run: requests that are only taken to be made.
+    """The dry-run counterpart of :class:`NodeRequests`, which keeps its requests in memory.
 
-    Those of a former run in earnest do not count, nor are they touched.
+    It ignores the real requests of an earlier run.
     """
 
     def __init__(self, nodes: NodeView, metrics: NodeMetrics) -> None:
@@ -262,32 +258,31 @@ class PretendedRequests:
         self.clear()
 
     def clear(self) -> None:
-        """Forget everything."""
         self._pretended: dict[str, OwnRequest] = {}
 
     def known(self) -> dict[str, OwnRequest]:
-        """UID of a pod → the request for it."""
+        """Return the simulated requests by pod UID."""
         return self._pretended
 
     def next_release(self) -> None:
-        """Nobody refuses anything."""
+        """Return None: simulated requests are never rejected."""
 
     def end_turns(self, plan: NodeHealthPlan) -> None:
-        """Nothing is left over."""
+        """Do nothing: a dry run has no unsent requests."""
 
-    def unscheduled(self, turns: Iterable[Turn]) -> tuple[Turn, ...]:
-        """All: each plan's are carried out at once."""
+    def unscheduled(self, turns: Iterable[NodeBatch]) -> tuple[NodeBatch, ...]:
+        """Return all batches: a dry run queues nothing."""
         return tuple(turns)
 
     def new_withdrawals(self, plan: NodeHealthPlan) -> list[OwnRequest]:
-        """The requests to withdraw: each plan's are carried out at once."""
+        """Return all withdrawals: a dry run queues nothing."""
         return list(plan.withdrawals)
 
     async def run(self, item: Item) -> None:
-        """There are no items."""
+        """Do nothing: a dry run has no work queue items."""
 
     def schedule(self, plan: NodeHealthPlan) -> Iterator[Item]:
-        """Do what is to be done."""
+        """Apply the plan to the simulated requests."""
         for own in plan.withdrawals:
             del self._pretended[own.pod_uid]
             node = self._nodes.node_of(own.pod_uid)

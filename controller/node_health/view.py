@@ -1,7 +1,6 @@
-"""What plans about failed nodes depend on: nodes, pods by their nodes, and the own requests.
+"""Indexes nodes, their pods and node health's requests for the planner. Pure.
 
-Brought up to date change by change, because a large cluster has more than could be sorted anew for
-every plan. Pure.
+The indexes are updated incrementally: rebuilding them for each plan is too slow in a large cluster.
 """
 
 from collections import defaultdict
@@ -22,22 +21,21 @@ from rules.mutation import Mode
 
 
 class NodeView:
-    """Nodes and what is on them. Each method about a change says whether plans may change by it."""
+    """The planner's indexes. Each update method returns whether a new plan is needed."""
 
     def __init__(self, requester: str) -> None:
-        """``requester``: as whom pods are asked to leave."""
         self._requester = requester
         self.store: Store[Node] = Store()
-        """The nodes, as their informer keeps them."""
+        """The node informer's cache."""
         self.nodes: dict[str, Node] = {}
         self._pods: dict[str, NodePod] = {}
         self._by_node: defaultdict[str, dict[NodePod, None]] = defaultdict(dict)
         self._own: dict[Key, OwnRequest] = {}
-        self._asked: set[str] = set()
+        self._requested_pods: set[str] = set()
         """UIDs of the pods that have a request."""
 
     def node(self, change: Change[Node], now: datetime) -> bool:
-        """A node has come, gone, or changed in what counts, at about ``now``."""
+        """Apply a node change that was observed at ``now``."""
         old, new = change
         if new is not None:
             before = self.nodes.get(new.key.name) if old and old.uid == new.uid else None
@@ -47,7 +45,7 @@ class NodeView:
         return True
 
     def pod(self, change: Change[KnownPod]) -> bool:
-        """A pod has come, gone, or changed; most are on healthy nodes, and nobody asks."""
+        """Apply a pod change."""
         old, new = (entry.value.place if entry else None for entry in change)
         if old is not None and old != new:
             del self._pods[old.uid]
@@ -58,17 +56,17 @@ class NodeView:
         if new is not None and old != new:
             self._pods[new.uid] = new
             self._by_node[new.node][new] = None
-        return old != new and any(map(self._matters, filter(None, (old, new))))
+        return old != new and any(map(self._affects_plan, filter(None, (old, new))))
 
     def request(self, change: Change[EvictionRequest]) -> bool:
-        """An EvictionRequest has come, gone or changed."""
+        """Apply an EvictionRequest change."""
         old, new = (own_request(entry, self._requester) if entry else None for entry in change)
         if old is not None:
             del self._own[old.key]
-            self._asked.discard(old.pod_uid)
+            self._requested_pods.discard(old.pod_uid)
         if new is not None:
             self._own[new.key] = new
-            self._asked.add(new.pod_uid)
+            self._requested_pods.add(new.pod_uid)
         return old != new
 
     def reference(self, name: str) -> dict[str, str] | None:
@@ -89,15 +87,15 @@ class NodeView:
         return self._pods.get(uid)
 
     def has_to_leave(self, uid: str) -> bool:
-        """Whether the node of the pod with that UID is such that it can't stay for ever."""
+        """Whether the pod's node has a failure or taint that the pod does not tolerate forever."""
         pod = self._pods.get(uid)
         node = self.nodes.get(pod.node) if pod is not None else None
         return pod is not None and node is not None and has_to_leave(pod, node)
 
     def requests(self) -> dict[str, OwnRequest]:
-        """UID of a pod → the own request for it.
+        """Return node health's requests by pod UID.
 
-        One in another namespace than its pod is nobody's: it must not stand for the real one.
+        A request outside its pod's namespace is ignored, so that it cannot mask the real one.
         """
         pods = self._pods
         return {
@@ -113,22 +111,21 @@ class NodeView:
         elapsed: timedelta,
         outage: Outage | None = None,
     ) -> NodeHealthSnapshot:
-        """What a plan depends on; good until the next change."""
+        """Return the planner's input, which is valid until the next change."""
         pods = Pods(self._pods, self._by_node)
         return NodeHealthSnapshot(self.nodes, pods, requests, budgets, elapsed, outage)
 
-    def _matters(self, pod: NodePod) -> bool:
+    def _affects_plan(self, pod: NodePod) -> bool:
         node = self.nodes.get(pod.node)
-        return pod.uid in self._asked or (
+        return pod.uid in self._requested_pods or (
             node is not None and (not node.is_healthy or bool(node.taints))
         )
 
 
 def own_request(entry: Entry[EvictionRequest], requester: str) -> OwnRequest | None:
-    """What is to be known of an EvictionRequest if ``requester`` has made it for a node's sake.
+    """Summarize an EvictionRequest if node health created it.
 
-    The name counts, too: who has the right to use the name of the requester may do so for reasons
-    of his own.
+    The object name must match too, because other clients may use the same requester name.
     """
     pod = entry.value.spec.target.pod
     if pod is None or entry.value.spec.requester != requester:
@@ -137,7 +134,7 @@ def own_request(entry: Entry[EvictionRequest], requester: str) -> OwnRequest | N
 
 
 def read_pod_on_node(document: Encoded, mode: Mode = Mode.AUTO) -> KnownPod:
-    """What counts of a pod, its node included. Raises DecodeError."""
+    """Decode a pod's cache entry, including its placement. Raises DecodeError."""
     return with_placement(read_pod(document, mode), document, mode)
 
 
@@ -147,5 +144,5 @@ def with_placement(pod: KnownPod, document: Encoded, mode: Mode) -> KnownPod:
 
 
 def read_node(document: Encoded) -> Node:
-    """What counts of a node, a small part of it. Raises DecodeError."""
+    """Decode a node's cache entry. Raises DecodeError."""
     return Node.of(decode(NodeObject, document))

@@ -1,7 +1,7 @@
-"""What zones may spend, between two plans, two writes and two leaders.
+"""Keeps the zones' token buckets across plans, writes and leader changes.
 
-A zone saves up for its next node only while nothing is on its way to the API server for the last
-one. So the rate holds for what arrives there, however long that takes. See ADR 61.
+A bucket does not refill while a request for the previous node is in flight. The rate limit
+therefore holds at the API server, however slow the requests are.
 """
 
 from collections import Counter
@@ -29,24 +29,24 @@ _log = structlog.get_logger()
 
 
 class ZoneBudgets:
-    """The budgets of one leader."""
+    """The leader's per-zone rate limiters."""
 
     def __init__(self, now: Callable[[], datetime], margin: timedelta) -> None:
         """``now`` returns the API server's time.
 
-        ``margin`` is for how long something may be sent after the budgets were stored last.
+        ``margin`` is how long the leader may keep writing after it last stored the buckets.
         """
         self.now = now
         self._margin = margin
         self.begin("")
 
     def begin(self, inherited: str) -> None:
-        """Start with what another leader has stored; what can't be read is worth nothing."""
+        """Load the previous leader's buckets. Start empty if they are invalid."""
         self._budgets: dict[Zone, Budget] = {}
         self.outage: Outage | None = None
         """The last total outage, as far as it is known."""
-        self._counted: float | None = None
-        self._under_way: Counter[Zone] = Counter()
+        self._updated_at: float | None = None
+        self._in_flight: Counter[Zone] = Counter()
         self._inherited = inherited
         try:
             state = (
@@ -56,68 +56,71 @@ class ZoneBudgets:
             )
         except DecodeError as error:
             _log.warning(
-                "the budgets of zones can't be read: all begin with none", error=str(error)
+                "invalid zone rate limits in the Lease; starting with empty buckets",
+                error=str(error),
             )
         else:
             self._budgets, self.outage = restored(state), state.outage
 
     def before(self, now: datetime) -> dict[Zone, Budget]:
-        """What a plan at ``now`` starts with."""
-        return self._with_none(self._budgets, now)
+        """Return the buckets for a plan at ``now``."""
+        return self._emptied_if_in_flight(self._budgets, now)
 
     @property
     def elapsed(self) -> timedelta:
-        """Since the last plan, by a clock that nobody sets; for ever if there was none."""
-        if self._counted is None:
+        """The monotonic time since the last plan, or the maximum before the first one."""
+        if self._updated_at is None:
             return timedelta.max
-        return timedelta(seconds=monotonic() - self._counted)
+        return timedelta(seconds=monotonic() - self._updated_at)
 
     def after(self, budgets: Mapping[Zone, Budget], outage: Outage | None) -> None:
-        """Take over what a plan has left."""
-        self._budgets, self._counted = dict(budgets), monotonic()
+        """Adopt the buckets and the outage that a plan returned."""
+        self._budgets, self._updated_at = dict(budgets), monotonic()
         self.outage = outage
 
     def give_back(self, zone: Zone, node: str) -> None:
-        """The turn of ``node`` did not come to be."""
+        """Refund the token of a node whose batch was cancelled."""
         budget = self._budgets[zone]
         turns = {name: time for name, time in budget.turns.items() if name != node}
         self._budgets[zone] = replace(budget, tokens=CAPACITY, turns=turns)
 
     def open(self, zone: Zone) -> None:
-        """A request is on its way; the zone saves up nothing until it is answered."""
-        self._under_way[zone] += 1
+        """Count a request as in flight, which stops the zone's bucket from refilling."""
+        self._in_flight[zone] += 1
 
     def close(self, zone: Zone, *, has_arrived: bool) -> None:
-        """It is answered, or given up; ``has_arrived``: it may have had an effect just now."""
+        """End an in-flight request. ``has_arrived`` means that it may have been applied."""
         if has_arrived:
             self.after(self.present(), self.outage)
             if zone in self._budgets:
                 self._budgets[zone] = replace(self._budgets[zone], tokens=0.0)
-        self._under_way[zone] -= 1
+        self._in_flight[zone] -= 1
 
     def present(self) -> dict[Zone, Budget]:
-        """What the zones have by now, if all rates are still in force."""
+        """Return the buckets refilled up to now at their current rates."""
         now, elapsed = self.now(), self.elapsed
         budgets = {
             zone: budget.advanced(budget.rate, now, elapsed)
             for zone, budget in self._budgets.items()
         }
-        return self._with_none(budgets, now)
+        return self._emptied_if_in_flight(budgets, now)
 
     def stored(self) -> str:
-        """What another leader is to know. What is under way may arrive until the margin is over."""
-        if self._counted is None:
+        """Encode the buckets for the next leader, adding the margin for in-flight requests."""
+        if self._updated_at is None:
             return self._inherited
         later = self.now() + self._margin
         budgets = {
-            zone: replace(budget, time=later) if self._under_way[zone] > 0 else budget
+            zone: replace(budget, time=later) if self._in_flight[zone] > 0 else budget
             for zone, budget in self.present().items()
         }
         return msgspec.json.encode(as_document(stored(budgets, self.outage))).decode()
 
-    def _with_none(self, budgets: Mapping[Zone, Budget], now: datetime) -> dict[Zone, Budget]:
-        """``budgets``, those of zones with something under way empty."""
+    def _emptied_if_in_flight(
+        self, budgets: Mapping[Zone, Budget], now: datetime
+    ) -> dict[Zone, Budget]:
+        """Empty the buckets of the zones that have requests in flight."""
         return {
-            zone: replace(budget, time=now, tokens=0.0) if self._under_way[zone] > 0 else budget
+            zone: replace(budget, time=now, tokens=0.0) if self._in_flight[zone] > 0 else budget
             for zone, budget in budgets.items()
         }

@@ -88,29 +88,6 @@ NODE_HEALTH: Final[list[Object]] = [
     },
 ]
 """What ``--node-health`` needs beside :data:`PERMISSIONS`."""
-SURGE: Final[list[Object]] = [
-    {"apiGroups": ["apps"], "resources": ["deployments", "replicasets"], "verbs": ["get"]},
-    {"apiGroups": ["apps"], "resources": ["deployments/scale"], "verbs": ["update"]},
-    {"apiGroups": [""], "resources": ["pods/status"], "verbs": ["patch"]},
-    {
-        "apiGroups": ["autoscaling"],
-        "resources": ["horizontalpodautoscalers"],
-        "verbs": ["list", "update"],
-    },
-    {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "create", "update"]},
-    {
-        "apiGroups": ["lifecycle.k8s.io"],
-        "resources": ["evictionresponders"],
-        "resourceNames": ["surge.usher.dev/replace"],
-        "verbs": ["respond"],
-    },
-    {
-        "apiGroups": ["usher.dev"],
-        "resources": ["clusterresponderpolicies"],
-        "verbs": ["get", "create", "patch", "delete"],
-    },
-]
-"""What ``--surge`` needs beside :data:`PERMISSIONS`."""
 DELETE_PODS: Final[Object] = {"apiGroups": [""], "resources": ["pods"], "verbs": ["delete"]}
 """What ``--node-health-deadline`` needs beside that."""
 _REQUEST: Final[Object] = {

@@ -125,7 +125,7 @@ def test_slow_answers(
         wait_for_ends(users, "web-0", "web-1", "web-2")
         everything_was_done_once(users, "web-0", "web-1", "web-2")
         assert users.evictions_called() == Counter(["web-0", "web-1", "web-2"])
-        assert program.line("the lead is lost") is None
+        assert program.line("lost the Lease") is None
         assert program.ask("/livez") == (200, "ok\n")
 
 

@@ -85,7 +85,7 @@ def test_pods_of_a_failed_node_are_evicted(bed: Bed, program: Program) -> None:
     assert len(bed.pods("a-01")) == 3
     (event,) = eventually(lambda: bed.events("EvictingPods"), "an Event")
     assert event["involvedObject"]["kind"] == "Node"
-    assert event["message"] == "The node is unreachable: 3 pods are asked to leave."
+    assert event["message"] == "The node is unreachable: requesting eviction of 3 pods."
     assert program.metric(f"{METRICS}evictions_requested_total") == 3
     assert program.metric(f"{METRICS}turns_total") == 1
 
@@ -209,7 +209,7 @@ def test_a_dry_run_writes_nothing(bed: Bed, tmp_path: Path) -> None:
         bed.turn(Health.UNREACHABLE, "a-00")
         turns = f"{METRICS}turns_total"
         eventually(lambda: program.metric(turns) == 1, "a turn is reported")
-        line = program.line("1 pod is asked to leave")
+        line = program.line("requesting eviction of 1 pod")
         assert line is not None
         assert (line["node"], line["dry_run"]) == ("a-00", True)
         bed.turn(Health.READY, "a-00")

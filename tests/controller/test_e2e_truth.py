@@ -274,5 +274,5 @@ def test_a_renewal_that_hangs(
         eventually(lambda: hung, "a renewal hangs")
         before = renewed()
         eventually(lambda: renewed() > before, "it is renewed")
-        assert program.line("the lead is lost") is None
+        assert program.line("lost the Lease") is None
         assert program.metric("usher_controller_lease_held") == 1

@@ -256,14 +256,14 @@ async def test_who_can_not_keep_a_note_is_told(clock: Clock) -> None:
     first = elector(leases, "first", told, lambda: "spent")
     await first.acquire()
     leases.failure = Unreachable("no answer")
-    with pytest.raises(ClusterFailure, match="the Lease can't be written"):
+    with pytest.raises(ClusterFailure, match="cannot update the Lease"):
         await first.keep()
     leases.failure = None
     assert first.leads()
     await first.keep()
     assert leases.stored is not None
     leases.put(claimed(leases.stored, "thief", Terms(), NOW))
-    with pytest.raises(ClusterFailure, match="the Lease can't be written"):
+    with pytest.raises(ClusterFailure, match="cannot update the Lease"):
         await first.keep()
     assert not first.leads()
 

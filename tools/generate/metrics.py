@@ -16,8 +16,8 @@ from certs.metrics import Metrics as CertificateMetrics
 from controller.eviction.view import View
 from controller.gate.metrics import count_withdrawals
 from controller.metrics import Metrics as ControllerMetrics
-from controller.metrics import StateCollector as ControllerCollector
 from controller.node_health.metrics import NodeMetrics, ZoneCollector
+from controller.state_metrics import StateCollector as ControllerCollector
 from controller.surge.metrics import SurgeMetrics
 from webhook.gate.metrics import GateMetrics
 from webhook.metrics import Metrics as WebhookMetrics

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import structlog
 
 from cluster.client import Cluster
+from cluster.controller_lease import pause_of
 from cluster.failures import Denied, Missing
 from cluster.key import Key
-from cluster.leader_election import pause_of
 from cluster.questions import ClusterFacts
 from cluster.resources import LEASES, NODES
 from rules.facts import Evictee, EvicteeLookup

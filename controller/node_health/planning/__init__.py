@@ -1,1 +1,1 @@
-"""Which pods of failing nodes are to be asked to leave, and when. Pure."""
+"""Decides which pods of failed nodes to evict, and when. Pure."""

@@ -1,8 +1,7 @@
-"""The budget of each zone: how many nodes may be evicted by now, and whose turn it is.
+"""A zone's rate limiter: a token bucket, and the order in which nodes get its tokens.
 
-A bucket that holds one token and is filled at the rate in force. It starts empty, for a zone that
-is new and for a controller that knows nothing of its predecessor, and it is emptied while evictions
-are stopped: what was not allowed is never made up for. See ADR 60.
+The bucket holds one token. It starts empty for a new zone and for a leader without stored state,
+and it is emptied while evictions are stopped, so a stop is never followed by a burst.
 """
 
 import math
@@ -20,23 +19,23 @@ from rules.api import ApiType, Time
 from rules.times import format_time
 
 CAPACITY: Final = 1.0
-"""Tokens, each good for one node: there is no greater burst, however long nothing happened."""
+"""The bucket's size. One token evicts one node."""
 _TOLERANCE: Final = 1e-9
-"""Tokens; sums of binary fractions miss the capacity by less."""
+"""The allowance for floating-point error, in tokens."""
 _STORED_DIGITS: Final = 1_000_000
 """Steps per token in the stored form."""
 _SECOND: Final = timedelta(seconds=1)
 CLOCK_ERROR: Final = 2 * _SECOND
-"""How far the clocks of two leaders may differ that both go by the API server's: it tells whole
-seconds, and its answer takes a moment."""
+"""How far two leaders' estimates of the API server's time can differ. The Date header has whole
+seconds, and responses take time."""
 _MILLISECONDS: Final = 1000
-"""Per second: what waits are rounded up to, so that the token is there at the end of them."""
+"""Waits are rounded up to milliseconds, so that the token is available when they end."""
 _LONGEST_WAIT: Final = 365 * 24 * 3600.0
-"""Seconds; rates near zero would lead beyond what a timedelta holds."""
+"""The limit of a wait in seconds. Rates near zero would overflow a timedelta."""
 
 
 class Waiting(NamedTuple):
-    """A node with pods that are due."""
+    """A node whose pods are due for eviction."""
 
     since: datetime
     """When the first of them became due."""
@@ -45,23 +44,22 @@ class Waiting(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """What a zone may spend."""
+    """One zone's token bucket."""
 
     time: datetime
-    """The instant up to which :attr:`tokens` counts."""
+    """When :attr:`tokens` was last updated."""
     tokens: float = 0.0
     """From 0 to :data:`CAPACITY`."""
     rate: float = 0.0
     """Nodes per second, in force since :attr:`time`."""
     turns: Mapping[str, datetime] = field(default_factory=dict)
-    """Nodes that have had a turn and wait again → when that was."""
+    """When each node that is waiting again last got a token."""
 
     def advanced(self, rate: float, now: datetime, elapsed: timedelta = timedelta.max) -> "Budget":
-        """The budget at ``now``, from when on ``rate`` is in force.
+        """Refill the bucket up to ``now`` and switch it to ``rate``.
 
-        Nobody knows when between the two looks the rate changed: the lower one counts. A clock that
-        was set back earns nothing, and one that was set forward not more than what has ``elapsed``
-        since :attr:`time` by a clock that nobody sets.
+        The time of a rate change is unknown, so the refill uses the lower rate. A backward clock
+        jump adds nothing, and a forward jump is capped by the monotonic time ``elapsed``.
         """
         if rate <= 0:
             return replace(self, time=now, tokens=0.0, rate=0.0)
@@ -76,7 +74,7 @@ class Budget:
 
     @property
     def wait(self) -> timedelta | None:
-        """How long until a node may be evicted at this rate; None: for ever."""
+        """The time until the next token, or None while evictions are stopped."""
         if self.rate <= 0:
             return None
         if self.allows:
@@ -85,25 +83,25 @@ class Budget:
         return timedelta(milliseconds=math.ceil(seconds * _MILLISECONDS))
 
     def spent(self, node: str) -> "Budget":
-        """The budget after the turn of ``node``."""
+        """Return the bucket after ``node`` took its token."""
         return replace(self, tokens=0.0, turns={**self.turns, node: self.time})
 
     def queue(self, waiting: Iterable[Waiting]) -> list[Waiting]:
-        """``waiting`` in the order of their turns: who has waited longest comes first.
+        """Sort the nodes by how long they have waited.
 
-        A node that has had its turn, and waits nevertheless, goes to the end: the API server may
-        refuse what is asked for its pods for ever, and nobody else is to wait for that.
+        A node that already got a token goes to the back, so that permanently rejected requests
+        cannot starve other nodes.
         """
 
-        def place(item: Waiting) -> tuple[datetime, bool, datetime, Waiting]:
+        def sort_key(item: Waiting) -> tuple[datetime, bool, datetime, Waiting]:
             turn = self.turns.get(item.node)
             last = turn or item.since
             return max(item.since, last), turn is not None, last, item
 
-        return sorted(waiting, key=place)
+        return sorted(waiting, key=sort_key)
 
     def remembering(self, waiting: Collection[Waiting]) -> "Budget":
-        """The budget without the turns of nodes that do not wait any more."""
+        """Drop the history of the nodes that no longer wait."""
         if not self.turns:
             return self
         names = {item.node for item in waiting}
@@ -112,7 +110,7 @@ class Budget:
 
 
 class StoredBudget(ApiType):
-    """A budget as it is stored; what it leaves out concerns the order, not the rate."""
+    """The storage format of a bucket. It omits the queue order, which does not affect the rate."""
 
     time: Time
     region: str = ""
@@ -122,10 +120,10 @@ class StoredBudget(ApiType):
 
 
 class StoredBudgets(ApiType):
-    """What the next leader starts with.
+    """The rate limiter state in the Lease.
 
-    To be stored when a zone, a rate, or a turn is new, *before* what the turn pays for is written:
-    the next leader takes it that the rate has been in force ever since.
+    It must be stored before a token's requests are sent, and after a zone or rate changes: the next
+    leader assumes that the stored rates have applied ever since.
     """
 
     zones: tuple[StoredBudget, ...] = ()
@@ -134,7 +132,7 @@ class StoredBudgets(ApiType):
 
 
 def stored(budgets: Mapping[Zone, Budget], outage: Outage | None = None) -> StoredBudgets:
-    """``budgets`` to be stored, rounded so that the rate is not exceeded after :func:`restored`."""
+    """Convert buckets for storage, rounding so that :func:`restored` never exceeds the rate."""
     return StoredBudgets(
         outage=outage,
         zones=tuple(
@@ -151,10 +149,7 @@ def stored(budgets: Mapping[Zone, Budget], outage: Outage | None = None) -> Stor
 
 
 def restored(state: StoredBudgets) -> dict[Zone, Budget]:
-    """The budgets to go on with; ``StoredBudgets()`` is right for who knows nothing.
-
-    Another clock may have written them: so much of the time since then does not count.
-    """
+    """Convert stored buckets back, allowing for :data:`CLOCK_ERROR`."""
     return {
         Zone(item.region, item.zone): Budget(item.time + CLOCK_ERROR, item.tokens, item.rate)
         for item in state.zones
@@ -171,6 +166,6 @@ def as_document(state: StoredBudgets) -> dict[str, object]:
 
 
 def _rounded_up(time: datetime) -> datetime:
-    """The API writes whole seconds; a later one earns less."""
+    """Round up to the API's whole seconds. A later timestamp refills less."""
     whole = time.replace(microsecond=0)
     return whole if whole == time else whole + _SECOND

@@ -1,8 +1,7 @@
-"""The last total outage: a time in which no node at all was healthy, and nobody could be judged.
+"""Tracks the last total outage, a period without any healthy node.
 
-When it ends the grace of every node starts anew, as in the node controller, which takes its taints
-back while the outage lasts (node_lifecycle_controller.go, ``handleDisruption``): nodes that come
-back one after another are not to lose their pods while they do. See ADR 62.
+All tolerations restart when it ends, so nodes that recover one by one keep their pods. The node
+controller does the same (node_lifecycle_controller.go, ``handleDisruption``).
 """
 
 from datetime import datetime
@@ -11,17 +10,17 @@ from rules.api import ApiType, Time
 
 
 class Outage(ApiType):
-    """The last one that is known, in the form in which it is stored for the next leader, too."""
+    """The last known total outage, as stored in the Lease."""
 
     seen: Time
-    """When it was seen last, or, once :attr:`is_over`, when it was first seen to be over."""
+    """When the outage was last observed or, if it is over, when its end was first observed."""
     is_over: bool = False
 
 
 def outage_after(before: Outage | None, now: datetime, *, is_down: bool) -> Outage | None:
-    """What is known at ``now``, ``is_down`` telling whether no node is healthy.
+    """Update the outage record. ``is_down`` means that no node is healthy at ``now``.
 
-    One that lasted when a leader before looked last is over from ``now`` on: nobody has seen when.
+    An outage that ended unobserved, between two leaders, counts as ending now.
     """
     if is_down:
         return Outage(seen=now)
@@ -31,5 +30,5 @@ def outage_after(before: Outage | None, now: datetime, *, is_down: bool) -> Outa
 
 
 def grace_begins(since: datetime, outage: Outage | None) -> datetime:
-    """From when on tolerationSeconds count on a node that is down ``since`` then."""
+    """Return when tolerationSeconds start on a node that failed at ``since``."""
     return max(since, outage.seen) if outage is not None else since

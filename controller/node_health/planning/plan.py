@@ -1,7 +1,7 @@
-"""The pods of failed nodes get an EvictionRequest each; nodes that recover take them back.
+"""Plans EvictionRequests for the pods of failed nodes, and their withdrawal on recovery.
 
-Source: Kubernetes' documentation of nodes, "Rate limits on eviction", with EvictionRequests in the
-place of deletions. See ADR 60.
+Source: Kubernetes' documentation of nodes, "Rate limits on eviction", with EvictionRequests in
+place of deletions.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -30,45 +30,43 @@ from controller.node_health.planning.zones import (
 )
 
 REQUESTER: Final = "node-health.usher.dev/controller"
-"""As whom pods are asked to leave, unless configured otherwise."""
+"""The default requester name."""
 _AT_ONCE: Final = timedelta()
 _NAME_PREFIX: Final = "node-health-"
-"""Of the names of requests, before the UID of the pod."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeHealthSnapshot:
-    """Everything that a plan may depend on, besides the instant."""
+    """The node health planner's input."""
 
     nodes: Mapping[str, Node]
-    """Name → node."""
+    """The nodes by name."""
     pods: Pods
     requests: Mapping[str, OwnRequest] = field(default_factory=dict)
-    """UID of a pod → the EvictionRequest of our requester for it."""
+    """Node health's EvictionRequests by pod UID."""
     budgets: Mapping[Zone, Budget] = field(default_factory=dict)
-    """What the plan before this one has left, or a leader before."""
+    """The token buckets of the previous plan or leader."""
     elapsed: timedelta = timedelta.max
-    """Since the plan before this one, by ``time.monotonic``: no budget earns more when a clock is
-    set. The first plan of a leader does not know."""
+    """The monotonic time since the previous plan, which caps the refill after a clock jump."""
     outage: Outage | None = None
-    """The last total outage, as the plan before this one has left it, or a leader before."""
+    """The last total outage known to the previous plan or leader."""
 
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """When it is acted otherwise than the tolerations alone would have it. See ADR 64."""
+    """Settings that shift actions relative to a pod's toleration."""
 
     lead: timedelta = timedelta()
-    """So much before the end of its toleration a pod is asked that has responders of its own."""
+    """How long before its toleration ends to request the eviction of a pod with responders."""
     deadline: timedelta | None = None
-    """So long after it was asked a pod of a failed node is deleted; None: never."""
+    """How long after the request to delete a pod on a failed node. None means never."""
 
 
 TIMING: Final = Timing()
 
 
-class Turn(NamedTuple):
-    """A node whose pods are asked to leave now."""
+class NodeBatch(NamedTuple):
+    """The pods of one node whose eviction is requested together."""
 
     node: Node
     pods: tuple[NodePod, ...]
@@ -79,30 +77,30 @@ class NodeHealthPlan:
     """What to do about failed and recovered nodes now."""
 
     status: ClusterStatus
-    turns: tuple[Turn, ...]
-    """At most one in each zone: EvictionRequests to create for the pods."""
-    tainted: tuple[Turn, ...]
-    """More of them, because of taints that are about something else than a node's health."""
+    turns: tuple[NodeBatch, ...]
+    """The batches of failed nodes, at most one per zone."""
+    tainted: tuple[NodeBatch, ...]
+    """The batches caused by other NoExecute taints. They are not rate limited."""
     withdrawals: tuple[OwnRequest, ...]
-    """Requests that nobody needs any more: the intent becomes Withdrawn."""
+    """The requests to withdraw."""
     deletions: tuple[Key, ...]
-    """Requests that have come to their end."""
+    """The finished requests to delete."""
     overdue: tuple[OwnRequest, ...]
     """Requests whose pods are to be deleted, see :attr:`Timing.deadline`."""
     oldest: datetime | None
-    """When the oldest request was made for a pod that is there, and not being deleted."""
+    """The creation time of the oldest request whose pod is not terminating yet."""
     queues: Mapping[Zone, tuple[Waiting, ...]]
-    """The nodes of each zone that wait after this, in the order of their turns."""
+    """Each zone's remaining nodes, in eviction order."""
     budgets: Mapping[Zone, Budget]
-    """For the next plan; to be stored before anything is asked of the pods of :attr:`turns`."""
+    """The updated buckets. Store them before sending the requests of :attr:`turns`."""
     outage: Outage | None
-    """For the next plan, and to be stored, too."""
+    """The updated outage record, which is stored with the buckets."""
     requeue_after: timedelta | None
-    """When to plan again although nothing has changed; None: when something changes."""
+    """When to plan again if nothing changes. None waits for a change."""
 
 
 @dataclass(slots=True)
-class _Found:
+class _DueNodes:
     """The nodes with due pods, and when the next pods become due."""
 
     waiting: dict[Zone, list[Waiting]]
@@ -116,21 +114,21 @@ def plan_node_health(
     limits: Limits = DEFAULTS,
     timing: Timing = TIMING,
 ) -> NodeHealthPlan:
-    """What to write at ``now``, what to remember, and when to look again.
+    """Plan the writes that are due at ``now``. Deterministic, and never raises.
 
-    ``now`` is to be the API server's time (``Cluster.time``): it is compared with what is
-    stored about nodes, and with the budgets that another leader has stored.
-
-    Total and deterministic: no clock, no I/O, no exception.
+    ``now`` must be the API server's time, because it is compared with the timestamps of nodes and
+    stored buckets.
     """
     status = assess(snapshot.nodes.values(), limits)
     outage = outage_after(snapshot.outage, now, is_down=status.is_down)
     snapshot = replace(snapshot, outage=outage)
-    tainted, next_tainted = _tainted(snapshot, status, now, timing.lead)
-    asked = {pod.uid: OwnRequest(request_key(pod), pod.uid, "") for t in tainted for pod in t.pods}
-    if asked:
-        snapshot = replace(snapshot, requests={**snapshot.requests, **asked})
-    found = _find(snapshot, status, now, timing.lead)
+    tainted, next_tainted = _taint_batches(snapshot, status, now, timing.lead)
+    requested = {
+        pod.uid: OwnRequest(request_key(pod), pod.uid, "") for t in tainted for pod in t.pods
+    }
+    if requested:
+        snapshot = replace(snapshot, requests={**snapshot.requests, **requested})
+    found = _find_due_nodes(snapshot, status, now, timing.lead)
     turns, queues, budgets = [], {}, {}
     for zone, zone_status in status.zones.items():
         waiting = found.waiting[zone]
@@ -139,12 +137,12 @@ def plan_node_health(
         queue = budget.queue(waiting)
         if queue and budget.allows:
             node = snapshot.nodes[queue.pop(0).node]
-            turns.append(Turn(node, _due_pods(node, snapshot, now, timing.lead)))
+            turns.append(NodeBatch(node, _due_pods(node, snapshot, now, timing.lead)))
             budget = budget.spent(node.name)
         queues[zone], budgets[zone] = tuple(queue), budget
-    withdrawals, deletions = _endings(snapshot, status, asked)
-    standing = [own for own in snapshot.requests.values() if _stands(own, snapshot)]
-    overdue, next_overdue = _overdue(standing, snapshot, status, now, timing.deadline)
+    withdrawals, deletions = _obsolete_requests(snapshot, status, requested)
+    outstanding = [own for own in snapshot.requests.values() if _is_outstanding(own, snapshot)]
+    overdue, next_overdue = _overdue(outstanding, snapshot, status, now, timing.deadline)
     return NodeHealthPlan(
         status,
         tuple(turns),
@@ -152,7 +150,7 @@ def plan_node_health(
         withdrawals,
         deletions,
         overdue,
-        min((own.created for own in standing if own.created), default=None),
+        min((own.created for own in outstanding if own.created), default=None),
         queues,
         budgets,
         outage,
@@ -161,31 +159,30 @@ def plan_node_health(
 
 
 def request_key(pod: NodePod) -> Key:
-    """The EvictionRequest for ``pod``: one for each UID, and of a name short enough for any."""
+    """Return the key of the pod's EvictionRequest. The UID keeps the name unique and short."""
     return Key(pod.key.namespace, request_name(pod.uid))
 
 
 def request_name(pod_uid: str) -> str:
-    """What the EvictionRequest for the pod with that UID is called."""
     return f"{_NAME_PREFIX}{pod_uid}"
 
 
-def _find(
+def _find_due_nodes(
     snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead: timedelta
-) -> _Found:
-    found = _Found({zone: [] for zone in status.zones}, lead)
+) -> _DueNodes:
+    found = _DueNodes({zone: [] for zone in status.zones}, lead)
     for node in snapshot.nodes.values():
         if not node.is_healthy and node.since is not None:
-            _look_at(node, grace_begins(node.since, snapshot.outage), snapshot, now, found)
+            _scan_node(node, grace_begins(node.since, snapshot.outage), snapshot, now, found)
     return found
 
 
-def _look_at(
-    node: Node, since: datetime, snapshot: NodeHealthSnapshot, now: datetime, found: _Found
+def _scan_node(
+    node: Node, since: datetime, snapshot: NodeHealthSnapshot, now: datetime, found: _DueNodes
 ) -> None:
-    """Add an unhealthy node to what is ``found``. Called for each of thousands, with all its pods.
+    """Add an unhealthy node's due pods to ``found``. This is the planner's hot loop.
 
-    A request of ours, whatever it wants, stands for its pod: a withdrawn one is deleted first.
+    Pods with a request are skipped whatever its intent: a withdrawn request is deleted first.
     """
     elapsed, first = now - since, None
     requests, grace_of = snapshot.requests, GRACE[node.health]
@@ -193,7 +190,7 @@ def _look_at(
         if pod.uid in requests or (grace := grace_of(pod)) is None:
             continue
         if pod.has_responders:
-            grace = _shortened(grace, found.lead)
+            grace = _minus_lead(grace, found.lead)
         if grace > elapsed:
             left = grace - elapsed
             if found.next_due is None or left < found.next_due:
@@ -204,14 +201,14 @@ def _look_at(
         found.waiting[node.zone].append(Waiting(since + first, node.name))
 
 
-def _shortened(grace: timedelta, lead: timedelta) -> timedelta:
+def _minus_lead(grace: timedelta, lead: timedelta) -> timedelta:
     return max(grace - lead, _AT_ONCE)
 
 
 def _due_pods(
     node: Node, snapshot: NodeHealthSnapshot, now: datetime, lead: timedelta
 ) -> tuple[NodePod, ...]:
-    """The pods that :func:`_look_at` has found to be due."""
+    """Return the node's pods that are due for eviction and have no request."""
     if node.since is None:
         return ()
     elapsed, grace_of = now - grace_begins(node.since, snapshot.outage), GRACE[node.health]
@@ -220,18 +217,18 @@ def _due_pods(
         for pod in snapshot.pods.by_node.get(node.name, ())
         if pod.uid not in snapshot.requests
         and (grace := grace_of(pod)) is not None
-        and (_shortened(grace, lead) if pod.has_responders else grace) <= elapsed
+        and (_minus_lead(grace, lead) if pod.has_responders else grace) <= elapsed
     )
 
 
-def _tainted(
+def _taint_batches(
     snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead: timedelta
-) -> tuple[tuple[Turn, ...], timedelta | None]:
-    """The nodes with pods that are due because of other taints, and how long until the next are.
+) -> tuple[tuple[NodeBatch, ...], timedelta | None]:
+    """Return the batches caused by other NoExecute taints, and the time until the next one.
 
-    Whoever has set the taint has chosen which nodes, and when: no rate limits that. See ADR 63.
+    They are not rate limited, because the client that taints the nodes sets the pace.
     """
-    turns: list[Turn] = []
+    turns: list[NodeBatch] = []
     times: list[datetime] = []
     for node in snapshot.nodes.values():
         if not node.taints or status.is_down:
@@ -245,19 +242,19 @@ def _tainted(
         times += [time for time, _ in due if time > now]
         pods = tuple(pod for time, pod in due if time <= now)
         if pods:
-            turns.append(Turn(node, pods))
+            turns.append(NodeBatch(node, pods))
     return tuple(turns), min(times) - now if times else None
 
 
-def _endings(
-    snapshot: NodeHealthSnapshot, status: ClusterStatus, asked: Collection[str]
+def _obsolete_requests(
+    snapshot: NodeHealthSnapshot, status: ClusterStatus, requested: Collection[str]
 ) -> tuple[tuple[OwnRequest, ...], tuple[Key, ...]]:
-    """The requests to withdraw and those to delete; ``asked``: pods of which these are new."""
+    """Return the requests to withdraw and to delete, skipping the newly ``requested`` pods."""
     nodes, pods, is_down = snapshot.nodes, snapshot.pods.by_uid, status.is_down
     withdrawals, deletions = [], []
     for request in snapshot.requests.values():
         pod = pods.get(request.pod_uid)
-        if request.is_deleted or request.pod_uid in asked:
+        if request.is_deleted or request.pod_uid in requested:
             continue
         if pod is None or request.is_evicted:
             deletions.append(request.key)
@@ -265,7 +262,7 @@ def _endings(
             if request.is_seen:
                 deletions.append(request.key)
         elif is_down or _may_stay(pod, nodes.get(pod.node)):
-            # One that failed for good was kept until now: else it would be made again and again.
+            # A failed request was kept until now, or it would have been recreated endlessly.
             if request.is_done:
                 deletions.append(request.key)
             else:
@@ -273,27 +270,27 @@ def _endings(
     return tuple(withdrawals), tuple(deletions)
 
 
-def _stands(request: OwnRequest, snapshot: NodeHealthSnapshot) -> bool:
-    """Whether the pod of ``request`` is asked to leave, is there, and is not being deleted."""
+def _is_outstanding(request: OwnRequest, snapshot: NodeHealthSnapshot) -> bool:
+    """Whether the request is active and its pod is not terminating yet."""
     pod = snapshot.pods.by_uid.get(request.pod_uid)
     is_over = request.is_deleted or request.is_evicted
     return pod is not None and not pod.stays and request.wants_eviction and not is_over
 
 
 def _overdue(
-    standing: Iterable[OwnRequest],
+    outstanding: Iterable[OwnRequest],
     snapshot: NodeHealthSnapshot,
     status: ClusterStatus,
     now: datetime,
     deadline: timedelta | None,
 ) -> tuple[tuple[OwnRequest, ...], timedelta | None]:
-    """Those of the ``standing`` requests whose pods are to be deleted, and when the next ones are.
+    """Return the requests that are past the deadline, and the time until the next one.
 
-    Only on nodes that are down, and not while evictions in their zone are stopped.
+    Only pods on failed nodes count, and only while their zone's evictions are not stopped.
     """
     overdue: list[OwnRequest] = []
     waits: list[timedelta] = []
-    for own in standing if deadline is not None else ():
+    for own in outstanding if deadline is not None else ():
         pod = snapshot.pods.by_uid[own.pod_uid]
         node = snapshot.nodes.get(pod.node)
         if node is None or own.created is None or GRACE[node.health](pod) is None:
@@ -309,7 +306,7 @@ def _overdue(
 
 
 def _may_stay(pod: NodePod, node: Node | None) -> bool:
-    """Whether ``pod`` needs to leave its ``node`` no more; with a node that is gone it is lost."""
+    """Whether the pod's node exists and no longer requires its eviction."""
     return node is not None and not has_to_leave(pod, node)
 
 

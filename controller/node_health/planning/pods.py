@@ -32,15 +32,15 @@ from rules.states import is_true
 _EXISTS: Final = "Exists"
 _EQUAL: Final = frozenset({"", "Equal"})
 _COMPARISONS: Final = frozenset({"Gt", "Lt"})
-"""Of whole numbers (alpha since 1.35)."""
+"""The integer comparison operators (alpha since Kubernetes 1.35)."""
 _DAEMON_SET: Final = "DaemonSet"
 _AT_ONCE: Final = timedelta()
-_LONGEST: Final = 100 * 365 * 24 * 3600
-"""Seconds; whoever tolerates longer tolerates for ever, and a timedelta would not hold it."""
+_MAX_TOLERATION_SECONDS: Final = 100 * 365 * 24 * 3600
+"""Longer tolerations count as unlimited, because they could overflow a timedelta."""
 
 
 class Toleration(ApiType):
-    """What a pod puts up with (``core/v1 Toleration``)."""
+    """``core/v1 Toleration``."""
 
     key: str = ""
     operator: str = ""
@@ -56,7 +56,7 @@ class Tolerance(NamedTuple):
     operator: str
     value: str
     grace: timedelta | None
-    """None: it tolerates for ever."""
+    """None means unlimited."""
 
     def matches(self, key: str, value: str = "") -> bool:
         """Whether it tolerates the taint of that key and value (``ToleratesTaint``)."""
@@ -70,8 +70,6 @@ class Tolerance(NamedTuple):
 
 
 class PodMeta(ApiType):
-    """The fields of a pod's metadata that count."""
-
     name: str = ""
     namespace: str = ""
     uid: str = ""
@@ -81,8 +79,6 @@ class PodMeta(ApiType):
 
 
 class PodSpec(ApiType):
-    """The fields of a pod's spec that count."""
-
     node_name: str = ""
     tolerations: tuple[Toleration, ...] = ()
     scheduling_group: Any = None
@@ -90,13 +86,11 @@ class PodSpec(ApiType):
 
 
 class PodStatus(ApiType):
-    """The fields of a pod's status that count."""
-
     phase: str = ""
 
 
 class PodObject(ApiType):
-    """A pod, as the API serves it."""
+    """The fields of a pod that node health reads."""
 
     metadata: PodMeta = PodMeta()
     spec: PodSpec = PodSpec()
@@ -105,26 +99,25 @@ class PodObject(ApiType):
 
 @dataclass(frozen=True, slots=True)
 class NodePod:
-    """What is to be known of a pod. Made once for each change, because a tick reads very many."""
+    """A pod's placement and tolerations, precomputed because each plan reads many pods."""
 
     key: Key
     uid: str
     node: str
     not_ready: timedelta | None = _AT_ONCE
-    """For how long it stays on a node that is not ready; None: for ever."""
+    """How long the pod tolerates a not-ready node. None means forever."""
     unreachable: timedelta | None = _AT_ONCE
-    """The same for a node that is unreachable."""
+    """How long the pod tolerates an unreachable node. None means forever."""
     stays: bool = False
-    """Whether nobody needs to ask for it, see :func:`_stays`."""
+    """Whether the pod is exempt from node health evictions, see :func:`_is_exempt`."""
     tolerances: tuple[Tolerance, ...] = ()
-    """What it tolerates of other taints than those two."""
+    """The pod's tolerations of all other NoExecute taints."""
     has_responders: bool = False
-    """Whether it has some of its own."""
 
     @classmethod
     def of(cls, pod: PodObject, mode: Mode = Mode.AUTO) -> "NodePod":
-        """The pod that the API serves as ``pod``; ``mode``: where responders are listed."""
-        stays = _stays(pod)
+        """Summarize an API pod. ``mode`` says where its responders are listed."""
+        stays = _is_exempt(pod)
         tolerances = _tolerances(pod.spec.tolerations)
         grace = {
             health: None if stays else grace_for(tolerances, health.taint)
@@ -137,14 +130,14 @@ class NodePod:
             grace[Health.NOT_READY],
             grace[Health.UNREACHABLE],
             stays,
-            _shared(tuple(each for each in tolerances if each.key not in HEALTH_TAINTS)),
+            _interned(tuple(each for each in tolerances if each.key not in HEALTH_TAINTS)),
             _has_responders(pod, mode),
         )
 
 
 @dataclass(frozen=True, slots=True)
 class Pods:
-    """All pods, to be found by what plans ask for."""
+    """All pods, indexed by UID and by node."""
 
     by_uid: Mapping[str, NodePod]
     by_node: Mapping[str, Iterable[NodePod]]
@@ -162,25 +155,24 @@ class Pods:
 
 @dataclass(frozen=True, slots=True)
 class OwnRequest:
-    """What is to be known of an EvictionRequest that is ours."""
+    """The summary of an EvictionRequest that node health created."""
 
     key: Key
     pod_uid: str
     pod_name: str
     wants_eviction: bool = True
     is_seen: bool = False
-    """Whether the controller of requests has judged the spec as it is now."""
+    """Whether the status reflects the current generation."""
     is_evicted: bool = False
-    """Whether it is done because nothing is left to be evicted."""
+    """Whether the request ended with TargetEvicted."""
     is_done: bool = False
-    """Whether nothing more will come of it."""
+    """Whether the request has reached a final state."""
     is_deleted: bool = False
-    """Whether it is only waiting for finalizers."""
+    """Whether the request is terminating."""
     created: datetime | None = None
 
     @classmethod
     def of(cls, request: EvictionRequest) -> "OwnRequest":
-        """The EvictionRequest ``request``, which has our requester."""
         metadata, status, pod = request.metadata, request.status, request.spec.target.pod
         is_over = is_done(request)
         return cls(
@@ -201,8 +193,7 @@ GRACE: Final[Mapping[Health, Callable[[NodePod], timedelta | None]]] = {
     Health.NOT_READY: attrgetter("not_ready"),
     Health.UNREACHABLE: attrgetter("unreachable"),
 }
-"""State of a node → how long a pod stays on it; None: for ever. No method: a tick asks for each pod
-of thousands of nodes."""
+"""For each node health, the getter of a pod's toleration. Faster than a method in the hot loop."""
 
 
 def grace_for(tolerances: Iterable[Tolerance], key: str, value: str = "") -> timedelta | None:
@@ -217,9 +208,9 @@ def grace_for(tolerances: Iterable[Tolerance], key: str, value: str = "") -> tim
 
 
 def tainted_at(pod: NodePod, node: Node, lead: timedelta = _AT_ONCE) -> datetime | None:
-    """When ``pod`` is due because of the other taints of its ``node``; None: never.
+    """Return when the node's other NoExecute taints make the pod due, or None for never.
 
-    ``lead``: for how long it is asked earlier, if it has responders.
+    A pod with responders is due ``lead`` earlier.
     """
     if pod.stays:
         return None
@@ -234,9 +225,9 @@ def tainted_at(pod: NodePod, node: Node, lead: timedelta = _AT_ONCE) -> datetime
 
 
 def has_to_leave(pod: NodePod, node: Node) -> bool:
-    """Whether ``node`` is such that ``pod`` can't stay on it for ever.
+    """Whether the node has a failure or taint that the pod does not tolerate forever.
 
-    What is leaving already has to leave for the reason for which it once was asked.
+    This stays true for a terminating pod, so that its request is not withdrawn.
     """
     if not node.is_healthy and (pod.stays or GRACE[node.health](pod) is not None):
         return True
@@ -258,14 +249,14 @@ def _tolerances(tolerations: Iterable[Toleration]) -> list[Tolerance]:
 
 
 def _grace(seconds: int | None) -> timedelta | None:
-    if seconds is None or seconds > _LONGEST:
+    if seconds is None or seconds > _MAX_TOLERATION_SECONDS:
         return None
     return timedelta(seconds=max(seconds, 0))
 
 
 @lru_cache(maxsize=1024)
-def _shared(tolerances: tuple[Tolerance, ...]) -> tuple[Tolerance, ...]:
-    """``tolerances``, once for the many pods that have the same."""
+def _interned(tolerances: tuple[Tolerance, ...]) -> tuple[Tolerance, ...]:
+    """Intern ``tolerances``, which many pods have in common."""
     return tolerances
 
 
@@ -278,11 +269,11 @@ def _compare(operator: str, taint: str, toleration: str) -> bool:
     return left > right if operator == "Gt" else left < right
 
 
-def _stays(pod: PodObject) -> bool:
-    """Whether the pod is none that anybody needs to ask for.
+def _is_exempt(pod: PodObject) -> bool:
+    """Whether the pod is exempt from node health evictions.
 
-    Mirror pods and those of a DaemonSet belong to their node. Pods of a PodGroup cannot be evicted
-    by requests yet. The others are leaving or have ended.
+    Mirror and DaemonSet pods belong to their node, EvictionRequests do not support PodGroups yet,
+    and terminating or finished pods need no eviction.
     """
     metadata = pod.metadata
     return (

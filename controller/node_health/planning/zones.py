@@ -1,7 +1,6 @@
-"""How badly each zone is hit, and how fast its failed nodes may be evicted.
+"""Computes each zone's disruption state and eviction rate from its nodes. Pure.
 
-Source: Kubernetes' documentation of nodes, "Rate limits on eviction". Pure: the nodes as they are
-seen now say it all; what was before counts only in the budgets. See ADR 60.
+Source: Kubernetes' documentation of nodes, "Rate limits on eviction".
 """
 
 from collections import Counter
@@ -20,29 +19,28 @@ SECONDARY_EVICTION_RATE: Final = 0.01
 """Nodes per second, in a partly disrupted zone of a large cluster
 (``--secondary-node-eviction-rate``)."""
 UNHEALTHY_ZONE_THRESHOLD: Final = 0.55
-"""The fraction of unhealthy nodes from which on a zone is partly disrupted
-(``--unhealthy-zone-threshold``)."""
+"""The unhealthy fraction at which a zone is partly disrupted (``--unhealthy-zone-threshold``)."""
 LARGE_CLUSTER_SIZE_THRESHOLD: Final = 50
-"""Nodes, up to which a cluster is small (``--large-cluster-size-threshold``)."""
+"""The node count above which a cluster is large (``--large-cluster-size-threshold``)."""
 
 REGION_LABEL: Final = "topology.kubernetes.io/region"
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 EXCLUDED_LABEL: Final = "node.kubernetes.io/exclude-disruption"
-"""Whatever its value: the node does not count for the state of its zone, as in the node controller
-(node_lifecycle_controller.go, ``labelNodeDisruptionExclusion``). It is for control planes, which
-reach their own API server when nobody else does."""
+"""Excludes a node from its zone's state, whatever the value (node_lifecycle_controller.go,
+``labelNodeDisruptionExclusion``). Meant for control plane nodes, which stay ready in a
+partition."""
 READY: Final = "Ready"
 NO_EXECUTE: Final = "NoExecute"
 
 
 class Health(StrEnum):
-    """What the Ready condition says of a node; the values are those of the taints' names."""
+    """A node's health by its Ready condition. The values match the names of the taints."""
 
     READY = "ready"
     NOT_READY = "not-ready"
-    """Ready is False: the kubelet says so."""
+    """The Ready condition is False."""
     UNREACHABLE = "unreachable"
-    """Ready is Unknown: the kubelet says nothing; or it never has said anything."""
+    """The Ready condition is Unknown or missing."""
 
     @property
     def taint(self) -> str:
@@ -51,20 +49,20 @@ class Health(StrEnum):
 
 
 HEALTH_TAINTS: Final = frozenset({Health.NOT_READY.taint, Health.UNREACHABLE.taint})
-"""Keys of the taints that go with the Ready condition, which says more about it than they do."""
+"""The taints that mirror the Ready condition. The condition takes precedence."""
 
 
 class OtherTaint(NamedTuple):
-    """A NoExecute taint that somebody has put on a node for another reason than its health."""
+    """A NoExecute taint that is unrelated to the node's Ready condition."""
 
     key: str
     value: str = ""
     since: datetime | None = None
-    """From when on tolerationSeconds count. None: nobody has told; see :meth:`Node.after`."""
+    """When tolerationSeconds start. None without ``timeAdded``; see :meth:`Node.after`."""
 
 
 class Zone(NamedTuple):
-    """A failure domain; all nodes without labels make up one, too."""
+    """A failure domain. Nodes without topology labels form one zone."""
 
     region: str = ""
     name: str = ""
@@ -74,14 +72,12 @@ class Zone(NamedTuple):
 
 
 class NodeMeta(ApiType):
-    """The fields of a node's metadata that count."""
-
     name: str = ""
     labels: dict[str, str] = {}
 
 
 class Taint(ApiType):
-    """Keeps pods away (``core/v1 Taint``)."""
+    """``core/v1 Taint``."""
 
     key: str = ""
     value: str = ""
@@ -90,19 +86,15 @@ class Taint(ApiType):
 
 
 class NodeSpec(ApiType):
-    """The fields of a node's spec that count."""
-
     taints: tuple[Taint, ...] = ()
 
 
 class NodeStatus(ApiType):
-    """The fields of a node's status that count."""
-
     conditions: tuple[Condition, ...] = ()
 
 
 class NodeObject(ApiType):
-    """A node, as the API serves it."""
+    """The fields of a node that node health reads."""
 
     metadata: NodeMeta = NodeMeta()
     spec: NodeSpec = NodeSpec()
@@ -111,25 +103,23 @@ class NodeObject(ApiType):
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """What is to be known of a node. Made once for each change, because every tick reads all."""
+    """A node's zone, health and taints, precomputed because each plan reads all nodes."""
 
     name: str
     zone: Zone
     health: Health = Health.READY
     since: datetime | None = None
-    """From when on tolerationSeconds count; None: unknown, so that no pod is ever due."""
+    """When tolerationSeconds start. If it is unknown, no pod becomes due."""
     is_excluded: bool = False
     """Whether it does not count for the state of its zone, see :data:`EXCLUDED_LABEL`."""
     down_since: datetime | None = None
-    """When it failed in another way than now, without having been ready since; None: it did not.
-    The node controller keeps that time as well when it changes the taint (taint_eviction.go,
-    ``scheduledEviction.CreatedAt``)."""
+    """The first failure of a node that has since switched between not-ready and unreachable.
+    Kubernetes keeps that time too (taint_eviction.go, ``scheduledEviction.CreatedAt``)."""
     taints: tuple[OtherTaint, ...] = ()
-    """Those that pods have to tolerate however healthy the node is."""
 
     @classmethod
     def of(cls, node: NodeObject) -> "Node":
-        """The node that the API serves as ``node``."""
+        """Summarize an API node."""
         labels = node.metadata.labels
         zone = Zone(labels.get(REGION_LABEL, ""), labels.get(ZONE_LABEL, ""))
         ready = condition_of(node.status.conditions, READY)
@@ -139,7 +129,7 @@ class Node:
             for taint in node.spec.taints
             if (taint.key, taint.effect) == (health.taint, NO_EXECUTE)
         ]
-        # A taint comes after the change that it goes with. An older one is of an outage before.
+        # A taint follows its condition change. An older taint belongs to an earlier failure.
         known = [time for time in (*times, ready and ready.last_transition_time) if time]
         others = tuple(
             OtherTaint(taint.key, taint.value, taint.time_added)
@@ -156,11 +146,11 @@ class Node:
         )
 
     def after(self, before: "Node | None", now: datetime) -> "Node":
-        """This node, which was ``before`` until ``now``, or was not known.
+        """Carry the failure and taint times over from the node's previous state.
 
-        Taints without a time count from when they were seen first, as in Kubernetes.
+        As in Kubernetes, a taint without ``timeAdded`` counts from when it was first observed.
         """
-        node = self if before is None else self._down_after(before)
+        node = self if before is None else self._with_first_failure(before)
         if all(taint.since for taint in node.taints):
             return node
         seen = {taint[:2]: taint.since for taint in before.taints} if before else {}
@@ -170,8 +160,8 @@ class Node:
         )
         return replace(node, taints=taints)
 
-    def _down_after(self, before: "Node") -> "Node":
-        """Only being ready ends being down."""
+    def _with_first_failure(self, before: "Node") -> "Node":
+        """Keep the first failure time until the node is ready again."""
         if self.is_healthy or before.is_healthy:
             return self
         down_since = before.down_since
@@ -184,12 +174,11 @@ class Node:
 
     @property
     def is_healthy(self) -> bool:
-        """Whether its pods may stay."""
         return self.health is Health.READY
 
 
 class ZoneState(StrEnum):
-    """How many nodes of a zone are unhealthy."""
+    """A zone's level of disruption."""
 
     NORMAL = "normal"
     PARTIAL = "partial disruption"
@@ -198,7 +187,7 @@ class ZoneState(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """What decides about rates; the defaults are those of the node controller."""
+    """Eviction rates and thresholds. The defaults are those of the node controller."""
 
     eviction_rate: float = EVICTION_RATE
     secondary_eviction_rate: float = SECONDARY_EVICTION_RATE
@@ -211,10 +200,10 @@ DEFAULTS: Final = Limits()
 
 @dataclass(frozen=True, slots=True)
 class ZoneStatus:
-    """How a zone stands."""
+    """A zone's node counts, state and eviction rate."""
 
     nodes: int
-    """Those that count."""
+    """The number of nodes, not counting excluded ones."""
     unhealthy: int
     state: ZoneState
     rate: float
@@ -222,26 +211,24 @@ class ZoneStatus:
 
     @property
     def unhealthy_fraction(self) -> float:
-        """From 0 to 1."""
         return self.unhealthy / self.nodes if self.nodes else 0.0
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterStatus:
-    """How the cluster stands."""
+    """The status of all zones."""
 
     zones: dict[Zone, ZoneStatus]
     """Every zone that has a node, in the order of their names."""
     is_down: bool
-    """Whether there are nodes, and none is healthy: it is the control plane that is cut off."""
+    """Whether all nodes are unhealthy, which suggests that the control plane is cut off."""
 
 
 def assess(nodes: Iterable[Node], limits: Limits = DEFAULTS) -> ClusterStatus:
-    """The states of all zones, and the rates in force.
+    """Compute the state and eviction rate of every zone.
 
-    Source: as above. A cluster of one zone, labelled or not, is judged as a whole: it is down where
-    a zone among others would be evicted at the normal rate. Nodes that are excluded have their
-    turns, and count for nothing else; where all are, they do count.
+    If a cluster's only zone fails completely, that is a total outage. Excluded nodes are still
+    evicted, but they count towards zone states only if all nodes are excluded.
     """
     listed = list(nodes)
     counted = [node for node in listed if not node.is_excluded] or listed

@@ -1,0 +1,225 @@
+"""The state that the controller keeps in its Lease: pause, clock history and rate limits.
+
+The leader writes the Lease every few seconds anyway, and a former leader cannot overwrite it.
+"""
+
+import asyncio
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime, timedelta
+from time import monotonic
+from typing import Final, NamedTuple, Protocol
+
+from cluster.client import Cluster, Document
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.leader_election import LeaderElector, Terms
+from rules.times import format_time
+
+BUDGETS: Final = "usher.dev/node-health-budgets"
+"""The annotation with node health's per-zone token buckets."""
+
+STEADY_SINCE: Final = "usher.dev/time-steady-since"
+"""The annotation with the time of the last known jump of the API server's clock (RFC 3339)."""
+
+PAUSED: Final = "usher.dev/paused"
+"""The annotation that ``usher pause`` sets. Its value is the reason, which may be empty."""
+
+PAUSED_TIME: Final = "usher.dev/paused-time"
+"""The annotation with the start of the pause (RFC 3339)."""
+
+_NEVER: Final = datetime.min.replace(tzinfo=UTC)
+
+
+def annotated(lease: Document, name: str, value: str | None) -> Document:
+    """Return ``lease`` with an annotation set. None keeps the existing value."""
+    if value is None:
+        return lease
+    metadata = lease["metadata"]
+    annotations = {**(metadata.get("annotations") or {}), name: value}
+    return {**lease, "metadata": {**metadata, "annotations": annotations}}
+
+
+def annotation(lease: Document | None, name: str) -> str:
+    """An annotation of ``lease``, "" where there is none."""
+    metadata = lease["metadata"] if lease is not None else {}
+    return str((metadata.get("annotations") or {}).get(name, ""))
+
+
+def instant_of(text: str | None) -> datetime | None:
+    """Parse a timestamp from the Lease, or return None if it is missing or invalid."""
+    try:
+        return datetime.fromisoformat(text or "").astimezone(UTC)
+    except (ValueError, OverflowError):
+        return None
+
+
+class Pause(NamedTuple):
+    """An operator's order to stop all reconciliation and evictions."""
+
+    reason: str
+    since: datetime | None
+
+
+def pause_of(lease: Document) -> Pause | None:
+    """Return the pause that is set on ``lease``, if any."""
+    if PAUSED not in (lease["metadata"].get("annotations") or {}):
+        return None
+    return Pause(annotation(lease, PAUSED), instant_of(annotation(lease, PAUSED_TIME)))
+
+
+class Lead(Protocol):
+    """A replica's leadership, with or without an election."""
+
+    @property
+    def beat(self) -> float:
+        """The time of the last election attempt on the monotonic clock, for /livez."""
+
+    def leads(self) -> bool:
+        """Whether this process may write, right now."""
+
+    @property
+    def pause(self) -> Pause | None:
+        """The current pause, if any."""
+
+    async def until(self, *, paused: bool) -> None:
+        """Wait until the controller is paused, or until it is resumed."""
+
+    async def acquire(self) -> None:
+        """Wait until this replica is the leader."""
+
+    async def hold(self) -> None:
+        """Keep the leadership, and return when it is lost."""
+
+    @property
+    def inherited(self) -> str:
+        """The previous leader's :data:`BUDGETS` annotation, or ""."""
+
+    @property
+    def reference(self) -> dict[str, str] | None:
+        """An object reference to the held Lease, for Events."""
+
+    @property
+    def margin(self) -> timedelta:
+        """How long the leader may keep writing after its last renewal."""
+
+    async def keep(self) -> None:
+        """Store the state for the next leader now. Raises ClusterFailure."""
+
+    async def release(self) -> None:
+        """Give up the leadership."""
+
+
+class Alone:
+    """Leadership without an election: always the leader, never paused, with no stored state."""
+
+    @property
+    def beat(self) -> float:
+        return monotonic()
+
+    def leads(self) -> bool:
+        return True
+
+    @property
+    def pause(self) -> None:
+        """Return None: a pause needs a Lease."""
+
+    async def until(self, *, paused: bool) -> None:
+        if paused:
+            await self.hold()
+
+    async def acquire(self) -> None:
+        """Return at once: the only replica is always the leader."""
+
+    async def hold(self) -> None:
+        await asyncio.get_running_loop().create_future()
+
+    @property
+    def inherited(self) -> str:
+        return ""
+
+    @property
+    def reference(self) -> None:
+        """Return None: there is no Lease."""
+
+    @property
+    def margin(self) -> timedelta:
+        return timedelta()
+
+    async def keep(self) -> None:
+        """Do nothing: there is no Lease to store state in."""
+
+    async def release(self) -> None:
+        """Do nothing: there is no Lease to release."""
+
+
+class Elector(LeaderElector):
+    """A candidate whose Lease also carries the pause, the clock history and add-on state."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        key: Key,
+        identity: str,
+        terms: Terms,
+        changed: Callable[[bool], None],
+        budgets: Callable[[], str | None] = lambda: None,
+        annotations: Callable[[], Mapping[str, str]] = dict,
+    ) -> None:
+        """``annotations`` returns the state to write with each renewal and with the release.
+
+        ``budgets`` does the same for :data:`BUDGETS` alone; None keeps the stored value.
+        """
+        super().__init__(cluster, key, identity, terms, changed)
+        self._budgets = budgets
+        self._annotations = annotations
+        self._pause_changes = asyncio.Event()
+        self.pause: Pause | None = None
+        """The pause as of the last renewal."""
+
+    async def until(self, *, paused: bool) -> None:
+        while (self.pause is not None) is not paused:
+            await self._pause_changes.wait()
+
+    @property
+    def inherited(self) -> str:
+        return annotation(self._held, BUDGETS)
+
+    @property
+    def reference(self) -> dict[str, str] | None:
+        if self._held is None:
+            return None
+        return {
+            "apiVersion": "coordination.k8s.io/v1",
+            "kind": "Lease",
+            "namespace": self._key.namespace,
+            "name": self._key.name,
+            "uid": self._held["metadata"].get("uid", ""),
+        }
+
+    @property
+    def margin(self) -> timedelta:
+        return timedelta(seconds=self._terms.renew)
+
+    async def keep(self) -> None:
+        if not await self._attempt(self._renew):
+            raise ClusterFailure("cannot update the Lease; state for the next leader was not saved")
+
+    def _before_takeover(self, lease: Document) -> None:
+        """Adopt the previous leader's history of the API server's clock."""
+        renewed = instant_of((lease.get("spec") or {}).get("renewTime"))
+        since = instant_of(annotation(lease, STEADY_SINCE))
+        self._cluster.time.inherit(renewed or _NEVER, since)
+
+    def _before_write(self, lease: Document, *, is_leader: bool) -> Document:
+        # A candidate has no state yet, and must not overwrite the previous leader's.
+        if is_leader:
+            for name, value in {BUDGETS: self._budgets(), **self._annotations()}.items():
+                lease = annotated(lease, name, value)
+        since = self._cluster.time.steady_since
+        return annotated(lease, STEADY_SINCE, format_time(since) if since else None)
+
+    def _after_write(self, lease: Document) -> None:
+        if (pause := pause_of(lease)) != self.pause:
+            self.pause = pause
+            self._pause_changes.set()
+            self._pause_changes = asyncio.Event()

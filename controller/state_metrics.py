@@ -1,0 +1,182 @@
+"""Metrics that are computed from the informer caches and the work queue at scrape time.
+
+Only the leader exports cluster state, so sums over all replicas are correct.
+"""
+
+from collections import Counter as Tally
+from collections.abc import Callable, Iterable, Iterator
+from datetime import datetime, timedelta
+from heapq import nlargest
+from time import monotonic
+from typing import Final
+
+from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
+from controller.eviction.packing import Compressed, summary_of
+from controller.eviction.planning.measurements import Waiting, waiting
+from controller.eviction.view import View
+from controller.metrics import PREFIX
+from rules.api import ConditionType, Eviction, Intent, ResponderState
+
+MAX_OLDEST: Final = 100
+"""The limit on eviction age series, for clusters with thousands of namespaces."""
+
+
+class StateCollector(Collector):
+    """Exports the state of the watches, the work queue and the cached objects."""
+
+    def __init__(
+        self,
+        view: View,
+        queue: Callable[[], tuple[int, int]],
+        heard: Callable[[], dict[str, float]],
+        now: Callable[[], datetime],
+        leads: Callable[[], bool],
+    ) -> None:
+        """Bind the collector to its data sources.
+
+        ``queue`` returns the numbers of due and delayed items, ``heard`` each resource's last watch
+        activity on the monotonic clock, and ``now`` the API server's time.
+        """
+        self._view = view
+        self._queue = queue
+        self._heard = heard
+        self._now = now
+        self._leads = leads
+
+    def collect(self) -> Iterator[Metric]:
+        yield self._watches()
+        if self._leads():
+            yield from self._queues()
+            yield self._stored()
+            yield from self._evictions()
+            yield from self._ages()
+            yield self._intents()
+
+    def _watches(self) -> Metric:
+        ages = GaugeMetricFamily(
+            f"{PREFIX}watch_age_seconds",
+            "Time since the last list or watch activity for the resource.",
+            labels=("resource",),
+        )
+        now = monotonic()
+        for resource, heard in self._heard().items():
+            ages.add_metric((resource,), now - heard)
+        return ages
+
+    def _queues(self) -> Iterator[Metric]:
+        ready, delayed = self._queue()
+        yield _family("queue_depth", "Due work queue items; from the leader.", ready)
+        yield _family("queue_delayed", "Delayed work queue items; from the leader.", delayed)
+
+    def _stored(self) -> Metric:
+        view = self._view
+        sizes = {
+            PODS.name: len(view.pods),
+            EVICTIONS.name: len(view.evictions),
+            EVICTION_REQUESTS.name: len(view.requests),
+        }
+        text = "Objects in each replica's informer caches; from the leader."
+        return _tallied(f"{PREFIX}stored_objects", text, "resource", Tally(sizes))
+
+    def _evictions(self) -> Iterator[Metric]:
+        outcomes: Tally[str] = Tally()
+        states: Tally[str] = Tally(dict.fromkeys(ResponderState, 0))
+        responders = 0
+        for entry in self._view.evictions:
+            summary = summary_of(entry.kept)
+            outcomes[_OUTCOMES[summary.outcome]] += 1
+            states.update(summary.states)
+            responders += len(summary.states)
+        yield _tallied(
+            f"{PREFIX}evictions", "Evictions by state; from the leader.", "state", outcomes
+        )
+        yield _tallied(
+            "evictionrequest_controller_responder_state",
+            "Target responders of all Evictions by state; from the leader.",
+            "state",
+            states,
+        )
+        yield GaugeMetricFamily(
+            "evictionrequest_controller_target_responders",
+            "Target responders of all Evictions; from the leader.",
+            value=responders,
+        )
+
+    def _ages(self) -> Iterator[Metric]:
+        """Yield the ages of the oldest active Evictions and responder turn, for alerts."""
+        entries = self._view.evictions
+        active = [
+            (entry.key.namespace, entry.kept)
+            for entry in entries
+            if not isinstance(entry.kept, Compressed)
+        ]
+        oldest = GaugeMetricFamily(
+            f"{PREFIX}oldest_active_eviction_seconds",
+            "Age of the oldest Eviction that has not ended, by the namespace of its pod and what it"
+            f" waits for; of the {MAX_OLDEST} oldest; from the leader.",
+            labels=("target_namespace", "reason"),
+        )
+        for (namespace, reason), age in self._oldest(active):
+            oldest.add_metric((namespace, reason), age.total_seconds())
+        yield oldest
+        now = self._now()
+        starts = filter(None, (_active_since(eviction) for _, eviction in active))
+        yield _family(
+            "oldest_active_responder_seconds",
+            "Age of the longest-running responder turn; from the leader.",
+            max(((now - start).total_seconds() for start in starts), default=0.0),
+        )
+
+    def _oldest(
+        self, active: Iterable[tuple[str, Eviction]]
+    ) -> Iterable[tuple[tuple[str, Waiting], timedelta]]:
+        """Return the oldest Eviction's age for each namespace and waiting reason."""
+        now = self._now()
+        ages: dict[tuple[str, Waiting], timedelta] = {}
+        for namespace, eviction in active:
+            created = eviction.metadata.creation_timestamp
+            if created is not None:
+                place = namespace, waiting(eviction)
+                ages[place] = max(now - created, ages.get(place, timedelta()))
+        return nlargest(MAX_OLDEST, ages.items(), key=lambda each: each[1])
+
+    def _intents(self) -> Metric:
+        intents: Tally[str] = Tally(dict.fromkeys(Intent, 0))
+        intents.update(
+            intent if (intent := summary_of(entry.kept).intent) in tuple(Intent) else "other"
+            for entry in self._view.requests
+        )
+        name = "evictionrequest_controller_requester_intent"
+        return _tallied(name, "EvictionRequests by intent; from the leader.", "intent", intents)
+
+
+def _active_since(eviction: Eviction) -> datetime | None:
+    states = {r.name: r.state for r in eviction.status.target_responders}
+    starts = (
+        report.start_time
+        for report in eviction.status.responders
+        if states.get(report.name) == ResponderState.ACTIVE
+    )
+    return next(starts, None)
+
+
+_OUTCOMES: Final = {
+    "": "active",
+    str(ConditionType.TARGET_EVICTED): "evicted",
+    str(ConditionType.FAILED): "failed",
+}
+"""The ``state`` label for each final condition type."""
+
+
+def _family(name: str, text: str, value: float) -> Metric:
+    return GaugeMetricFamily(PREFIX + name, text, value=value)
+
+
+def _tallied(name: str, text: str, label: str, tally: Tally[str]) -> Metric:
+    family = GaugeMetricFamily(name, text, labels=(label,))
+    for value, count in tally.items():
+        family.add_metric((str(value),), count)
+    return family
