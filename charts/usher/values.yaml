@@ -44,6 +44,9 @@ surge:
   # Raise `minReplicas` of HorizontalPodAutoscalers during a surge, so that they keep the
   # replacement.
   autoscalers: true
+  # Release field ownership of `spec.replicas` after a surge, so that Helm 4 and other server-side
+  # apply clients can change it without a conflict. Grants `patch` on all Deployments.
+  releaseReplicas: false
 # Enforcement of each guard: `deny`, `warn`, `audit` or `off`. See `usher explain GUARD`. Violations
 # of the API's own rules are always denied.
 enforce:

@@ -131,6 +131,13 @@ class SurgeOptions(Options):
     surge_autoscalers: Annotated[
         bool, Option("Temporarily raise an HPA's minReplicas, so that it keeps the replacement.")
     ] = Surges.has_autoscalers
+    surge_release_replicas: Annotated[
+        bool,
+        Option(
+            "Release field ownership of spec.replicas after a surge, so that server-side apply can "
+            "change it. Needs permission to patch Deployments."
+        ),
+    ] = Surges.releases_replicas
 
     def surge_settings(self, lease: Key) -> Surges:
         """Return settings even without ``--surge``: earlier surges must still be undone."""
@@ -138,6 +145,7 @@ class SurgeOptions(Options):
             memory=Key(lease.namespace, f"{lease.name}-surge"),
             patience=self.surge_timeout,
             has_autoscalers=self.surge_autoscalers,
+            releases_replicas=self.surge_release_replicas,
         )
         if not self.surge:
             return settings

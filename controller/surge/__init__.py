@@ -1,1 +1,1 @@
-"""A ready responder: a replacement is made and ready before the pod of a Deployment goes."""
+"""The surge responder: starts a replacement before a Deployment's pod is removed."""

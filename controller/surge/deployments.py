@@ -1,32 +1,32 @@
-"""What the API server says of a Deployment, its pods and its autoscaler, as plans need it. Pure.
+"""Converts a Deployment, its pods and its autoscaler into the surge planner's input. Pure.
 
 Source: ``k8s.io/api`` (apps/v1, core/v1, autoscaling/v2) and ``pkg/controller/deployment/util`` of
 Kubernetes 1.37.2.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
 from msgspec import field
 
-from controller.surge import plan
-from controller.surge.plan import Reason, Trouble
+from controller.surge import model
+from controller.surge.model import Reason, Trouble
 from rules.api import TERMINAL_PHASES, ApiType, Condition, ConditionStatus, ObjectMeta
 from rules.api import OwnerReference as Owner
 from rules.policies import LabelRequirement, LabelSelector, Operator
 
 COST: Final = "controller.kubernetes.io/pod-deletion-cost"
-"""The annotation by which a ReplicaSet chooses whom to delete (core/v1, ``PodDeletionCost``)."""
+"""The annotation that orders a ReplicaSet's scale-down (core/v1, ``PodDeletionCost``)."""
 _STARTING: Final = ("ContainerCreating", "PodInitializing")
-"""Why containers wait when all is well."""
+"""The waiting reasons of a container that is starting normally."""
 _STUCK: Final = "ProgressDeadlineExceeded"
-"""Reason of the condition Progressing of a rollout that does not get on."""
-_UNSEEN: Final = "it has just been changed"
+"""The reason of the Progressing condition when a rollout has stalled."""
+_UNOBSERVED: Final = "it has just been changed"
 
 
 class Owned(ApiType):
-    """Any object, as far as it belongs to another."""
+    """Any API object, decoded only for its metadata."""
 
     metadata: ObjectMeta = ObjectMeta()
 
@@ -45,8 +45,6 @@ class Strategy(ApiType):
 
 
 class DeploymentSpec(ApiType):
-    """The fields of ``DeploymentSpec`` that count."""
-
     replicas: int = 1
     paused: bool = False
     min_ready_seconds: int = 0
@@ -55,18 +53,16 @@ class DeploymentSpec(ApiType):
 
 
 class DeploymentStatus(ApiType):
-    """The fields of ``DeploymentStatus`` that count."""
-
     observed_generation: int = 0
     replicas: int = 0
     """Pods of all its ReplicaSets."""
     updated_replicas: int = 0
-    """Those of the newest one."""
+    """Pods of the newest ReplicaSet."""
     conditions: tuple[Condition, ...] = ()
 
 
 class Deployment(ApiType):
-    """A Deployment, as far as the replacement of its pods is concerned."""
+    """The fields of a Deployment that surge reads."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: DeploymentSpec = DeploymentSpec()
@@ -81,35 +77,64 @@ class Waiting(ApiType):
 
 
 class ContainerState(ApiType):
-    """Where a container stands."""
-
     waiting: Waiting | None = None
 
 
 class ContainerStatus(ApiType):
-    """What is known of a container."""
-
     state: ContainerState = ContainerState()
 
 
 class PodStatus(ApiType):
-    """The fields of ``PodStatus`` that count."""
-
     phase: str = ""
     conditions: tuple[Condition, ...] = ()
     init_container_statuses: tuple[ContainerStatus, ...] = ()
     container_statuses: tuple[ContainerStatus, ...] = ()
 
 
+class SpreadConstraint(ApiType):
+    """``TopologySpreadConstraint``."""
+
+    max_skew: int = 1
+    topology_key: str = ""
+    when_unsatisfiable: str = ""
+    label_selector: LabelSelector | None = None
+    match_label_keys: tuple[str, ...] = ()
+    node_taints_policy: str = "Ignore"
+
+    def query(self, labels: Mapping[str, str]) -> str:
+        """Return the label query for the pods that count against a pod with ``labels``."""
+        if self.label_selector is None:
+            return ""
+        same = [f"{key}={labels[key]}" for key in self.match_label_keys if key in labels]
+        return ",".join(filter(None, (query(self.label_selector), *same)))
+
+
+class PodSpec(ApiType):
+    node_name: str = ""
+    topology_spread_constraints: tuple[SpreadConstraint, ...] = ()
+
+
+class NodeSpec(ApiType):
+    unschedulable: bool = False
+
+
+class Node(ApiType):
+    """The fields of a node that the topology spread check reads."""
+
+    metadata: ObjectMeta = ObjectMeta()
+    spec: NodeSpec = NodeSpec()
+
+
 class Pod(ApiType):
-    """A pod, as far as it counts for its Deployment."""
+    """The fields of a pod that surge reads."""
 
     metadata: ObjectMeta = ObjectMeta()
     status: PodStatus = PodStatus()
+    spec: PodSpec = PodSpec()
 
     @property
     def is_active(self) -> bool:
-        """Whether a ReplicaSet counts it: it has not ended, and nobody has deleted it."""
+        """Whether a ReplicaSet counts the pod: it is neither finished nor terminating."""
         is_deleted = self.metadata.deletion_timestamp is not None
         return not is_deleted and self.status.phase not in TERMINAL_PHASES
 
@@ -122,8 +147,6 @@ class ScaleTarget(ApiType):
 
 
 class AutoscalerSpec(ApiType):
-    """The fields of ``HorizontalPodAutoscalerSpec`` that count."""
-
     target: ScaleTarget = field(default=ScaleTarget(), name="scaleTargetRef")
     min_replicas: int = 1
     max_replicas: int = 1
@@ -136,44 +159,45 @@ class Autoscaler(ApiType):
     spec: AutoscalerSpec = AutoscalerSpec()
 
     def scales(self, deployment: str) -> bool:
-        """Whether it is for the Deployment of that name."""
+        """Whether this autoscaler targets the named Deployment."""
         return (self.spec.target.kind, self.spec.target.name) == ("Deployment", deployment)
 
 
 def controller_of(metadata: ObjectMeta) -> Owner:
-    """Who manages the object; an empty reference for nobody."""
+    """Return the object's controlling owner, or an empty reference."""
     return next((owner for owner in metadata.owner_references if owner.controller), Owner())
 
 
 def not_replaceable(owner: Owner) -> Trouble:
-    """Why a pod whose controller is ``owner`` gets no replacement first."""
-    whose = f"{owner.kind} {owner.name}" if owner.name else "nobody"
-    words = f"the pod belongs to {whose}; only pods of Deployments are replaced before they go"
-    return Trouble(reason=Reason.UNSUPPORTED, message=words)
+    """Explain why surge does not support a pod controlled by ``owner``."""
+    whose = f"{owner.kind} {owner.name}" if owner.name else "no workload"
+    message = f"the pod belongs to {whose}; only pods of Deployments are replaced"
+    return Trouble(reason=Reason.UNSUPPORTED, message=message)
 
 
 def obstacle(deployment: Deployment) -> Trouble | None:
-    """Why nobody could replace a pod of it now, nor soon."""
+    """Return why the Deployment cannot surge, or None if it can."""
     name, spec = f"Deployment {deployment.metadata.name}", deployment.spec
     if spec.paused:
         return Trouble(reason=Reason.UNSUPPORTED, message=f"{name} is paused")
     if spec.strategy.type != "RollingUpdate":
-        words = (
-            f"{name} has the strategy {spec.strategy.type}, which allows no pod more for a while"
-        )
-        return Trouble(reason=Reason.UNSUPPORTED, message=words)
+        message = f"{name} has the strategy {spec.strategy.type}, which allows no extra pod"
+        return Trouble(reason=Reason.UNSUPPORTED, message=message)
+    if spec.strategy.rolling_update.max_surge in (0, "0%"):
+        message = f"{name} has maxSurge 0, which allows no extra pod"
+        return Trouble(reason=Reason.UNSUPPORTED, message=message)
     progress = _condition(deployment.status.conditions, "Progressing")
-    if rollout(deployment) not in ("", _UNSEEN) and progress.reason == _STUCK:
-        words = f"{name} is stuck in a rollout: {progress.message}"
-        return Trouble(reason=Reason.ROLLOUT, message=words)
+    if rollout(deployment) not in ("", _UNOBSERVED) and progress.reason == _STUCK:
+        message = f"{name} is stuck in a rollout: {progress.message}"
+        return Trouble(reason=Reason.ROLLOUT, message=message)
     return None
 
 
 def rollout(deployment: Deployment) -> str:
-    """How far a rollout has come, for people; "" for none."""
+    """Describe the progress of the current rollout, or return "" without one."""
     status = deployment.status
     if status.observed_generation < deployment.metadata.generation:
-        return _UNSEEN
+        return _UNOBSERVED
     if status.updated_replicas == status.replicas:
         return ""
     return f"{status.updated_replicas} of {status.replicas} pods are new"
@@ -181,13 +205,13 @@ def rollout(deployment: Deployment) -> str:
 
 def planned_deployment(
     deployment: Deployment, pods: Sequence[Pod], autoscaler: Autoscaler | None, now: datetime
-) -> plan.Deployment:
-    """All of it, as it is at ``now``; ``pods`` are the active ones."""
+) -> model.Deployment:
+    """Build the planner's view of a Deployment from its active ``pods``."""
     spec = deployment.spec
     settled = timedelta(seconds=spec.min_ready_seconds)
     refused = _condition(deployment.status.conditions, "ReplicaFailure")
     limits = autoscaler.spec if autoscaler else None
-    return plan.Deployment(
+    return model.Deployment(
         replicas=spec.replicas,
         max_surge=spec.strategy.rolling_update.max_surge,
         pods=[_planned_pod(pod, settled, now) for pod in pods],
@@ -196,16 +220,16 @@ def planned_deployment(
         trouble=Trouble(reason=Reason.NOT_CREATED, message=refused.message)
         if refused.status == ConditionStatus.TRUE
         else None,
-        autoscaler=plan.Autoscaler(limits.min_replicas, limits.max_replicas) if limits else None,
+        autoscaler=model.Autoscaler(limits.min_replicas, limits.max_replicas) if limits else None,
     )
 
 
-def _planned_pod(pod: Pod, settled: timedelta, now: datetime) -> plan.Pod:
+def _planned_pod(pod: Pod, settled: timedelta, now: datetime) -> model.Pod:
     ready = _condition(pod.status.conditions, "Ready")
     since = ready.last_transition_time or now
     is_ready = ready.status == ConditionStatus.TRUE
     metadata = pod.metadata
-    return plan.Pod(
+    return model.Pod(
         uid=metadata.uid,
         name=metadata.name,
         created=metadata.creation_timestamp or now,
@@ -219,12 +243,12 @@ def _trouble(pod: Pod) -> Trouble:
     scheduled = _condition(pod.status.conditions, "PodScheduled")
     if scheduled.status == ConditionStatus.FALSE:
         return Trouble(reason=Reason.UNSCHEDULABLE, message=scheduled.message or scheduled.reason)
-    words = next(_waits(pod.status), "it is not ready")
-    return Trouble(reason=Reason.NOT_READY, message=words)
+    message = next(_container_errors(pod.status), "it is not ready")
+    return Trouble(reason=Reason.NOT_READY, message=message)
 
 
-def _waits(status: PodStatus) -> Iterator[str]:
-    """What containers wait for that will not come by itself."""
+def _container_errors(status: PodStatus) -> Iterator[str]:
+    """Yield the errors that keep containers from starting."""
     for container in (*status.init_container_statuses, *status.container_statuses):
         waiting = container.state.waiting
         if waiting and waiting.reason and waiting.reason not in _STARTING:
@@ -236,7 +260,7 @@ def _condition(conditions: Sequence[Condition], type_: str) -> Condition:
 
 
 def query(selector: LabelSelector) -> str:
-    """``selector`` as ``kubectl get -l`` has it."""
+    """Format ``selector`` as a ``labelSelector`` query parameter."""
     labels = [f"{key}={value}" for key, value in selector.match_labels.items()]
     return ",".join(labels + [_requirement(each) for each in selector.match_expressions])
 

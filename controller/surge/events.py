@@ -1,34 +1,43 @@
-"""The Events of replacements, read off from what is remembered before and after a write. Pure."""
+"""The Kubernetes Events of the surge responder. Pure."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from cluster.event import Event
-from controller.surge.plan import Phase, Replacement, Surge, Trouble
+from controller.surge.model import Phase, Replacement, Surge, Trouble
 
 
 class Step(NamedTuple):
-    """One replacement has come to another phase."""
+    """A replacement's phase change and its Event."""
 
     replacement: Replacement
     event: Event
 
 
 def steps(before: Surge | None, after: Surge | None) -> Iterator[Step]:
-    """Which replacements have begun, and which are ready."""
+    """Yield the replacements that started or became ready between two stored states."""
     phases = {each.pod: each.phase for each in before.replacements} if before else {}
     for each in after.replacements if after else ():
         if each.phase is phases.get(each.pod):
             continue
         if each.phase is Phase.ADDING and each.pod not in phases:
-            words = f"One replica more until pod {each.name} has gone."
-            yield Step(each, Event("ReplacingPod", words))
+            message = f"Adding a replica to replace pod {each.name}."
+            yield Step(each, Event("ReplacingPod", message))
         elif each.phase is Phase.LEAVING:
-            words = f"A replacement is ready: pod {each.name} may go."
-            yield Step(each, Event("ReplacementReady", words))
+            message = f"A replacement is ready; removing pod {each.name}."
+            yield Step(each, Event("ReplacementReady", message))
+
+
+def replicas_taken(manager: str) -> Event:
+    """Return the Event that warns of a later server-side apply conflict."""
+    message = (
+        f"Scaling took spec.replicas from field manager {manager}. Its next server-side apply that "
+        "changes the field needs --force-conflicts. Set surge.releaseReplicas to avoid this."
+    )
+    return Event("ReplicasOwnershipTaken", message, is_warning=True)
 
 
 def given_up(trouble: Trouble) -> Event:
-    """A pod gets no replacement before it goes."""
-    words = f"No replacement before the pod goes: {trouble.message}"
-    return Event("NoReplacement", words, is_warning=True)
+    """Return the Event for a pod that is handed over without a replacement."""
+    message = f"Handing the pod to the next responder: {trouble.message}"
+    return Event("NoReplacement", message, is_warning=True)

@@ -1,8 +1,8 @@
-"""What is remembered of Deployments that have one replica more: in one ConfigMap of Usher's own.
+"""Stores the state of all surges in one ConfigMap.
 
-It outlives every process, and is written before anything that follows from it. Each write says
-which version it changes, so that nobody who has lost the lead spoils what the next leader
-remembers. Why not on the Deployment itself: see ADR 93.
+Each write has a resource version precondition, so a former leader cannot overwrite its successor's
+state. An annotation on the Deployment would not do: Kubernetes copies it to ReplicaSets, ``kubectl
+rollout undo`` brings it back, and writing it needs permission to patch Deployments.
 """
 
 import asyncio
@@ -16,19 +16,19 @@ from cluster.client import Cluster, Document
 from cluster.failures import Conflict, Missing
 from cluster.key import Key
 from cluster.resources import CONFIG_MAPS
-from controller.surge.plan import Surge
+from controller.surge.model import Surge
 from rules.api import ApiType
 from rules.decode import DecodeError, read
 
 _log = structlog.get_logger()
-_ABOUT: Final = (
-    "The numbers of replicas of Deployments of which pods are being replaced, as their users want "
-    "them. Usher removes each when it has restored the number."
+_DESCRIPTION: Final = (
+    "The original replica counts of Deployments whose pods are being replaced. "
+    "Usher removes each entry after it restores the count."
 )
 
 
 class Remembered(ApiType):
-    """What is remembered of one Deployment."""
+    """One Deployment's entry in the ConfigMap."""
 
     namespace: str
     name: str
@@ -36,33 +36,33 @@ class Remembered(ApiType):
 
 
 class Memory:
-    """The Surges of all Deployments, by the UID of each."""
+    """The stored surges, by Deployment UID."""
 
     def __init__(self, cluster: Cluster, key: Key) -> None:
-        """``key``: the ConfigMap. It is made when there is something to remember."""
+        """``key`` names the ConfigMap, which the first write creates."""
         self._cluster = cluster
         self._key = key
         self._version = ""
         """Resource version of the ConfigMap; "" for none."""
-        self._known: dict[str, Remembered] = {}
+        self._entries: dict[str, Remembered] = {}
         self._writing = asyncio.Lock()
 
     def __iter__(self) -> Iterator[tuple[str, Remembered]]:
-        return iter(tuple(self._known.items()))
+        return iter(tuple(self._entries.items()))
 
     def get(self, uid: str) -> Surge | None:
-        """What is remembered of the Deployment with that UID."""
-        known = self._known.get(uid)
-        return known.surge if known else None
+        """Return the stored surge of the Deployment with that UID."""
+        entry = self._entries.get(uid)
+        return entry.surge if entry else None
 
     async def load(self) -> None:
-        """Read what whoever led before has left. Raises ClusterFailure."""
+        """Read the ConfigMap. Raises ClusterFailure."""
         try:
             found = await self._cluster.get(CONFIG_MAPS, self._key)
         except Missing:
             found = {"metadata": {"resourceVersion": ""}}
         self._version = found["metadata"]["resourceVersion"]
-        self._known = dict(self._read(found.get("data") or {}))
+        self._entries = dict(self._read(found.get("data") or {}))
 
     def _read(self, data: dict[str, str]) -> Iterator[tuple[str, Remembered]]:
         for uid, text in data.items():
@@ -71,33 +71,33 @@ class Memory:
             except DecodeError as error:
                 where = f"{self._key.namespace}/{self._key.name}"
                 _log.error(
-                    "can't be read, and is forgotten", config_map=where, text=text, error=str(error)
+                    "ignoring an invalid surge entry", config_map=where, text=text, error=str(error)
                 )
 
     async def save(self, uid: str, deployment: Key, surge: Surge | None) -> None:
-        """Remember ``surge``, None: nothing. Raises ClusterFailure; then look, and plan again."""
+        """Store ``surge``, or delete the entry if it is None. Raises ClusterFailure."""
         async with self._writing:
-            known = {key: value for key, value in self._known.items() if key != uid}
+            entries = {key: value for key, value in self._entries.items() if key != uid}
             if surge is not None:
-                known[uid] = Remembered(deployment.namespace, deployment.name, surge)
+                entries[uid] = Remembered(deployment.namespace, deployment.name, surge)
             try:
-                written = await self._write(known)
+                written = await self._write(entries)
             except Conflict:
                 await self.load()
                 raise
             except Missing:
-                self._version = ""  # somebody has deleted it; the next attempt makes a new one
+                self._version = ""  # the ConfigMap was deleted; the retry creates it
                 raise
             self._version = written["metadata"]["resourceVersion"]
-            self._known = known
+            self._entries = entries
 
-    async def _write(self, known: dict[str, Remembered]) -> Document:
+    async def _write(self, entries: dict[str, Remembered]) -> Document:
         metadata = {"name": self._key.name, "namespace": self._key.namespace}
         document: Document = {
             "apiVersion": "v1",
             "kind": "ConfigMap",
-            "metadata": metadata | {"annotations": {"kubernetes.io/description": _ABOUT}},
-            "data": {uid: msgspec.json.encode(each).decode() for uid, each in known.items()},
+            "metadata": metadata | {"annotations": {"kubernetes.io/description": _DESCRIPTION}},
+            "data": {uid: msgspec.json.encode(each).decode() for uid, each in entries.items()},
         }
         if not self._version:
             return await self._cluster.create(CONFIG_MAPS, self._key.namespace, document)

@@ -1,402 +1,321 @@
-"""What to do next for the pods of one Deployment that are to be replaced: one write at a time.
+"""Plans the next write for a Deployment whose pods are being replaced. Pure.
 
-All that has to be remembered stands in the cluster, in a :class:`Surge`, and is written before what
-follows from it. Whoever reads it after a crash at any point plans the same next write. The number
-of replicas is always that which its users want, and one more for each pod that is being replaced;
-when its users change it meanwhile, theirs is the new number.
+A surge adds one replica for each requested pod, and removes them again once the new pods are
+available. The :class:`Surge` is stored before the writes that follow from it, so a new leader
+plans the same next write after a crash at any point.
 
-Pure. How a ReplicaSet chooses whom to delete: pods that are not scheduled, pending or not ready
-first, then those with the lowest ``controller.kubernetes.io/pod-deletion-cost``, then those that
-share their node with most others, then by age, if that differs by an order of magnitude
-(``ActivePodsWithRanks``, pkg/controller/controller_utils.go, Kubernetes 1.37.2).
+On scale-down, a ReplicaSet deletes unscheduled, pending and unready pods first, then those with the
+lowest ``controller.kubernetes.io/pod-deletion-cost``, then those on the most crowded node, then the
+youngest (``ActivePodsWithRanks``, pkg/controller/controller_utils.go, Kubernetes 1.37.2). So the
+deletion cost selects a ready pod only while all other pods are ready too.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime, timedelta
-from enum import StrEnum
 from math import ceil
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final
 
 from msgspec.structs import replace
 
-from rules.api import ApiType, Time
-
-FIRST_TO_GO: Final = "-2147483648"
-"""The lowest deletion cost that a pod can have."""
-
-
-class Phase(StrEnum):
-    """How far the replacement of one pod has come."""
-
-    ADDING = "Adding"
-    """The Deployment has one replica more."""
-    LEAVING = "Leaving"
-    """It has not any more: the ReplicaSet is to delete the pod."""
-    GIVEN_UP = "GivenUp"
-    """No replacement became ready in time; until its turn is over nothing more is tried."""
-    SURPLUS = "Surplus"
-    """It was made for a pod that stays after all: the ReplicaSet is to delete it instead."""
-
+from controller.surge.model import (
+    FIRST_TO_GO,
+    Baseline,
+    Deployment,
+    Number,
+    Phase,
+    Plan,
+    Pod,
+    Reason,
+    Replacement,
+    RequestedPod,
+    Save,
+    Scale,
+    SetCost,
+    SetMinimum,
+    Surge,
+    Trouble,
+    Write,
+)
 
 _MARKED: Final = (Phase.ADDING, Phase.LEAVING, Phase.SURPLUS)
-"""In these phases the pod is the first one to be deleted."""
-
-
-class Reason(StrEnum):
-    """Why there is no replacement, in a word."""
-
-    UNSUPPORTED = "Unsupported"
-    """Nobody could make one first: it is no Deployment's pod, or that is paused."""
-    ROLLOUT = "Rollout"
-    """The Deployment is stuck in a rollout."""
-    AUTOSCALER = "Autoscaler"
-    """It allows no more replicas."""
-    NOT_CREATED = "NotCreated"
-    """The API server refuses new pods: a quota, mostly."""
-    UNSCHEDULABLE = "Unschedulable"
-    """There is no node for it."""
-    NOT_READY = "NotReady"
-
-
-class Trouble(ApiType):
-    """Why there is no replacement."""
-
-    reason: Reason
-    message: str
-    """For people."""
-
-
-class Replacement(ApiType):
-    """The replacement of one pod, or one that nobody needs any more."""
-
-    pod: str
-    """The pod's UID."""
-    name: str
-    since: Time
-    phase: Phase = Phase.ADDING
-    cost: str | None = None
-    """The deletion cost that the pod had before; None for none."""
-    trouble: Trouble | None = None
-    """What was missing, once it has been given up."""
-
-
-class Number(ApiType):
-    """A number that belongs to others, and that is changed for a while.
-
-    It is written down before it is changed. So whatever is found is either what it was, or what it
-    was to be; any other number was set by somebody else, and holds.
-    """
-
-    users: int
-    """What its users want."""
-    previous: int
-    """What it was before our last change."""
-    wanted: int
-    """What our last change has made of it, or was to make."""
-
-    @classmethod
-    def of(cls, found: int) -> "Number":
-        """A number that has not been changed."""
-        return cls(users=found, previous=found, wanted=found)
-
-    def seen(self, found: int) -> "Number":
-        """This one, now that ``found`` stands there."""
-        return self if found in (self.previous, self.wanted) else self.of(found)
-
-    def changed(self, found: int, wanted: int) -> "Number":
-        """This one, about to be changed from ``found`` to ``wanted``."""
-        if wanted == self.wanted:
-            return self
-        return replace(self, previous=found, wanted=wanted)
-
-
-class Surge(ApiType):
-    """What is remembered of one Deployment while pods of it are replaced."""
-
-    replicas: Number
-    replacements: tuple[Replacement, ...] = ()
-    minimum: Number | None = None
-    """``minReplicas`` of the autoscaler, if there is one."""
-
-    def having(self, *phases: Phase) -> list[Replacement]:
-        """The replacements in one of these phases."""
-        return [each for each in self.replacements if each.phase in phases]
-
-
-class Autoscaler(NamedTuple):
-    """A HorizontalPodAutoscaler of the Deployment."""
-
-    minimum: int
-    maximum: int
-
-
-class Pod(NamedTuple):
-    """A pod of the Deployment that nobody has deleted yet."""
-
-    uid: str
-    name: str
-    created: datetime
-    is_available: bool
-    """Ready, and for ``minReadySeconds``."""
-    cost: str | None = None
-    trouble: Trouble | None = None
-    """Why it is not available."""
-
-
-class Deployment(NamedTuple):
-    """What counts of a Deployment."""
-
-    replicas: int
-    max_surge: int | str
-    """How many pods more than ``replicas`` its strategy allows, or how many percent of them."""
-    pods: Sequence[Pod]
-    rollout: str = ""
-    """How far a rollout has come, for people; "" for none."""
-    obstacle: Trouble | None = None
-    """Why no replacement can begin now, nor soon."""
-    trouble: Trouble | None = None
-    """Why it makes no new pods."""
-    autoscaler: Autoscaler | None = None
-
-
-class Turn(NamedTuple):
-    """A pod whose replacement has been asked for, and is still wanted."""
-
-    pod: str
-    """Its UID."""
-    since: datetime
-
-
-class Save(NamedTuple):
-    """Remember this; None: nothing."""
-
-    surge: Surge | None
-
-
-class Scale(NamedTuple):
-    """Change the number of replicas."""
-
-    replicas: int
-
-
-class SetMinimum(NamedTuple):
-    """Change the autoscaler's ``minReplicas``."""
-
-    replicas: int
-
-
-class SetCost(NamedTuple):
-    """Change the deletion cost of a pod; None takes it away."""
-
-    pod: str
-    name: str
-    cost: str | None
-
-
-Write: TypeAlias = Save | Scale | SetMinimum | SetCost
-
-
-class Plan(NamedTuple):
-    """The next write, and what to tell."""
-
-    write: Write | None
-    """None: nothing to do until something changes, or time passes."""
-    progress: Mapping[str, str] = {}
-    """Pod UID → how far it has come, for people."""
-    given_up: Mapping[str, Trouble] = {}
-    """Pod UID → why it is left to the next responder."""
+"""The phases in which a pod has the lowest deletion cost."""
+_PLACEMENT_RULES: Final = ("anti-affinity", "topology spread")
+"""Words in kube-scheduler's message that suggest that the old pod blocks its replacement. Other
+causes, such as a lack of capacity, are waited out because a node autoscaler may resolve them."""
+_CREATION_TIMEOUT: Final = timedelta(minutes=1)
+"""How long the API server may reject new pods. Terminating pods still count against a quota."""
+_SCALE_DOWN_TIMEOUT: Final = timedelta(minutes=1)
+"""How long a handover waits for the deletion of surplus pods, which a rollout may prevent."""
 
 
 def plan(
     surge: Surge | None,
     deployment: Deployment,
-    turns: Sequence[Turn],
+    turns: Sequence[RequestedPod],
     now: datetime,
     patience: timedelta,
 ) -> Plan:
-    """What to do for ``deployment``, of which ``surge`` is remembered.
+    """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
-    ``turns`` are in the order in which they began; ``patience`` is how long a replacement may take
+    ``turns`` are the requested pods, oldest first. ``patience`` is how long a replacement may take
     to become available.
     """
     if surge is None and not turns:
         return Plan(None)
-    known = _seen(surge, deployment)
-    moved = _moved(known, deployment, turns, now, patience)
-    after = _counted(replace(known, replacements=tuple(_let_go(moved, deployment))), deployment)
+    requested = [turn.pod for turn in turns]
+    before = _observe(surge, deployment)
+    after = _carry_over(before, deployment, requested)
+    after = _start(after, deployment, requested, now)
+    after = _give_up(after, deployment, now, patience)
+    after = _mark_surplus(before, after, deployment, now)
+    after = _release(after, deployment)
+    after = _set_counts(after, deployment, requested)
     return Plan(
         next(_writes(surge, after, deployment), None),
-        {
-            turn.pod: _progress(turn.pod, place, after, deployment)
-            for place, turn in enumerate(turns)
-        },
-        {each.pod: each.trouble for each in after.replacements if each.trouble},
+        {uid: _progress(uid, ahead, after, deployment) for ahead, uid in enumerate(requested)},
+        _handovers(after, deployment, requested, now),
     )
 
 
-def _seen(surge: Surge | None, deployment: Deployment) -> Surge:
-    """``surge`` with the numbers that stand now, whoever has set them."""
-    found, scaler = deployment.replicas, deployment.autoscaler
-    if surge is None:
-        return Surge(Number.of(found), minimum=Number.of(scaler.minimum) if scaler else None)
+def _observe(surge: Surge | None, deployment: Deployment) -> Surge:
+    """Adopt the replica counts that other clients have set, and renew an idle surge's baseline."""
+    surge = surge or Surge(Number.of(deployment.replicas))
     minimum = surge.minimum
-    if scaler:
+    if scaler := deployment.autoscaler:
         minimum = minimum.seen(scaler.minimum) if minimum else Number.of(scaler.minimum)
-    return replace(surge, replicas=surge.replicas.seen(found), minimum=minimum)
+    replicas = surge.replicas.seen(deployment.replicas)
+    is_idle = not surge.having(*_MARKED) and replicas.users == deployment.replicas
+    baseline = Baseline.of(deployment.pods) if is_idle else surge.baseline
+    return replace(surge, replicas=replicas, minimum=minimum, baseline=baseline)
 
 
-def _moved(
-    surge: Surge,
-    deployment: Deployment,
-    turns: Sequence[Turn],
-    now: datetime,
-    patience: timedelta,
-) -> Surge:
-    """``surge`` with the replacements that are due, each as far as time and pods have it."""
-    pods = {pod.uid: pod for pod in deployment.pods}
-    asked = {turn.pod for turn in turns}
-    kept = [
-        _aged(each, surge, deployment, now, patience)
+def _carry_over(surge: Surge, deployment: Deployment, requested: Collection[str]) -> Surge:
+    """Drop the replacements of pods that are gone or no longer requested."""
+    existing = {pod.uid for pod in deployment.pods}
+    # A pod that survived the scale-down needs another round: an unready pod was deleted instead.
+    is_scaled_down = len(existing) <= deployment.replicas == surge.replicas.wanted
+    kept = tuple(
+        replace(each, phase=Phase.ADDING)
+        if each.phase is Phase.LEAVING and is_scaled_down
+        else each
         for each in surge.replacements
-        if each.pod in pods.keys() & asked and each.phase is not Phase.SURPLUS
-    ]
-    known = {each.pod for each in (*kept, *surge.having(Phase.SURPLUS))}
-    waiting = [pods[turn.pod] for turn in turns if turn.pod in pods.keys() - known]
-    kept += _begun(waiting, kept, surge, deployment, now)
-    kept += _surplus(kept, surge, deployment, now)
-    return replace(surge, replacements=tuple(kept))
+        if each.pod in existing and (each.pod in requested or each.phase is Phase.SURPLUS)
+    )
+    return replace(surge, replacements=kept)
 
 
-def _begun(
-    waiting: Sequence[Pod],
-    kept: Sequence[Replacement],
-    surge: Surge,
-    deployment: Deployment,
-    now: datetime,
-) -> Iterator[Replacement]:
-    """The replacements that begin now: as many at once as the strategy allows."""
+def _start(surge: Surge, deployment: Deployment, requested: Sequence[str], now: datetime) -> Surge:
+    """Start the replacements that fit, or give up on all waiting pods if none can succeed."""
+    pods = {pod.uid: pod for pod in deployment.pods}
+    unstarted = pods.keys() - {each.pod for each in surge.replacements}
+    waiting = [pods[uid] for uid in requested if uid in unstarted]
+    started = _extended(surge, [_new(pod, now) for pod in _admitted(surge, deployment, waiting)])
     scaler, obstacle = deployment.autoscaler, deployment.obstacle
     if scaler and scaler.maximum <= surge.replicas.users:
-        words = f"its autoscaler allows no more than {scaler.maximum} replicas"
-        obstacle = Trouble(reason=Reason.AUTOSCALER, message=words)
-    if obstacle:
-        for pod in waiting:
-            yield replace(_new(pod, now), phase=Phase.GIVEN_UP, trouble=obstacle)
-        return
-    most = _allowed(deployment.max_surge, surge.replicas.users)
-    if scaler:
-        most = min(most, scaler.maximum - surge.replicas.users)
-    busy = sum(each.phase is not Phase.GIVEN_UP for each in kept)
-    for pod in waiting[: 0 if deployment.rollout else max(most - busy, 0)]:
-        yield _new(pod, now)
+        message = f"its autoscaler allows no more than {scaler.maximum} replicas"
+        obstacle = Trouble(reason=Reason.AUTOSCALER, message=message)
+    if obstacle := obstacle or _unready_sibling(started, deployment):
+        return _extended(surge, [_failed(_new(pod, now), obstacle) for pod in waiting])
+    return started
 
 
-def _surplus(
-    kept: Sequence[Replacement], surge: Surge, deployment: Deployment, now: datetime
-) -> Sequence[Replacement]:
-    """The pods that go because others stay after all: the youngest ones.
-
-    Left to itself a ReplicaSet begins on the node that has most of them: the drained one, often.
-    """
-    pods = {pod.uid: pod for pod in deployment.pods}
-    replaced = {each.pod for each in kept if each.phase is not Phase.GIVEN_UP}
-    too_many = len(pods) - surge.replicas.users - len(replaced)
-    begun = {each.pod for each in surge.having(Phase.ADDING, Phase.LEAVING)}
-    staying = (begun & pods.keys()) - replaced
-    known = {each.pod for each in (*kept, *surge.replacements)}
-    others = [pod for pod in deployment.pods if pod.uid not in known]
-    youngest = sorted(others, key=lambda pod: (pod.created, pod.uid), reverse=True)
-    surplus = [each for each in surge.having(Phase.SURPLUS) if each.pod in pods]
-    surplus += [replace(_new(pod, now), phase=Phase.SURPLUS) for pod in youngest[: len(staying)]]
-    return surplus[: max(too_many, 0)]
-
-
-def _allowed(max_surge: int | str, replicas: int) -> int:
-    """Pods more than ``replicas``: a percentage is rounded up as Kubernetes does; at least 1."""
-    if isinstance(max_surge, str):
-        max_surge = ceil(int(max_surge.removesuffix("%")) * replicas / 100)
-    return max(max_surge, 1)
-
-
-def _new(pod: Pod, now: datetime) -> Replacement:
-    return Replacement(pod=pod.uid, name=pod.name, since=now, cost=pod.cost)
-
-
-def _aged(
-    each: Replacement,
-    surge: Surge,
-    deployment: Deployment,
-    now: datetime,
-    patience: timedelta,
-) -> Replacement:
-    is_settled = deployment.replicas == surge.replicas.wanted
-    if each.phase is Phase.LEAVING and is_settled and len(deployment.pods) <= surge.replicas.wanted:
-        # The ReplicaSet has deleted another one, which was not ready any more. Once again.
-        return replace(each, phase=Phase.ADDING)
-    if each.phase is Phase.ADDING and now - each.since >= patience:
-        return replace(each, phase=Phase.GIVEN_UP, trouble=_missing(surge, deployment))
-    return each
-
-
-def _let_go(surge: Surge, deployment: Deployment) -> Iterator[Replacement]:
-    """The replacements; pods that are not needed any more are to leave.
-
-    Only when all others are available: the ReplicaSet would delete one that is not first.
-    """
-    others = _others(surge, deployment)
-    going = len(surge.having(Phase.LEAVING, Phase.SURPLUS))
-    spare = len(deployment.pods) - surge.replicas.users - going
-    if not all(pod.is_available for pod in others):
-        spare = 0
-    for each in surge.replacements:
-        is_free = each.phase is Phase.ADDING and spare > 0
-        spare -= is_free
-        yield replace(each, phase=Phase.LEAVING) if is_free else each
-
-
-def _others(surge: Surge, deployment: Deployment) -> list[Pod]:
-    """The pods that stay, or whose turn has not come."""
-    going = {each.pod for each in surge.having(*_MARKED)}
-    return [pod for pod in deployment.pods if pod.uid not in going]
-
-
-def _counted(surge: Surge, deployment: Deployment) -> Surge:
-    """``surge`` with the numbers that follow from its replacements."""
+def _admitted(surge: Surge, deployment: Deployment, waiting: Sequence[Pod]) -> Iterator[Pod]:
+    """Yield the waiting pods that ``maxSurge`` and the autoscaler leave room for."""
+    if deployment.rollout or surge.having(Phase.LEAVING, Phase.SURPLUS):
+        return  # a scale-up would cancel the scale-down that is in progress
+    users, scaler = surge.replicas.users, deployment.autoscaler
+    limit = _max_surge(deployment.max_surge, users)
     adding = len(surge.having(Phase.ADDING))
-    wanted = surge.replicas.users + adding
-    replicas = surge.replicas.changed(deployment.replicas, wanted)
+    for pod in sorted(waiting, key=lambda pod: pod.is_ready):
+        # An unready pod cannot wait for a slot, because the pods that hold the slots wait for it.
+        has_slot = adding < (limit if pod.is_ready else 2 * limit)
+        if has_slot and (scaler is None or users + adding < scaler.maximum):
+            adding += 1
+            yield pod
+
+
+def _max_surge(value: int | str, replicas: int) -> int:
+    """Resolve ``maxSurge`` to at least one pod. Percentages round up, as in Kubernetes."""
+    if isinstance(value, str):
+        value = ceil(int(value.removesuffix("%")) * replicas / 100)
+    return max(value, 1)
+
+
+def _give_up(surge: Surge, deployment: Deployment, now: datetime, timeout: timedelta) -> Surge:
+    """Give up on the replacements that cannot succeed or have timed out."""
+    adding = surge.having(Phase.ADDING)
+    # Each new pod that cannot be placed or created ends one replacement, the latest first.
+    lost = list(_placement_conflicts(surge, deployment))
+    if deployment.trouble and all(now - each.since >= _CREATION_TIMEOUT for each in adding):
+        lost += [deployment.trouble] * (surge.replicas.users - len(_unmarked(surge, deployment)))
+    if cause := _unready_sibling(surge, deployment) or _spread_violation(surge, deployment):
+        lost = [cause] * len(adding)
+    causes = {
+        each.pod: _timeout_cause(surge, deployment)
+        for each in adding
+        if now - each.since >= timeout
+    }
+    causes |= {each.pod: cause for each, cause in zip(reversed(adding), lost, strict=False)}
+    replacements = tuple(
+        _failed(each, causes[each.pod]) if each.pod in causes else each
+        for each in surge.replacements
+    )
+    return replace(surge, replacements=replacements)
+
+
+def _unready_sibling(surge: Surge, deployment: Deployment) -> Trouble | None:
+    """Describe an original pod that a scale-down would delete in place of a requested one."""
+    for pod in () if deployment.rollout else _unmarked(surge, deployment):
+        if not pod.is_ready and not surge.is_new(pod):
+            message = f"pod {pod.name} is not ready, and scaling back down would delete it instead"
+            return Trouble(reason=Reason.NOT_READY, message=message)
+    return None
+
+
+def _placement_conflicts(surge: Surge, deployment: Deployment) -> Iterator[Trouble]:
+    for pod in _unmarked(surge, deployment):
+        if any(rule in pod.scheduling_error for rule in _PLACEMENT_RULES):
+            message = f"replacement {pod.name} cannot be scheduled: {pod.scheduling_error}"
+            yield Trouble(reason=Reason.UNSCHEDULABLE, message=message)
+
+
+def _spread_violation(surge: Surge, deployment: Deployment) -> Trouble | None:
+    """Describe a new pod that would exceed a hard ``maxSkew`` once the requested pods are gone.
+
+    The scheduler still counted the requested pods, so only their domains need another check.
+    """
+    marked = {each.pod for each in surge.having(*_MARKED)}
+    staying = _unmarked(surge, deployment)
+    for spread in deployment.spreads:
+        if len(staying) < surge.replicas.users or spread.has_unscheduled_pods:
+            continue  # a later replacement may still restore the balance
+        domains = spread.domains
+        counts = Counter(domain for uid, domain in domains.items() if uid not in marked)
+        vacated = [domains[each.pod] for each in surge.having(Phase.ADDING) if each.pod in domains]
+        for pod in filter(surge.is_new, staying):
+            domain = domains.get(pod.uid, "")
+            if any(counts[domain] - counts[each] > spread.max_skew for each in vacated):
+                message = (
+                    f"replacement {pod.name} was scheduled to {spread.key}={domain}, which would "
+                    f"violate the topology spread constraint (maxSkew {spread.max_skew})"
+                )
+                return Trouble(reason=Reason.UNSCHEDULABLE, message=message)
+    return None
+
+
+def _timeout_cause(surge: Surge, deployment: Deployment) -> Trouble:
+    troubles = [deployment.trouble] if deployment.trouble else []
+    troubles += [
+        replace(pod.trouble, message=f"{pod.name}: {pod.trouble.message}")
+        for pod in _unmarked(surge, deployment)
+        if pod.trouble
+    ]
+    if not troubles:
+        return Trouble(reason=Reason.NOT_READY, message="no replacement became available in time")
+    return replace(troubles[0], message="; ".join(each.message for each in troubles))
+
+
+def _mark_surplus(before: Surge, after: Surge, deployment: Deployment, now: datetime) -> Surge:
+    """Mark the new pods that are no longer needed, so that the scale-down deletes those.
+
+    Left alone, a ReplicaSet would start with the most crowded node, often the drained one.
+    """
+    pods = deployment.pods
+    replacing = {each.pod for each in after.having(Phase.ADDING, Phase.LEAVING)}
+    excess = len(pods) - after.replicas.users - len(replacing)
+    # A rollout also has excess pods. Count only those that this surge is responsible for.
+    abandoned = {each.pod for each in before.having(*_MARKED)} & {pod.uid for pod in pods}
+    added = deployment.replicas - after.replicas.users - len(replacing)
+    count = max(min(excess, max(len(abandoned - replacing), added)), 0)
+    candidates = sorted(
+        (pod for pod in pods if after.is_new(pod) and pod.uid not in replacing),
+        key=lambda pod: (bool(pod.scheduling_error), not pod.is_ready, pod.created, pod.uid),
+        reverse=True,
+    )
+    stored = {each.pod: each for each in before.replacements}
+    surplus = {
+        pod.uid: replace(stored.get(pod.uid) or _new(pod, now), phase=Phase.SURPLUS, trouble=None)
+        for pod in candidates[:count]
+    }
+    kept = after.having(Phase.ADDING, Phase.LEAVING, Phase.GIVEN_UP)
+    kept = [each for each in kept if each.pod not in surplus]
+    return replace(after, replacements=(*kept, *surplus.values()))
+
+
+def _release(surge: Surge, deployment: Deployment) -> Surge:
+    """Let the requested pods leave together once enough other pods exist and all are available."""
+    staying = _unmarked(surge, deployment)
+    if len(staying) < surge.replicas.users or not all(pod.is_available for pod in staying):
+        return surge
+    replacements = tuple(
+        replace(each, phase=Phase.LEAVING) if each.phase is Phase.ADDING else each
+        for each in surge.replacements
+    )
+    return replace(surge, replacements=replacements)
+
+
+def _set_counts(surge: Surge, deployment: Deployment, requested: Collection[str]) -> Surge:
+    """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
+    adding = len(surge.having(Phase.ADDING))
+    needed = surge.replicas.users + adding
+    wanted = max(needed, min(deployment.replicas, _safe_replicas(surge, deployment, requested)))
     minimum = surge.minimum
     if minimum and deployment.autoscaler:
-        # An autoscaler would take the added replica away at once.
-        least = max(minimum.users, wanted) if adding else minimum.users
+        # An autoscaler would remove the added replica at once.
+        least = max(minimum.users, needed) if adding else minimum.users
         minimum = minimum.changed(deployment.autoscaler.minimum, least)
+    replicas = surge.replicas.changed(deployment.replicas, wanted)
     return replace(surge, replicas=replicas, minimum=minimum)
 
 
+def _safe_replicas(surge: Surge, deployment: Deployment, requested: Collection[str]) -> int:
+    """Return the lowest replica count at which no unrequested, unready original pod is deleted."""
+    unready = [pod for pod in deployment.pods if not pod.is_ready]
+    if all(surge.is_new(pod) or pod.uid in requested for pod in unready):
+        return 0
+    marked = {each.pod for each in surge.having(*_MARKED)}
+    return len(deployment.pods) - sum(pod.uid in marked for pod in unready)
+
+
+def _handovers(
+    surge: Surge, deployment: Deployment, requested: Collection[str], now: datetime
+) -> dict[str, Trouble]:
+    """Return the pods to hand over to the next responder now, with the cause."""
+    surplus = surge.having(Phase.SURPLUS)
+    is_scaling_down = len(deployment.pods) > surge.replicas.wanted
+    if is_scaling_down and any(now - each.since < _SCALE_DOWN_TIMEOUT for each in surplus):
+        return {}  # an eviction before the scale-down would let a misplaced pod survive
+    causes = {each.pod: each.trouble for each in surge.replacements if each.trouble}
+    if cause := _unready_sibling(surge, deployment):
+        causes |= {each.pod: cause for each in surplus if each.pod in requested}
+    return causes
+
+
 def _writes(before: Surge | None, after: Surge, deployment: Deployment) -> Iterator[Write]:
-    """What is to be written, the next one first."""
+    """Yield the outstanding writes in order."""
+    pods = {pod.uid: pod for pod in deployment.pods}
     marked = {each.pod for each in after.having(*_MARKED)}
     for each in before.replacements if before else ():
-        pod = next((pod for pod in deployment.pods if pod.uid == each.pod), None)
+        pod = pods.get(each.pod)
         if pod and pod.uid not in marked and pod.cost == FIRST_TO_GO != each.cost:
             yield SetCost(pod.uid, pod.name, each.cost)
-    numbers = list(_numbers(after, deployment))
-    if not after.replacements and not numbers:
+    scaling = list(_scaling_writes(after, deployment))
+    if not after.replacements and not scaling and deployment.replicas == after.replicas.users:
         if before is not None:
             yield Save(None)
         return
     if after != before:
         yield Save(after)
     for pod in deployment.pods:
-        # Long before it counts: the controller of ReplicaSets may see a new number of replicas
-        # earlier than a new annotation.
+        # Mark early: the ReplicaSet controller may see a new replica count before an annotation.
         if pod.uid in marked and pod.cost != FIRST_TO_GO:
             yield SetCost(pod.uid, pod.name, FIRST_TO_GO)
-    yield from numbers
+    yield from scaling
 
 
-def _numbers(surge: Surge, deployment: Deployment) -> Iterator[Write]:
-    """The changes of numbers; the autoscaler's comes first, as it would change the other back."""
+def _scaling_writes(surge: Surge, deployment: Deployment) -> Iterator[Write]:
+    """Yield the autoscaler's change first, or the autoscaler would revert the Deployment's."""
     scaler, minimum = deployment.autoscaler, surge.minimum
     if scaler and minimum and scaler.minimum != minimum.wanted:
         yield SetMinimum(minimum.wanted)
@@ -404,36 +323,50 @@ def _numbers(surge: Surge, deployment: Deployment) -> Iterator[Write]:
         yield Scale(surge.replicas.wanted)
 
 
-def _missing(surge: Surge, deployment: Deployment) -> Trouble:
-    """Why there is no replacement."""
-    troubles = [deployment.trouble] if deployment.trouble else []
-    for pod in _others(surge, deployment):
-        if pod.trouble and not pod.is_available:
-            words = f"{pod.name}: {pod.trouble.message}"
-            troubles.append(Trouble(reason=pod.trouble.reason, message=words))
-    if not troubles:
-        return Trouble(reason=Reason.NOT_READY, message="it was not ready in time")
-    return replace(troubles[0], message="; ".join(each.message for each in troubles))
-
-
-_ABOUT_TO_GO: Final = {
-    Phase.LEAVING: "a replacement is ready",
-    Phase.SURPLUS: "there is one pod too many",
+_PHASE_MESSAGES: Final = {
+    Phase.LEAVING: "a replacement is ready, and the pod is about to be deleted",
+    Phase.SURPLUS: "the pod is surplus and about to be deleted",
+    Phase.GIVEN_UP: "removing the unused replacement",
 }
 
 
-def _progress(pod: str, place: int, surge: Surge, deployment: Deployment) -> str:
-    phase = next((each.phase for each in surge.replacements if each.pod == pod), None)
-    if phase in _ABOUT_TO_GO:
-        return f"{_ABOUT_TO_GO[phase]}, and the pod is about to go"
+def _progress(uid: str, ahead: int, surge: Surge, deployment: Deployment) -> str:
+    phase = next((each.phase for each in surge.replacements if each.pod == uid), None)
+    if phase in _PHASE_MESSAGES:
+        return _PHASE_MESSAGES[phase]
     if phase is Phase.ADDING:
-        pending = [each.name for each in _others(surge, deployment) if not each.is_available]
-        if deployment.trouble:
-            return f"waits for a new pod: {deployment.trouble.message}"
-        if pending:
-            return f"waits for {', '.join(pending)} to become ready"
-        return "waits for a new pod"
+        return _replacement_progress(surge, deployment)
     if deployment.rollout:
-        return f"waits for the rollout of its Deployment: {deployment.rollout}"
-    # Each that has gone changes the words: they show that it gets on.
-    return f"waits for its turn; pods before it: {place}"
+        return f"waiting for the rollout of its Deployment: {deployment.rollout}"
+    # The count changes the message, which sends a heartbeat.
+    return f"waiting for its turn; pods before it: {ahead}"
+
+
+def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
+    if deployment.trouble:
+        return f"waiting for a new pod: {deployment.trouble.message}"
+    pending = [pod for pod in _unmarked(surge, deployment) if not pod.is_available]
+    for pod in pending:
+        if pod.scheduling_error:
+            return f"waiting for {pod.name} to be scheduled: {pod.scheduling_error}"
+    if pending:
+        return f"waiting for {', '.join(pod.name for pod in pending)} to become ready"
+    return "waiting for a new pod"
+
+
+def _unmarked(surge: Surge, deployment: Deployment) -> list[Pod]:
+    """Return the pods that the next scale-down must keep."""
+    marked = {each.pod for each in surge.having(*_MARKED)}
+    return [pod for pod in deployment.pods if pod.uid not in marked]
+
+
+def _extended(surge: Surge, replacements: Sequence[Replacement]) -> Surge:
+    return replace(surge, replacements=(*surge.replacements, *replacements))
+
+
+def _new(pod: Pod, now: datetime) -> Replacement:
+    return Replacement(pod=pod.uid, name=pod.name, since=now, cost=pod.cost)
+
+
+def _failed(replacement: Replacement, cause: Trouble) -> Replacement:
+    return replace(replacement, phase=Phase.GIVEN_UP, trouble=cause)

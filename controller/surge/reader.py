@@ -1,17 +1,20 @@
-"""Reads from the API server what a plan goes by: as it is now, not as a watch has told it."""
+"""Reads the surge planner's input directly from the API server, so that it is never stale."""
 
+from collections.abc import AsyncIterator, Sequence
 from typing import Final, NamedTuple
 
-from cachetools import LRUCache
+import structlog
+from cachetools import LRUCache, TTLCache
 
 from cluster.client import Cluster, Document
-from cluster.failures import Missing
+from cluster.failures import Denied, Missing
 from cluster.key import Key
-from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS, REPLICA_SETS
-from controller.surge import plan
+from cluster.resources import AUTOSCALERS, DEPLOYMENTS, NODES, PODS, REPLICA_SETS
+from controller.surge import model
 from controller.surge.deployments import (
     Autoscaler,
     Deployment,
+    Node,
     Owned,
     Pod,
     controller_of,
@@ -20,38 +23,43 @@ from controller.surge.deployments import (
     planned_deployment,
     query,
 )
-from controller.surge.plan import Trouble
+from controller.surge.model import Trouble
 from rules.api import OwnerReference
 from rules.decode import decode
+from rules.times import ZERO
 
-_MAX_REPLICA_SETS: Final = 4096
-"""So many ReplicaSets are remembered with their Deployments. Our own choice."""
+_CACHE_SIZE: Final = 4096
+_NODE_CACHE_SECONDS: Final = 10.0
+
+_log = structlog.get_logger()
 
 
 class Seen(NamedTuple):
-    """A Deployment as it was just now."""
+    """A freshly read Deployment, with the API objects that writes are based on."""
 
-    deployment: plan.Deployment
+    deployment: model.Deployment
     version: str
-    """Its resource version."""
+    """The Deployment's resource version."""
     autoscaler: Document | None
+    document: Document | None = None
 
 
 class Reader:
-    """Looks at Deployments. Every method raises ClusterFailure."""
+    """Reads Deployments with their pods and autoscalers. Every method raises ClusterFailure."""
 
     def __init__(self, cluster: Cluster, *, has_autoscalers: bool) -> None:
         """``has_autoscalers``: whether to look for HorizontalPodAutoscalers."""
         self._cluster = cluster
         self._has_autoscalers = has_autoscalers
-        self._owners: LRUCache[str, OwnerReference] = LRUCache(_MAX_REPLICA_SETS)
-        """By the UID of a ReplicaSet."""
+        self._nodes: TTLCache[str, Node] = TTLCache(_CACHE_SIZE, _NODE_CACHE_SECONDS)
+        self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
+        """The controller of each ReplicaSet, by the ReplicaSet's UID."""
 
     async def find(self, pod: Key, uid: str) -> OwnerReference | Trouble:
-        """The Deployment of a pod, or why the pod can't be replaced; Missing if it has gone."""
+        """Return the pod's Deployment, or why it cannot surge. Raises Missing for a deleted pod."""
         metadata = decode(Owned, await self._cluster.get(PODS, pod)).metadata
         if metadata.uid != uid:
-            raise Missing("it is another pod of that name")
+            raise Missing("the pod was recreated with another UID")
         replica_set = controller_of(metadata)
         owner = await self._owner(pod.namespace, replica_set)
         if owner.kind != "Deployment":
@@ -60,33 +68,67 @@ class Reader:
         return obstacle(decode(Deployment, found)) or owner
 
     async def look(self, key: Key, uid: str) -> Seen | None:
-        """The Deployment as it is now; None if it has gone."""
+        """Read the Deployment, or return None if it was deleted."""
         try:
-            found = decode(Deployment, await self._cluster.get(DEPLOYMENTS, key))
+            live = await self._cluster.get(DEPLOYMENTS, key)
         except Missing:
             return None
+        found = decode(Deployment, live)
         if found.metadata.uid != uid:
             return None
         pods = await self._pods(key.namespace, found)
         document = await self._autoscaler(key)
         autoscaler = decode(Autoscaler, document) if document else None
         planned = planned_deployment(found, pods, autoscaler, self._cluster.time.now())
-        return Seen(planned, found.metadata.resource_version, document)
+        planned = planned._replace(spreads=[each async for each in self._spreads(pods)])
+        return Seen(planned, found.metadata.resource_version, document, live)
 
     async def _pods(self, namespace: str, deployment: Deployment) -> list[Pod]:
-        """Those that its ReplicaSets count."""
-        found = []
-        selector = query(deployment.spec.selector)
-        async for page in self._cluster.encoded_pages(PODS, namespace, selector):
-            for each in page.items:
-                pod = decode(Pod, each)
-                if pod.is_active:
-                    owner = await self._owner(namespace, controller_of(pod.metadata))
-                    found += [pod] if owner.uid == deployment.metadata.uid else []
-        return found
+        """List the pods that the Deployment's ReplicaSets count."""
+        pods = []
+        for pod in await self._active_pods(namespace, query(deployment.spec.selector)):
+            owner = await self._owner(namespace, controller_of(pod.metadata))
+            if owner.uid == deployment.metadata.uid:
+                pods.append(pod)
+        return pods
+
+    async def _active_pods(self, namespace: str, selector: str) -> list[Pod]:
+        pages = self._cluster.encoded_pages(PODS, namespace, selector)
+        pods = [decode(Pod, each) async for page in pages for each in page.items]
+        return [pod for pod in pods if pod.is_active]
+
+    async def _spreads(self, pods: Sequence[Pod]) -> AsyncIterator[model.Spread]:
+        """Yield the newest pod's hard topology spread constraints."""
+        newest = max(pods, key=lambda pod: pod.metadata.creation_timestamp or ZERO, default=Pod())
+        has_unscheduled = not all(pod.spec.node_name for pod in pods)
+        for constraint in newest.spec.topology_spread_constraints:
+            selector, key = constraint.query(newest.metadata.labels), constraint.topology_key
+            if constraint.when_unsatisfiable != "DoNotSchedule" or not selector:
+                continue
+            domains = {}
+            for pod in await self._active_pods(newest.metadata.namespace, selector):
+                node = await self._node(pod.spec.node_name)
+                is_ignored = constraint.node_taints_policy == "Honor" and node.spec.unschedulable
+                if key in node.metadata.labels and not is_ignored:
+                    domains[pod.metadata.uid] = node.metadata.labels[key]
+            yield model.Spread(key, constraint.max_skew, domains, has_unscheduled)
+
+    async def _node(self, name: str) -> Node:
+        """Return the named node, or an empty one if it does not exist or may not be read."""
+        node = self._nodes.get(name) if name else Node()
+        if node is None:
+            try:
+                node = decode(Node, await self._cluster.get(NODES, Key("", name)))
+            except Missing:
+                node = Node()
+            except Denied as failure:
+                _log.warning("cannot check the topology spread", error=failure.explanation)
+                node = Node()
+            self._nodes[name] = node
+        return node
 
     async def _owner(self, namespace: str, replica_set: OwnerReference) -> OwnerReference:
-        """Who manages a ReplicaSet; an empty reference for nobody, or if it is none."""
+        """Return a ReplicaSet's controller, or an empty reference."""
         if replica_set.kind != "ReplicaSet":
             return OwnerReference()
         if replica_set.uid not in self._owners:

@@ -1,8 +1,7 @@
-"""Replaces pods of Deployments before they go: looks, plans, makes one write, looks again.
+"""Reconciles surging Deployments: read, plan, make one write, and repeat.
 
-All that a plan goes by is read from the API server just before, or stands in :class:`Memory`; a
-process that ends at any point loses nothing. What wakes a Deployment's item of the work queue is a
-turn that begins or ends, and whatever happens to its pods.
+Plans depend only on fresh reads and the stored state, so a crash loses nothing. A Deployment is
+requeued when a turn starts or ends and when one of its pods changes.
 """
 
 import asyncio
@@ -15,73 +14,74 @@ import structlog
 from prometheus_client import CollectorRegistry
 
 from cluster.client import Cluster
+from cluster.controller_lease import Lead
 from cluster.event import ObjectReference
 from cluster.failures import ClusterFailure, Conflict, Denied, Missing
 from cluster.key import Key
-from cluster.leader_election import Lead
 from cluster.pauses import pause, waits
 from cluster.recorder import Record
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
 from controller.eviction.routing import SURGE, Item
 from controller.eviction.writer import NotLeadingError
-from controller.surge import plan
+from controller.surge import model
 from controller.surge.deployments import Owned, controller_of
-from controller.surge.events import given_up, steps
+from controller.surge.events import given_up, replicas_taken, steps
 from controller.surge.memory import Memory
 from controller.surge.metrics import SurgeMetrics
-from controller.surge.plan import Phase, Save, Surge, Trouble, Turn
-from controller.surge.reader import Reader
+from controller.surge.model import Phase, RequestedPod, Save, Scale, Surge, Trouble
+from controller.surge.ownership import replicas_applier
+from controller.surge.plan import plan
+from controller.surge.reader import Reader, Seen
 from controller.surge.registration import Registration
 from controller.surge.writer import Writer
 from rules.decode import DecodeError, Encoded, decode
 
 LOOK: Final = timedelta(seconds=10)
-"""Between two looks at a Deployment whose pods tell nothing: time passes, and autoscalers and users
-change numbers. Our own choice."""
-_GATHERING_SECONDS: Final = 0.2
-"""For how long further news of a Deployment's pods is waited for. Our own choice."""
+"""The resync interval, which catches timeouts and replica changes by other clients."""
+_DEBOUNCE_SECONDS: Final = 0.2
 
 Tell: TypeAlias = Callable[[str], Awaitable[None]]
-"""Tells people how far a replacement has come."""
+"""Reports a progress message in the Eviction's status."""
 
 _log = structlog.get_logger()
 
 
 @dataclass(frozen=True)
 class Surges:
-    """How to replace pods first."""
+    """The surge responder's settings."""
 
     memory: Key
-    """The ConfigMap in which is remembered what is to be restored; the policy that registers the
-    responder has its name."""
+    """The ConfigMap that stores the surges. The ClusterResponderPolicy has the same name."""
     respond: "Respond | None" = None
-    """Takes turns, until cancelled; None: nobody does, and what others have left is restored."""
+    """Runs the responder. None only restores the Deployments of unfinished surges."""
     patience: timedelta = timedelta(minutes=10)
     """How long a replacement may take to be available."""
     has_autoscalers: bool = True
-    """Whether to care for HorizontalPodAutoscalers."""
+    """Whether to raise the ``minReplicas`` of HorizontalPodAutoscalers."""
     pods: Mapping[str, str] | None = None
-    """Labels of the pods for which to register the responder; None: others do that."""
+    """The labels of the pods to register the responder for. None creates no policy."""
+    releases_replicas: bool = False
+    """Whether to give up field ownership of ``spec.replicas``. Needs ``patch`` on Deployments."""
 
 
 @dataclass(eq=False)
-class _Wish:
-    """Somebody waits for the replacement of a pod."""
+class _Waiter:
+    """A responder turn that waits for its pod's replacement."""
 
     pod: str
-    """Its UID."""
+    """The pod's UID."""
     since: datetime
     tell: Tell
     end: asyncio.Future[Trouble | None]
     item: Item | None = None
-    """That of the Deployment, once it is known."""
-    told: str = ""
+    """The Deployment's work queue item, once it is known."""
+    last_message: str = ""
 
-    async def say(self, words: str) -> None:
-        """Tell ``words`` once: who says the same again and again does not get on."""
-        if words != self.told:
-            self.told = words
-            await self.tell(words)
+    async def report(self, message: str) -> None:
+        """Report a changed message. Repeating one would send a heartbeat without progress."""
+        if message != self.last_message:
+            self.last_message = message
+            await self.tell(message)
 
     def finish(self, trouble: Trouble | None = None) -> None:
         if not self.end.done():
@@ -89,7 +89,7 @@ class _Wish:
 
 
 class SurgeReconciler:
-    """Cares for all Deployments of which pods are replaced, while this process leads."""
+    """Replaces the requested pods of Deployments while this replica leads."""
 
     def __init__(
         self,
@@ -100,7 +100,7 @@ class SurgeReconciler:
         registry: CollectorRegistry,
         add: Callable[[Item, float], None],
     ) -> None:
-        """Bind to the parts of a controller; ``add`` adds an item to the queue, after seconds."""
+        """``add`` queues an item after a delay in seconds."""
         self._settings = settings
         self._cluster = cluster
         self._lead = lead
@@ -111,34 +111,33 @@ class SurgeReconciler:
         self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers)
         self._writer = Writer(cluster)
         self._registration = Registration(cluster, settings.memory.name, settings.pods)
-        self._wishes: dict[str, _Wish] = {}
+        self._waiters: dict[str, _Waiter] = {}
         """By the UID of the pod."""
         self._items: set[Item] = set()
-        """The Deployments at work."""
+        """The work queue items of the surging Deployments."""
 
     @property
     def handlers(self) -> Mapping[str, Handler]:
-        """The kind of work that is done here."""
         return {SURGE: self.run}
 
     async def work(self) -> None:
-        """Restore what others have left, and take turns until cancelled: this process leads."""
-        await self._persist(self._memory.load)
+        """Resume the stored surges and respond to Evictions until cancelled."""
+        await self._retry(self._memory.load)
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._persist(self._registration.keep))
+            group.create_task(self._retry(self._registration.keep))
             if self._settings.respond is not None:
                 group.create_task(self._settings.respond(self, self._cluster))
             else:
                 self.resume()
 
-    async def _persist(self, action: Callable[[], Awaitable[None]]) -> None:
-        """Do it as soon as that is possible."""
+    async def _retry(self, action: Callable[[], Awaitable[None]]) -> None:
+        """Retry ``action`` until it succeeds."""
         for wait in waits():
             try:
                 await action()
             except Denied as failure:
                 if self._settings.respond is None:
-                    return  # who has never had the right has left nothing
+                    return  # surge is disabled and lacks the permission, so it stored nothing
                 _log.warning(failure.explanation)
                 await asyncio.sleep(PERMISSION_SECONDS)
             except ClusterFailure as failure:
@@ -147,74 +146,74 @@ class SurgeReconciler:
                 return
 
     def resume(self) -> None:
-        """Go on with what was begun, by whomever. All turns of the present are known by now."""
+        """Queue the stored surges. Call it after all active turns have started."""
         for uid, known in self._memory:
             self._work_on(Item(SURGE, Key(known.namespace, known.name), uid))
 
     def end(self) -> None:
-        """This process does not lead any more."""
+        """Stop tracking Deployments after a pause or the loss of the Lease."""
         self._items.clear()
         self._metrics.running.set(0)
 
     def saw_pod(self, document: Encoded) -> None:
-        """The API server has told something of a pod."""
+        """Requeue the pod's Deployment if it is surging."""
         if not self._items:
             return
         try:
             metadata = decode(Owned, document).metadata
         except DecodeError:
-            return  # who keeps it says so
-        # A guess, for nothing but to look soon: ReplicaSets are named after their Deployments.
+            return  # the informer logs it
+        # ReplicaSets are named after their Deployments. A wrong guess only delays the requeue.
         name = controller_of(metadata).name.rpartition("-")[0]
         for item in tuple(self._items):
             if item.key == (metadata.namespace, name):
-                self._add(item, _GATHERING_SECONDS)
+                self._add(item, _DEBOUNCE_SECONDS)
 
     def _work_on(self, item: Item) -> None:
         self._items.add(item)
         self._add(item, 0.0)
 
-    # --- for whoever wants a pod to go ----------------------------------------------------------
+    # --- responder turns ------------------------------------------------------------------------
 
     async def replace(self, pod: Key, uid: str, since: datetime, tell: Tell) -> Trouble | None:
-        """Return when the pod is replaced and goes; or why it is not, with all put back.
+        """Replace a pod whose turn began at ``since``. Return None, or the cause of failure.
 
-        ``since`` is when that was first asked for. Cancelled, it has all put back as well.
+        Failure and cancellation both undo the surge.
         """
-        wish = _Wish(uid, since, tell, asyncio.get_running_loop().create_future())
-        self._wishes[uid] = wish
+        waiter = _Waiter(uid, since, tell, asyncio.get_running_loop().create_future())
+        self._waiters[uid] = waiter
         try:
-            trouble = await self._await(pod, uid, wish)
+            trouble = await self._wait_for_replacement(pod, uid, waiter)
         finally:
-            del self._wishes[uid]
-            if wish.item:
-                self._add(wish.item, 0.0)
+            del self._waiters[uid]
+            if waiter.item:
+                self._add(waiter.item, 0.0)
         if trouble:
             self._metrics.given_up.labels(trouble.reason).inc()
             self._record(given_up(trouble), [_reference("v1", "Pod", pod, uid)])
         return trouble
 
-    async def _await(self, pod: Key, uid: str, wish: _Wish) -> Trouble | None:
+    async def _wait_for_replacement(self, pod: Key, uid: str, waiter: _Waiter) -> Trouble | None:
         for wait in waits():
             try:
                 found = await self._reader.find(pod, uid)
             except Missing:
-                return None  # it has gone, or its ReplicaSet has, and it follows
+                return None  # the pod or its Deployment was deleted
             except ClusterFailure as failure:
-                await wish.say(_words(failure))
+                await waiter.report(_describe(failure))
                 await asyncio.sleep(pause(failure, wait))
             else:
                 break
         if isinstance(found, Trouble):
             return found
-        wish.item = Item(SURGE, Key(pod.namespace, found.name), found.uid)
-        self._work_on(wish.item)
-        return await wish.end
+        waiter.item = Item(SURGE, Key(pod.namespace, found.name), found.uid)
+        self._work_on(waiter.item)
+        return await waiter.end
 
-    # --- the work -------------------------------------------------------------------------------
+    # --- reconciliation -------------------------------------------------------------------------
 
     async def run(self, item: Item) -> timedelta | None:
-        """Do what is to be done about one Deployment; returns when to look again.
+        """Reconcile one Deployment and return when to requeue it.
 
         Raises ClusterFailure and NotLeadingError.
         """
@@ -223,25 +222,25 @@ class SurgeReconciler:
                 pass
         except ClusterFailure as failure:
             if not isinstance(failure, Conflict):
-                for wish in self._wishes_of(item):
-                    await wish.say(_words(failure))
+                for waiter in self._waiters_of(item):
+                    await waiter.report(_describe(failure))
             raise
-        if self._memory.get(item.target) or any(self._wishes_of(item)):
+        if self._memory.get(item.target) or any(self._waiters_of(item)):
             return LOOK
         self._items.discard(item)
         return None
 
-    def _wishes_of(self, item: Item) -> Iterator[_Wish]:
-        return (wish for wish in tuple(self._wishes.values()) if wish.item == item)
+    def _waiters_of(self, item: Item) -> Iterator[_Waiter]:
+        return (waiter for waiter in tuple(self._waiters.values()) if waiter.item == item)
 
     async def _step(self, item: Item) -> bool:
-        """Look and plan, and make the next write; False: there is none."""
+        """Read, plan and make the next write. Return False if there is none."""
         surge = self._memory.get(item.target)
         seen = await self._reader.look(item.key, item.target)
         if seen is None:
-            for wish in self._wishes_of(item):
-                wish.finish()
-            write: plan.Write | None = Save(None) if surge else None
+            for waiter in self._waiters_of(item):
+                waiter.finish()
+            write: model.Write | None = Save(None) if surge else None
         else:
             write = await self._plan(item, surge, seen.deployment)
         if write is None:
@@ -249,31 +248,43 @@ class SurgeReconciler:
         if not self._lead.leads():
             raise NotLeadingError
         if isinstance(write, Save):
+            if write.surge is None and seen:
+                replicas = self._settings.releases_replicas
+                await self._writer.release_fields(item.key, seen, replicas=replicas)
             await self._save(item, surge, write.surge)
         elif seen:
             await self._writer.write(item.key, write, seen)
+            if isinstance(write, Scale) and not self._settings.releases_replicas:
+                self._warn_of_apply_conflict(item, seen)
         return True
 
+    def _warn_of_apply_conflict(self, item: Item, seen: Seen) -> None:
+        if seen.document and (manager := replicas_applier(seen.document)):
+            deployment = _reference("apps/v1", "Deployment", item.key, item.target)
+            self._record(replicas_taken(manager), [deployment])
+
     async def _plan(
-        self, item: Item, surge: Surge | None, deployment: plan.Deployment
-    ) -> plan.Write | None:
-        """The next write; those who wait are told how it stands."""
+        self, item: Item, surge: Surge | None, deployment: model.Deployment
+    ) -> model.Write | None:
+        """Return the next write, and report progress to the waiting turns."""
         pods = {pod.uid for pod in deployment.pods}
-        for wish in self._wishes_of(item):
-            if wish.pod not in pods:
-                wish.finish()
-        asked = [Turn(uid, self._wishes[uid].since) for uid in pods & self._wishes.keys()]
-        turns = sorted(asked, key=lambda turn: (turn.since, turn.pod))
+        for waiter in self._waiters_of(item):
+            if waiter.pod not in pods:
+                waiter.finish()
+        requested = [
+            RequestedPod(uid, self._waiters[uid].since) for uid in pods & self._waiters.keys()
+        ]
+        turns = sorted(requested, key=lambda turn: (turn.since, turn.pod))
         now, patience = self._cluster.time.now(), self._settings.patience
-        planned = plan.plan(surge, deployment, turns, now, patience)
-        for uid, words in planned.progress.items():
-            if uid not in planned.given_up and uid in self._wishes:
-                await self._wishes[uid].say(words)
+        planned = plan(surge, deployment, turns, now, patience)
+        for uid, message in planned.progress.items():
+            if uid not in planned.given_up and uid in self._waiters:
+                await self._waiters[uid].report(message)
         if planned.write is None:
-            # Only now: all is put back, and the next responder may go on.
+            # Hand over only after the surge is undone.
             for uid, trouble in planned.given_up.items():
-                if uid in self._wishes:
-                    self._wishes[uid].finish(trouble)
+                if uid in self._waiters:
+                    self._waiters[uid].finish(trouble)
         return planned.write
 
     async def _save(self, item: Item, before: Surge | None, after: Surge | None) -> None:
@@ -291,7 +302,7 @@ class SurgeReconciler:
 Respond: TypeAlias = Callable[[SurgeReconciler, Cluster], Coroutine[Any, Any, None]]
 
 
-def _words(failure: ClusterFailure) -> str:
+def _describe(failure: ClusterFailure) -> str:
     return failure.explanation if isinstance(failure, Denied) else str(failure)
 
 

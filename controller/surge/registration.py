@@ -1,7 +1,7 @@
-"""Registers the responder for pods, by a ClusterResponderPolicy that the leader keeps.
+"""Registers the surge responder for pods through a ClusterResponderPolicy.
 
-No manifest does: what brings the definition of policies can't hold one at the same time, and the
-webhook that judges policies is not there yet when it is installed.
+The leader creates the policy because the chart cannot: at install time, neither the policy's CRD
+nor the webhook that validates it is available yet.
 """
 
 from collections.abc import Mapping
@@ -15,23 +15,21 @@ from controller.eviction.ownership import MANAGER
 from rules.policies import POLICY_API_VERSION
 
 NAME: Final = "surge.usher.dev/replace"
-"""The responder."""
 PRIORITY: Final = 1000
-"""The lowest that a responder may have: the pod is gone when this one is done, and no other one
-gets a turn."""
+"""The lowest allowed priority. Surge removes the pod, so it must be the last responder."""
 
 
 class Registration:
-    """Which pods have the responder. Every method raises ClusterFailure."""
+    """Manages the surge responder's policy. Every method raises ClusterFailure."""
 
     def __init__(self, cluster: Cluster, policy: str, pods: Mapping[str, str] | None) -> None:
-        """``policy`` is its name, ``pods`` the labels of the pods; None: there is to be none."""
+        """``policy`` is the policy's name. ``pods`` are the labels to select; None deletes it."""
         self._cluster = cluster
         self._key = Key("", policy)
         self._pods = pods
 
     async def keep(self) -> None:
-        """Make the policy what it should be."""
+        """Create, update or delete the policy."""
         if self._pods is None:
             await self._remove()
             return
@@ -51,4 +49,4 @@ class Registration:
             found = await self._cluster.get(CLUSTER_POLICIES, self._key)
             await self._cluster.delete(CLUSTER_POLICIES, self._key, found["metadata"]["uid"])
         except (Missing, Denied):
-            pass  # who has never had the right has made none
+            pass  # without the permission, this controller never created one

@@ -1,7 +1,4 @@
-"""The responder that replaces pods, built with the kit that others write theirs with.
-
-The one module of the controller that needs the distribution ``usher-responder``.
-"""
+"""Runs the surge responder on the responder SDK (the ``usher-responder`` distribution)."""
 
 from collections.abc import AsyncGenerator, Callable, Iterator
 from contextlib import aclosing, asynccontextmanager, contextmanager
@@ -21,7 +18,7 @@ from rules.decode import decode
 
 
 async def run(surges: SurgeReconciler, cluster: Cluster) -> None:
-    """Take the turns of this responder until cancelled."""
+    """Respond to Evictions until cancelled."""
 
     @responder(NAME)
     async def replace(turn: Turn) -> None:
@@ -34,10 +31,10 @@ async def run(surges: SurgeReconciler, cluster: Cluster) -> None:
 
 
 class ControllerEvictions:
-    """The Evictions of the cluster, by the controller's own client."""
+    """Gives the SDK access to Evictions through the controller's API client."""
 
     def __init__(self, cluster: Cluster, listed: Callable[[], None]) -> None:
-        """``listed`` is called whenever all turns of the present have been begun."""
+        """``listed`` is called after each list, once the SDK has started all active turns."""
         self._cluster = cluster
         self._listed = listed
 
@@ -46,25 +43,25 @@ class ControllerEvictions:
         return self._cluster.time.now()
 
     async def get(self, namespace: str, name: str) -> Document:
-        """One Eviction, as it is stored now."""
-        with _as_the_kit_has_it():
+        """Read an Eviction from the API server."""
+        with _sdk_errors():
             return await self._cluster.get(EVICTIONS, Key(namespace, name))
 
     async def report(self, eviction: Document, report: Document) -> None:
-        """Make ``report`` the entry of its responder, if ``eviction`` has not changed since."""
+        """Write the responder's status entry, unless ``eviction`` has changed since it was read."""
         key = Key(eviction["metadata"]["namespace"], eviction["metadata"]["name"])
         document, manager = applied(eviction, report), manager_of(report["name"])
-        with _as_the_kit_has_it():
+        with _sdk_errors():
             await self._cluster.apply(
                 EVICTIONS, key, document, subresource="status", manager=manager
             )
 
     @asynccontextmanager
     async def follow(self, responder: str) -> AsyncGenerator[Listing, None]:
-        """All Evictions of the responder, which is a label of theirs, and what happens to them."""
+        """List and watch the Evictions that are labelled with the responder's name."""
         found: list[Document] = []
         version = ""
-        with _as_the_kit_has_it():
+        with _sdk_errors():
             async for page in self._cluster.pages(EVICTIONS, selector=responder):
                 found += page.items
                 version = page.version
@@ -72,9 +69,9 @@ class ControllerEvictions:
             yield Listing(found, events)
 
     async def _events(self, responder: str, version: str) -> AsyncGenerator[Event, None]:
-        # Whoever asks for the first event has begun all turns that were listed.
+        # The SDK starts all listed turns before it reads the first event.
         self._listed()
-        with _as_the_kit_has_it():
+        with _sdk_errors():
             watch = self._cluster.watch(EVICTIONS, version, selector=responder)
             async with aclosing(watch) as events:
                 async for event in events:
@@ -83,8 +80,8 @@ class ControllerEvictions:
 
 
 @contextmanager
-def _as_the_kit_has_it() -> Iterator[None]:
-    """Failures in the words of the kit."""
+def _sdk_errors() -> Iterator[None]:
+    """Convert the client's exceptions to the SDK's."""
     try:
         yield
     except Missing as failure:

@@ -1,14 +1,16 @@
-"""Makes the writes of plans, each of them so that it does nothing where something has changed."""
+"""Applies the surge planner's writes, each with a resource version or UID precondition."""
 
 from typing import Final
 
 import structlog
 
 from cluster.client import Cluster, Document
+from cluster.failures import Denied, Refused
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
 from controller.surge.deployments import COST
-from controller.surge.plan import Scale, SetCost, SetMinimum
+from controller.surge.model import Scale, SetCost, SetMinimum
+from controller.surge.ownership import released_metadata
 from controller.surge.reader import Seen
 
 _MANAGER: Final = "usher-surge"
@@ -24,9 +26,9 @@ class Writer:
         self._cluster = cluster
 
     async def write(self, key: Key, write: Scale | SetMinimum | SetCost, seen: Seen) -> None:
-        """Do to the Deployment ``key`` what was planned for what was ``seen``.
+        """Apply a write that was planned from ``seen``.
 
-        Raises ClusterFailure, among them Conflict if that has changed.
+        Raises ClusterFailure, including Conflict if the object has changed since.
         """
         match write:
             case Scale(replicas):
@@ -35,7 +37,30 @@ class Writer:
                 await self._set_minimum(key.namespace, replicas, seen.autoscaler or {})
             case SetCost(uid, name, cost):
                 await self._set_cost(Key(key.namespace, name), uid, cost)
-        _log.info("written", namespace=key.namespace, deployment=key.name, write=str(write))
+        _log.info(
+            "applied a surge step", namespace=key.namespace, deployment=key.name, write=str(write)
+        )
+
+    async def release_fields(self, key: Key, seen: Seen, *, replicas: bool) -> None:
+        """Stop managing the autoscaler's ``minReplicas`` and, if asked, ``spec.replicas``.
+
+        Raises ClusterFailure if a retry could help.
+        """
+        try:
+            if seen.autoscaler and (released := released_metadata(seen.autoscaler)):
+                metadata = seen.autoscaler["metadata"] | released
+                autoscaler = seen.autoscaler | {"metadata": metadata}
+                name = Key(key.namespace, metadata["name"])
+                await self._cluster.replace(AUTOSCALERS, name, autoscaler)
+            if replicas and seen.document and (released := released_metadata(seen.document)):
+                await self._cluster.merge(DEPLOYMENTS, key, {"metadata": released})
+        except (Denied, Refused) as failure:
+            _log.warning(
+                "cannot release field ownership after a surge",
+                namespace=key.namespace,
+                deployment=key.name,
+                error=str(failure),
+            )
 
     async def _scale(self, key: Key, replicas: int, version: str) -> None:
         metadata = {"name": key.name, "namespace": key.namespace, "resourceVersion": version}
@@ -53,9 +78,9 @@ class Writer:
         await self._cluster.replace(AUTOSCALERS, key, {**autoscaler, "spec": spec})
 
     async def _set_cost(self, pod: Key, uid: str, cost: str | None) -> None:
-        """By the subresource ``status``, which takes annotations, too.
+        """Set the annotation through ``pods/status``.
 
-        Who may write pods themselves may have them run other images.
+        Permission to patch the pod itself would also allow changing its images.
         """
         document = {
             "apiVersion": "v1",

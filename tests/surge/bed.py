@@ -9,7 +9,7 @@ from functools import partial
 from http.client import HTTPException
 from typing import Any, Final, NamedTuple
 
-from controller.surge.plan import FIRST_TO_GO
+from controller.surge.model import FIRST_TO_GO
 from controller.surge.registration import NAME, PRIORITY
 from tests.chart.rendering import NAMESPACE
 from tests.controlplane import Mode
@@ -147,7 +147,9 @@ class Shop(Node):
         plain = {"containers": [{"name": "c", "image": "c"}], "restartPolicy": "Always"}
         spec: Object = {"selector": {"matchLabels": labels}}
         if kind == "Job":
-            plain["restartPolicy"], spec = "Never", {}
+            plain["restartPolicy"], spec = "Never", spec | {"manualSelector": True}
+        if kind == "StatefulSet":
+            spec["updateStrategy"] = {"type": "OnDelete"}
         spec["template"] = {"metadata": {"labels": labels}, "spec": plain}
         path = self.path(f"{kind.lower()}s")
         made = self.call("POST", path, {"metadata": {"name": "db"}, "spec": spec}).body

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from cluster.failures import Denied, Unreachable
-from controller.surge.plan import Reason
+from controller.surge.model import Reason
 from tests.surge.world import CrashError, Leader, World
 
 WRITES = 7

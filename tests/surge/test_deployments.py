@@ -14,7 +14,7 @@ from controller.surge.deployments import (
     planned_deployment,
     query,
 )
-from controller.surge.plan import Reason
+from controller.surge.model import Reason
 from rules.api import OwnerReference
 from rules.decode import decode_model
 from rules.policies import LabelSelector
@@ -104,6 +104,8 @@ STUCK = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineEx
     ("found", "words"),
     [
         (deployment(), None),
+        (deployment(strategy={"rollingUpdate": {"maxSurge": 0}}), "has maxSurge 0"),
+        (deployment(strategy={"rollingUpdate": {"maxSurge": "0%"}}), "has maxSurge 0"),
         (deployment(paused=True), "Deployment web is paused"),
         (deployment(strategy={"type": "Recreate"}), "Deployment web has the strategy Recreate"),
         (deployment({"updatedReplicas": 1, "conditions": [STUCK]}), "stuck in a rollout"),
@@ -120,7 +122,7 @@ def test_what_keeps_a_replacement_from_being_made(found: Deployment, words: str 
 def test_only_pods_of_deployments_are_replaced() -> None:
     trouble = not_replaceable(OwnerReference(kind="Job", name="import"))
     assert trouble.message.startswith("the pod belongs to Job import; only pods of Deployments")
-    assert not_replaceable(OwnerReference()).message.startswith("the pod belongs to nobody")
+    assert not_replaceable(OwnerReference()).message.startswith("the pod belongs to no workload")
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 
 from controller.surge.registration import NAME
 from tests.controller.program import Program, reasons, states
-from tests.e2e.api import Object
+from tests.e2e.api import APPLY, Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
@@ -67,10 +67,11 @@ def test_the_page_shows_what_is_printed(shop: Shop, tmp_path: Path) -> None:
     shop.delete("deployments", "web")
     eventually(lambda: not shop.list("pods"), "its pod is gone")
     shop.cordon(shop.name, is_on=False)
-    shop.deploy()
+    shop.deploy(minReadySeconds=500)
+    shop.open()
     drain = KubectlDrain(shop, tmp_path)
     eventually(partial(drain.count, "to become ready"), "kubectl says what is waited for")
-    shop.open()
+    shop.patch(shop.path("deployments", "web"), {"spec": {"minReadySeconds": 0}})
     drain.wait()
     assert _lines(after) <= _lines(drain.text.replace(shop.namespace, "shop"))
 
@@ -144,7 +145,7 @@ def test_canceled_it_is_as_before(shop: Shop) -> None:
 
 
 def _waits_for_its_turn(eviction: Object) -> bool:
-    return "waits for its turn; pods before it: 1" in str(eviction.get("status"))
+    return "waiting for its turn; pods before it: 1" in str(eviction.get("status"))
 
 
 def test_canceled_at_the_last_moment(shop: Shop) -> None:
@@ -157,7 +158,7 @@ def test_canceled_at_the_last_moment(shop: Shop) -> None:
     shop.cluster.plane.stop_controller_manager()
     try:
         shop.open()
-        shop.wait_for_message(eviction, "the pod is about to go")
+        shop.wait_for_message(eviction, "the pod is about to be deleted")
         shop.withdraw(f"drain-{pod}")
         shop.wait_for_reason("evictions", eviction, "CanceledDueToNoRequesters")
         eventually(lambda: shop.marked() == {replacement}, "the replacement is to go instead")
@@ -219,7 +220,7 @@ def test_a_rollout_is_waited_for(shop: Shop) -> None:
     eventually(lambda: len(shop.pods()) == 2, "a new pod that finds no place")
     old = next(pod for pod in shop.pods() if pod["spec"].get("nodeName"))
     evictions = shop.ask()
-    words = "waits for the rollout of its Deployment: 1 of 2 pods are new"
+    words = "waiting for the rollout of its Deployment: 1 of 2 pods are new"
     shop.wait_for_message(evictions[0], words)
     assert shop.replicas() == 1
     shop.open()
@@ -259,5 +260,19 @@ def test_pods_of_others_are_left_alone(shop: Shop, kind: str) -> None:
 def test_a_pod_of_nobody_is_left_alone(shop: Shop) -> None:
     shop.create_pod("db-0", NAME, node=shop.name)
     (eviction,) = shop.ask()
-    assert "the pod belongs to nobody" in shop.wait_for_message(eviction, "Gave up: ")
+    assert "the pod belongs to no workload" in shop.wait_for_message(eviction, "Gave up: ")
     shop.wait_until_drained([eviction])
+
+
+def test_taking_replicas_from_server_side_apply_is_reported(shop: Shop) -> None:
+    shop.deploy()
+    path = shop.path("deployments", "web") + "?fieldManager=helm"
+    applied = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}}
+    shop.call("PATCH", path, applied | {"spec": {"replicas": 1}}, content_type=APPLY)
+    shop.open()
+    shop.wait_until_drained(shop.ask())
+    shop.wait_until_settled(1)
+    eventually(lambda: "ReplicasOwnershipTaken" in shop.events("Deployment"), "a warning")
+    changed = applied | {"spec": {"replicas": 2}}
+    assert shop.cluster.api("PATCH", path, changed, content_type=APPLY).code == 409
+    assert shop.cluster.api("PATCH", f"{path}&force=true", changed, content_type=APPLY).ok

@@ -7,7 +7,7 @@ from typing import Final
 
 import pytest
 
-from controller.surge.plan import (
+from controller.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
     Deployment,
@@ -15,18 +15,19 @@ from controller.surge.plan import (
     Plan,
     Pod,
     Reason,
+    RequestedPod,
     Save,
     Scale,
     SetCost,
     SetMinimum,
     Surge,
     Trouble,
-    Turn,
-    plan,
 )
+from controller.surge.plan import plan
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 PATIENCE: Final = timedelta(minutes=10)
+UNREADY: Final = Trouble(reason=Reason.NOT_READY, message="it is not ready")
 
 
 @dataclass
@@ -44,6 +45,7 @@ class World:
     rollout: str = ""
     obstacle: Trouble | None = None
     trouble: Trouble | None = None
+    spreads: tuple = ()
     least_available: int = 0
     """How many pods were available, at the least, when the ReplicaSet deleted one."""
 
@@ -65,7 +67,7 @@ class World:
             self.made += 1
             name = f"web-{self.made}"
             created = START + timedelta(seconds=self.made)
-            self.pods[name] = Pod(name, name, created, is_available=False)
+            self.pods[name] = Pod(name, name, created, is_available=False, trouble=UNREADY)
         while len(self.pods) > self.replicas:
             first = min(self.pods.values(), key=lambda p: (p.is_available, int(p.cost or 0)))
             del self.pods[first.uid]
@@ -73,7 +75,9 @@ class World:
             self.least_available = min(self.least_available, self.available)
 
     def make_ready(self) -> None:
-        self.pods = {name: pod._replace(is_available=True) for name, pod in self.pods.items()}
+        self.pods = {
+            name: pod._replace(is_available=True, trouble=None) for name, pod in self.pods.items()
+        }
 
     def look(self) -> Plan:
         deployment = Deployment(
@@ -84,8 +88,9 @@ class World:
             obstacle=self.obstacle,
             trouble=self.trouble,
             autoscaler=self.autoscaler,
+            spreads=self.spreads,
         )
-        turns = [Turn(name, since) for name, since in self.turns.items()]
+        turns = [RequestedPod(name, since) for name, since in self.turns.items()]
         return plan(self.surge, deployment, turns, self.now, PATIENCE)
 
     def step(self) -> Plan:
@@ -116,10 +121,10 @@ class World:
 def test_one_replica_is_never_missing() -> None:
     world = World(replicas=1)
     world.ask("web-1")
-    assert world.settle().progress["web-1"] == "waits for a new pod"
+    assert world.settle().progress["web-1"] == "waiting for a new pod"
     assert world.replicas == 2
     world.fill()
-    assert world.settle().progress["web-1"] == "waits for web-2 to become ready"
+    assert world.settle().progress["web-1"] == "waiting for web-2 to become ready"
     world.make_ready()
     world.settle()
     assert (world.replicas, world.pods["web-1"].cost) == (1, FIRST_TO_GO)
@@ -134,7 +139,7 @@ def test_as_many_at_once_as_the_strategy_allows() -> None:
     world.ask("web-1", "web-2", "web-3")
     told = world.settle().progress
     assert world.replicas == 7
-    assert told["web-3"] == "waits for its turn; pods before it: 2"
+    assert told["web-3"] == "waiting for its turn; pods before it: 2"
     while world.turns:
         world.fill()
         world.make_ready()
@@ -207,7 +212,7 @@ def test_an_autoscaler_at_its_maximum_leaves_no_room() -> None:
     assert world.replicas == 3
 
 
-WAITS = "waits for the rollout of its Deployment: 0 of 1 pods are new"
+WAITS = "waiting for the rollout of its Deployment: 0 of 1 pods are new"
 
 
 def test_a_rollout_is_waited_for() -> None:

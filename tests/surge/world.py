@@ -23,7 +23,7 @@ from cluster.resources import (
 )
 from controller.eviction.routing import Item
 from controller.surge.deployments import COST
-from controller.surge.plan import Trouble
+from controller.surge.model import Trouble
 from controller.surge.reconciler import SurgeReconciler, Surges
 
 NAMESPACE: Final = "shop"

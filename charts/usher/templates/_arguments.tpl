@@ -95,6 +95,7 @@
   "surge-pods" .pods
   "surge-timeout" .timeout
   "surge-autoscalers" .autoscalers
+  "surge-release-replicas" (or .releaseReplicas nil)
 ) }}
 {{- end }}
 {{- end }}

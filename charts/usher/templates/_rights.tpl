@@ -148,6 +148,11 @@
 - apiGroups: [""]
   resources: [pods/status]
   verbs: [patch]
+{{- if $surge.releaseReplicas }}
+- apiGroups: [apps]
+  resources: [deployments]
+  verbs: [patch]
+{{- end }}
 {{- if $surge.autoscalers }}
 - apiGroups: [autoscaling]
   resources: [horizontalpodautoscalers]

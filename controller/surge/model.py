@@ -1,0 +1,239 @@
+"""The surge planner's inputs, outputs and stored state.
+
+:class:`Surge` and its parts are stored as JSON in a ConfigMap, so their field names and enum values
+are a storage format.
+"""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from enum import StrEnum
+from typing import Final, NamedTuple, TypeAlias
+
+from msgspec.structs import replace
+
+from rules.api import ApiType, Time
+
+FIRST_TO_GO: Final = "-2147483648"
+"""The lowest deletion cost that a pod can have."""
+
+
+class Phase(StrEnum):
+    """The progress of one pod's replacement."""
+
+    ADDING = "Adding"
+    """The Deployment has an extra replica for this pod."""
+    LEAVING = "Leaving"
+    """The extra replica is removed, and the ReplicaSet is about to delete the pod."""
+    GIVEN_UP = "GivenUp"
+    """The replacement failed. It is not retried during this turn."""
+    SURPLUS = "Surplus"
+    """This pod is an unneeded replacement, which the ReplicaSet is about to delete."""
+
+
+class Reason(StrEnum):
+    """Why a pod was not replaced, as a metric label."""
+
+    UNSUPPORTED = "Unsupported"
+    """The pod has no Deployment, or the Deployment is paused or allows no extra pod."""
+    ROLLOUT = "Rollout"
+    """The Deployment is stuck in a rollout."""
+    AUTOSCALER = "Autoscaler"
+    """The HorizontalPodAutoscaler is at ``maxReplicas``."""
+    NOT_CREATED = "NotCreated"
+    """The API server rejects new pods, usually because of a quota."""
+    UNSCHEDULABLE = "Unschedulable"
+    """The replacement fits no node, or its node would violate a topology spread constraint."""
+    NOT_READY = "NotReady"
+
+
+class Trouble(ApiType):
+    """Why a replacement cannot start or is not ready."""
+
+    reason: Reason
+    message: str
+
+
+class Replacement(ApiType):
+    """The stored state of a pod that is being replaced or is surplus."""
+
+    pod: str
+    """The pod's UID."""
+    name: str
+    since: Time
+    phase: Phase = Phase.ADDING
+    cost: str | None = None
+    """The pod's original deletion cost, if it had one."""
+    trouble: Trouble | None = None
+    """The cause of the GivenUp phase."""
+
+
+class Number(ApiType):
+    """A replica count that Usher changes temporarily.
+
+    Each change is stored before it is made. A live value other than ``previous`` or ``wanted`` was
+    therefore set by another client, and becomes the value to restore.
+    """
+
+    users: int
+    """The value to restore."""
+    previous: int
+    """The value before Usher's last change."""
+    wanted: int
+    """The target of Usher's last change, which may not be applied yet."""
+
+    @classmethod
+    def of(cls, found: int) -> "Number":
+        """Start tracking a count that Usher has not changed."""
+        return cls(users=found, previous=found, wanted=found)
+
+    def seen(self, found: int) -> "Number":
+        """Adopt the live value ``found`` if another client set it."""
+        return self if found in (self.previous, self.wanted) else self.of(found)
+
+    def changed(self, found: int, wanted: int) -> "Number":
+        """Record an upcoming change from ``found`` to ``wanted``."""
+        if wanted == self.wanted:
+            return self
+        return replace(self, previous=found, wanted=wanted)
+
+
+class Baseline(ApiType):
+    """Identifies the pods that existed before a surge, without listing them all."""
+
+    created: Time
+    """The latest creation timestamp among them."""
+    pods: tuple[str, ...]
+    """The UIDs of those created in that second."""
+
+    @classmethod
+    def of(cls, pods: Sequence["Pod"]) -> "Baseline | None":
+        if not pods:
+            return None
+        latest = max(pod.created for pod in pods)
+        return cls(latest, tuple(pod.uid for pod in pods if pod.created == latest))
+
+
+class Surge(ApiType):
+    """The stored state of one Deployment while its pods are replaced."""
+
+    replicas: Number
+    replacements: tuple[Replacement, ...] = ()
+    minimum: Number | None = None
+    """``minReplicas`` of the autoscaler, if there is one."""
+    baseline: Baseline | None = None
+    """Absent from surges that earlier releases stored."""
+
+    def is_new(self, pod: "Pod") -> bool:
+        """Whether the pod may have been created during this surge."""
+        baseline = self.baseline
+        return not baseline or (pod.created >= baseline.created and pod.uid not in baseline.pods)
+
+    def having(self, *phases: Phase) -> list[Replacement]:
+        """The replacements in one of these phases."""
+        return [each for each in self.replacements if each.phase in phases]
+
+
+class Autoscaler(NamedTuple):
+    """A HorizontalPodAutoscaler of the Deployment."""
+
+    minimum: int
+    maximum: int
+
+
+class Pod(NamedTuple):
+    """A pod of the Deployment that is neither terminating nor finished."""
+
+    uid: str
+    name: str
+    created: datetime
+    is_available: bool
+    """Whether the pod has been ready for ``minReadySeconds``."""
+    cost: str | None = None
+    trouble: Trouble | None = None
+    """Why the pod is not ready, or None if it is."""
+
+    @property
+    def is_ready(self) -> bool:
+        return self.trouble is None
+
+    @property
+    def scheduling_error(self) -> str:
+        """The scheduler's message if the pod is unschedulable, or ""."""
+        trouble = self.trouble
+        return trouble.message if trouble and trouble.reason is Reason.UNSCHEDULABLE else ""
+
+
+class Spread(NamedTuple):
+    """A ``DoNotSchedule`` topology spread constraint and the placement of the pods it counts."""
+
+    key: str
+    max_skew: int
+    domains: Mapping[str, str]
+    """By pod UID, the value of the label ``key`` on the pod's node."""
+    has_unscheduled_pods: bool = False
+    """Whether some of the Deployment's pods have no node yet."""
+
+
+class Deployment(NamedTuple):
+    """The planner's view of a Deployment."""
+
+    replicas: int
+    max_surge: int | str
+    """The strategy's ``maxSurge``: a number of pods or a percentage."""
+    pods: Sequence[Pod]
+    rollout: str = ""
+    """The progress of the current rollout as a message, or "" without one."""
+    obstacle: Trouble | None = None
+    """Why no replacement can start."""
+    trouble: Trouble | None = None
+    """Why the ReplicaSet cannot create pods."""
+    autoscaler: Autoscaler | None = None
+    spreads: Sequence[Spread] = ()
+
+
+class RequestedPod(NamedTuple):
+    """A pod whose active responder is surge."""
+
+    pod: str
+    """The pod's UID."""
+    since: datetime
+
+
+class Save(NamedTuple):
+    """Store the surge, or delete the stored one if it is None."""
+
+    surge: Surge | None
+
+
+class Scale(NamedTuple):
+    """Change the number of replicas."""
+
+    replicas: int
+
+
+class SetMinimum(NamedTuple):
+    """Change the autoscaler's ``minReplicas``."""
+
+    replicas: int
+
+
+class SetCost(NamedTuple):
+    """Set a pod's deletion cost. None removes the annotation."""
+
+    pod: str
+    name: str
+    cost: str | None
+
+
+Write: TypeAlias = Save | Scale | SetMinimum | SetCost
+
+
+class Plan(NamedTuple):
+    """The next write, and the status to report for each requested pod."""
+
+    write: Write | None
+    """None: nothing to do until something changes, or time passes."""
+    progress: Mapping[str, str] = {}
+    """Progress messages by pod UID."""
+    given_up: Mapping[str, Trouble] = {}
+    """The pods to hand over to the next responder, by UID, with the cause."""

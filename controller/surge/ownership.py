@@ -1,0 +1,30 @@
+"""Reads and edits the ``managedFields`` of the objects that a surge scales. Pure.
+
+Changing a field makes Usher its only field manager, even after the old value is restored. The next
+server-side apply that changes the field then conflicts, unless Usher removes its own entry.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+_MANAGER: Final = "usher-controller"
+"""The API server names the manager of an update after the client's user agent."""
+
+
+def replicas_applier(deployment: Mapping[str, Any]) -> str | None:
+    """Return a field manager that sets ``spec.replicas`` with server-side apply, if any."""
+    for entry in deployment["metadata"].get("managedFields", ()):
+        spec = entry.get("fieldsV1", {}).get("f:spec", {})
+        if entry.get("operation") == "Apply" and "f:replicas" in spec:
+            return str(entry["manager"])
+    return None
+
+
+def released_metadata(document: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Return the metadata fields that remove Usher as a field manager, or None if it is not one."""
+    metadata = document["metadata"]
+    entries = metadata.get("managedFields", [])
+    kept = [entry for entry in entries if entry.get("manager") != _MANAGER]
+    if kept == entries:
+        return None
+    return {"resourceVersion": metadata["resourceVersion"], "managedFields": kept}

@@ -1,0 +1,214 @@
+"""Surge with the real scheduler. The timeout is longer than any wait, so no test ends by it."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from controller.surge.registration import NAME, PRIORITY
+from rules.api import RESPONDERS_ANNOTATION
+from tests.controlplane import Mode, binary_path
+from tests.e2e.api import APPLY
+from tests.e2e.waiting import eventually
+from tests.gate.scene import controlled, gated
+from tests.gate.tools import KubectlDrain
+from tests.surge.bed import VALUES, Shop
+
+pytestmark = pytest.mark.e2e
+
+ZONE = "topology.kubernetes.io/zone"
+SELECTOR = {"matchLabels": {"app": "web"}}
+ANTI_AFFINITY = {
+    "podAntiAffinity": {
+        "requiredDuringSchedulingIgnoredDuringExecution": [
+            {"topologyKey": ZONE, "labelSelector": SELECTOR}
+        ]
+    }
+}
+SPREAD = {
+    "maxSkew": 1,
+    "topologyKey": ZONE,
+    "whenUnsatisfiable": "DoNotSchedule",
+    "labelSelector": SELECTOR,
+}
+NEVER_AVAILABLE = 500
+
+
+class Zones(Shop):
+    """Zone a has the node to drain and a closed spare. Zone b has one node."""
+
+    def __init__(self, cluster):
+        super().__init__(cluster)
+        self.far = f"far-{self.namespace}"
+        cluster.plane.add_node(self.far)
+        self.zones = {self.name: "a", self.other: "a", self.far: "b"}
+        for node, zone in self.zones.items():
+            labels = {ZONE: zone, "scenario": self.namespace}
+            self.patch(f"/api/v1/nodes/{node}", {"metadata": {"labels": labels}})
+            self._wait_for_capacity(node)
+
+    def _wait_for_capacity(self, node):
+        path = f"/api/v1/nodes/{node}"
+        eventually(lambda: self.call("GET", path).body["status"].get("capacity"), "it has capacity")
+
+    def template(self, **spec):
+        responders = json.dumps([{"name": NAME, "priority": PRIORITY}])
+        metadata = {"labels": {"app": "web"}, "annotations": {RESPONDERS_ANNOTATION: responders}}
+        spec |= {"containers": [{"name": "c", "image": "c"}]}
+        return {"metadata": metadata, "spec": spec | {"nodeSelector": {"scenario": self.namespace}}}
+
+    def deploy_one_on_first_node(self, replicas):
+        """Put the other pods in zone b, and leave only the spare node open."""
+        self.cordon(self.far)
+        self.deploy(template=self.template())
+        self.cordon(self.name)
+        self.cordon(self.far, is_on=False)
+        self.scale(replicas)
+        self.wait_until_settled(replicas)
+        self.cordon(self.far)
+        self.open()
+
+    def on(self, node):
+        return {p["metadata"]["name"] for p in self.pods() if p["spec"].get("nodeName") == node}
+
+    def placement(self):
+        return sorted(self.zones[pod["spec"]["nodeName"]] for pod in self.pods())
+
+    def set_min_ready(self, seconds):
+        self.patch(self.path("deployments", "web"), {"spec": {"minReadySeconds": seconds}})
+
+    def set_unready(self, pod):
+        status = {"conditions": [{"type": "Ready", "status": "False"}]}
+        self.patch(self.path("pods", pod, "status"), {"status": status})
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    values = VALUES | {"surge": {"enabled": True, "releaseReplicas": True}}
+    flags = ("--surge", "--surge-timeout=15m", "--surge-release-replicas")
+    with (
+        gated(Mode.CRD_1_30, values, workloads=True) as (cluster, _),
+        controlled(cluster, tmp_path_factory.mktemp("controller"), *flags),
+    ):
+        # The gate's probe pod would be scheduled onto a node that is drained.
+        cluster.plane.kubectl("delete", "pods", "--all", "-A", "--force", check=True)
+        cluster.plane.start_scheduler()
+        yield cluster
+
+
+@pytest.fixture
+def shop(cluster):
+    return Zones(cluster)
+
+
+def test_draining_the_replacements_node_too(shop):
+    shop.deploy_one_on_first_node(5)
+    shop.protect(least=5)
+    shop.set_min_ready(NEVER_AVAILABLE)
+    bystanders, version = shop.on(shop.far), shop.version()
+    evictions = shop.ask()
+    (replacement,) = eventually(lambda: shop.on(shop.other), "the replacement is starting")
+    shop.cordon(shop.other)
+    shop.cordon(shop.far, is_on=False)
+    shop.request(shop.get("pods", replacement), "second-drain")
+    eventually(lambda: len(shop.on(shop.far)) == 5, "the replacement has a replacement")
+    shop.set_min_ready(0)
+    shop.wait_until_drained([*evictions, f"pod-1-{replacement}"])
+    shop.wait_until_settled(5)
+    assert bystanders < shop.on(shop.far)
+    assert shop.course(version).least_ready == 5
+    assert "NoReplacement" not in shop.events("Pod")
+
+
+@pytest.mark.parametrize("fails", ["before", "during"])
+def test_unready_sibling_survives(shop, fails):
+    shop.deploy_one_on_first_node(4)
+    shop.set_min_ready(NEVER_AVAILABLE)
+    bystanders = shop.on(shop.far)
+    sibling = min(bystanders)
+    if fails == "before":
+        shop.set_unready(sibling)
+    (eviction,) = shop.ask()
+    if fails == "during":
+        eventually(lambda: shop.ready() == 5, "the replacement is ready")
+        shop.cordon(shop.other)  # The fake kubelet would make the next pod ready in no time.
+        shop.set_unready(sibling)
+    shop.wait_for_message(eviction, f"pod {sibling} is not ready")
+    shop.wait_until_drained([eviction])
+    eventually(lambda: shop.nothing_is_left() and len(shop.pods()) == 4, "the surge is undone")
+    assert (shop.replicas(), shop.on(shop.far)) == (4, bystanders)
+
+
+@pytest.mark.parametrize(
+    ("max_surge", "message"), [(0, "has maxSurge 0"), (1, "didn't match pod anti-affinity rules")]
+)
+def test_required_anti_affinity_hands_over(shop, tmp_path, max_surge, message):
+    strategy = {"rollingUpdate": {"maxSurge": max_surge, "maxUnavailable": 1}}
+    shop.deploy(replicas=2, strategy=strategy, template=shop.template(affinity=ANTI_AFFINITY))
+    (pod,), bystanders = shop.on(shop.name), shop.on(shop.far)
+    shop.open()
+    KubectlDrain(shop, tmp_path).wait()
+    assert message in shop.wait_for_message(f"pod-1-{pod}", "Gave up: ")
+    shop.wait_until_settled(2)
+    assert (shop.placement(), shop.on(shop.far)) == (["a", "b"], bystanders)
+
+
+@pytest.mark.parametrize("taints", ["Ignore", "Honor"])
+def test_hard_topology_spread_holds_after_the_drain(shop, taints):
+    term = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["b"]}]}
+    prefer_b = [{"weight": 100, "preference": term}]
+    template = shop.template(
+        topologySpreadConstraints=[SPREAD | {"nodeTaintsPolicy": taints}],
+        affinity={"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": prefer_b}},
+    )
+    shop.deploy(replicas=2, template=template)
+    bystanders, version = shop.on(shop.far), shop.version()
+    shop.open()
+    # The node lifecycle controller, which does not run here, adds this taint to a cordoned node.
+    taint = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
+    shop.patch(f"/api/v1/nodes/{shop.name}", {"spec": {"taints": [taint]}})
+    (eviction,) = shop.ask()
+    shop.wait_until_drained([eviction])
+    shop.wait_until_settled(2)
+    assert (shop.placement(), shop.on(shop.far)) == (["a", "b"], bystanders)
+    if taints == "Honor":
+        assert shop.course(version).least_ready == 2
+    else:
+        shop.wait_for_message(eviction, "violate the topology spread constraint")
+
+
+def test_helm_and_server_side_apply_can_change_the_counts_after_a_surge(shop, tmp_path):
+    def helm_upgrade(replicas):
+        spec = {"replicas": replicas, "selector": SELECTOR, "template": shop.template()}
+        deployment = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}}
+        (chart / "templates/web.yaml").write_text(json.dumps(deployment | {"spec": spec}))
+        command = ["upgrade", "--install", "--server-side=true", "-n", shop.namespace, "web", chart]
+        env = {"HOME": str(tmp_path), "KUBECONFIG": str(shop.cluster.plane.kubeconfig())}
+        subprocess.run([binary_path("helm"), *command], env=os.environ | env, check=True)
+
+    def apply_autoscaler(minimum):
+        target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+        autoscaler = {
+            "apiVersion": "autoscaling/v2",
+            "kind": "HorizontalPodAutoscaler",
+            "metadata": {"name": "web"},
+            "spec": {"scaleTargetRef": target, "minReplicas": minimum, "maxReplicas": 5},
+        }
+        path = shop.path("horizontalpodautoscalers", "web") + "?fieldManager=gitops"
+        return shop.call("PATCH", path, autoscaler, content_type=APPLY).body
+
+    chart = tmp_path / "web"
+    (chart / "templates").mkdir(parents=True)
+    (chart / "Chart.yaml").write_text("{apiVersion: v2, name: web, version: 1.0.0}")
+    shop.cordon(shop.far)
+    helm_upgrade(1)
+    apply_autoscaler(1)
+    shop.wait_until_settled(1)
+    shop.open()
+    shop.wait_until_drained(shop.ask())
+    shop.wait_until_settled(1)
+    eventually(lambda: "ReplacementReady" in shop.events("Deployment"), "the pod was replaced")
+    helm_upgrade(3)
+    assert shop.replicas() == 3
+    assert apply_autoscaler(3)["spec"]["minReplicas"] == 3
