@@ -1,6 +1,6 @@
 """``make run``: a webhook on localhost with a throwaway certificate, and a few reviews for it.
 
-The reviews stand in ``reviews.yaml``; the verdicts are the answers that came back over TLS.
+The reviews are in ``reviews.yaml``. The decisions shown are the responses of the webhook.
 """
 
 import argparse
@@ -18,44 +18,43 @@ from typing import Any, Final
 
 import yaml
 from rich.console import Console
+from rich.padding import Padding
+from rich.text import Text
 
 from rules.times import format_time, parse_time
 
 REVIEWS: Final = Path(__file__).parent / "reviews.yaml"
+LOG: Final = Path(__file__).parents[1] / "build" / "webhook.log"
 WRITTEN_AT: Final = parse_time("2026-07-01T12:00:00Z")
 _TIME: Final = re.compile(r"2026-07-01T\d\d:\d\d:\d\dZ")
 
 
-class _Plain(yaml.SafeLoader):
-    """Safe YAML whose times stay texts, as they are in JSON."""
-
-    yaml_implicit_resolvers = {
-        key: [(tag, pattern) for tag, pattern in resolvers if not tag.endswith(":timestamp")]
-        for key, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
-    }
-
-
 def main() -> None:
-    """Serve, ask, show; then serve on with ``--keep``."""
+    """Start the webhook and show its decisions. With ``--keep``, serve until Ctrl-C."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--keep", action="store_true", help="keep serving until Ctrl-C")
-    parser.add_argument("--port", type=int, default=9443, help="where to serve (default: 9443)")
+    parser.add_argument("--port", type=int, default=9443, help="HTTPS port (default: 9443)")
     arguments = parser.parse_args()
     command = [
-        "usher", "serve", "--self-signed", "--offline",
+        sys.executable, "-m", "cli.main", "serve", "--self-signed", "--offline",
         "--bind", "127.0.0.1", "--health-bind", "127.0.0.1",
         "--port", str(arguments.port), "--drain-seconds", "0",
     ]  # fmt: skip
-    # Being terminated ends the webhook as well, which would keep its port otherwise.
+    # SIGTERM must stop the webhook too, or it would keep its port.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    server = subprocess.Popen(  # noqa: S603 - our own command
-        [Path(sys.executable).parent / command[0], *command[1:]], stdout=subprocess.PIPE, text=True
-    )
+    LOG.parent.mkdir(exist_ok=True)
+    with LOG.open("w") as log:
+        server = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)  # noqa: S603
     try:
         certificate = _announced_certificate(server)
-        show_verdicts(f"https://localhost:{arguments.port}/validate", certificate)
+        url = f"https://localhost:{arguments.port}/validate"
+        show_verdicts(url, certificate)
+        console = Console(highlight=False, markup=False, soft_wrap=True)
+        console.print(f"\nReviews:    {REVIEWS}\nServer log: {LOG}")
         if arguments.keep:
-            Console().print("\nServing until Ctrl-C. Metrics: http://127.0.0.1:8080/metrics")
+            console.print(f"Webhook:    {url}\nIts CA:     {certificate}")
+            console.print("Metrics:    http://127.0.0.1:8080/metrics")
+            console.print("\nServing until Ctrl-C. To watch a real drain, run 'make playground'.")
             server.wait()
     except KeyboardInterrupt:
         pass
@@ -65,42 +64,42 @@ def main() -> None:
 
 
 def _announced_certificate(server: "subprocess.Popen[str]") -> Path:
-    """The CA that the server prints, once it serves; everything it says is passed on."""
-    certificate = None
+    """Wait until the server prints its curl example, and return the CA file named there."""
     for line in server.stdout or ():
-        sys.stdout.write(line)
-        found = re.search(r"(/\S+\.(?:crt|pem))", line)
-        certificate = Path(found.group(1)) if found and certificate is None else certificate
-        if "curl" in line and certificate is not None:
-            return certificate
-    sys.exit("the webhook did not start; see the lines above")
+        if found := re.search(r"--cacert (\S+)", line):
+            return Path(found[1])
+    sys.exit(f"The webhook did not start:\n{LOG.read_text()}")
 
 
 def show_verdicts(url: str, certificate: Path) -> None:
-    """Send every sample review to ``url`` and print what came back."""
+    """Send every sample review to ``url`` and print the response."""
     trust = ssl.create_default_context(cafile=str(certificate))
-    console = Console()
-    for title, review in reviews(datetime.now(UTC)):  # noqa: TID251 - a client of the real world
+    console = Console(highlight=False)
+    families = {each["title"]: each["family"] for each in yaml.safe_load(REVIEWS.read_text())}
+    family = None
+    for title, review in reviews(datetime.now(UTC)):  # noqa: TID251 - a real client
         request = urllib.request.Request(  # noqa: S310 - https, to our own server
             url, json.dumps(review).encode(), {"Content-Type": "application/json"}
         )
         with urllib.request.urlopen(request, context=trust) as answer:  # noqa: S310
             response = json.load(answer)["response"]
-        verdict = "[green]admitted[/]" if response["allowed"] else "[red]denied[/]  "
-        console.print(f"\n{verdict} {title}")
+        if families[title] != family:
+            family = families[title]
+            console.print(f"\n{family}", style="bold")
+        verdict = "[green]allowed[/]" if response["allowed"] else "[red]denied[/] "
+        console.print(f"  {verdict}  {title}")
         for cause in response.get("status", {}).get("details", {}).get("causes", ()):
-            console.print(f"         {cause['field']}: {cause['message']}", markup=False)
-        for warning in response.get("warnings", ()):
-            console.print(f"         warning: {warning}", markup=False)
+            text = Text(f"{cause['field']}: {cause['message']}", style="dim")
+            console.print(Padding.indent(text, 11))
 
 
 def reviews(now: datetime) -> Iterator[tuple[str, dict[str, Any]]]:
-    """The sample reviews as an API server would send them at ``now``."""
+    """Yield the sample reviews as an API server would send them at ``now``."""
     delta = now - WRITTEN_AT
     text = _TIME.sub(
         lambda found: format_time(parse_time(found.group()) + delta), REVIEWS.read_text()
     )
-    for number, sample in enumerate(yaml.load(text, Loader=_Plain)):  # noqa: S506 - safe below
+    for number, sample in enumerate(yaml.safe_load(text)):
         group, _, version = sample["object"]["apiVersion"].rpartition("/")
         resource = f"{sample['kind'].lower()}s"
         yield (

@@ -1,0 +1,54 @@
+"""``make playground``, from its start to Ctrl-C, including the commands that it suggests."""
+
+import re
+import signal
+import subprocess
+import sys
+from itertools import takewhile
+from pathlib import Path
+
+import pytest
+
+from tests.controlplane.process import ending_with_parent
+from tests.patience import PATIENCE
+
+pytestmark = [pytest.mark.e2e, pytest.mark.core]
+
+
+def test_playground_drains_a_node_and_cleans_up() -> None:
+    with subprocess.Popen(
+        [sys.executable, "-m", "tools.playground"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        preexec_fn=ending_with_parent(),  # noqa: PLW1509 - one system call, no lock
+    ) as playground:
+        try:
+            output = "".join(takewhile(lambda line: "Ctrl-C" not in line, playground.stdout))
+            print(output)
+            assert re.search(r'Pod "invalid" is invalid.*500', output)
+            assert re.search(r"(?s)will retry.*db.acme.io/failover.*node/node-1 drained", output)
+            suggested = output.partition("in another terminal:")[2]
+            tried = subprocess.run(
+                ["bash", "-ec", suggested],
+                capture_output=True,
+                text=True,
+                timeout=2 * PATIENCE,
+                check=False,
+            )
+            print(tried.stdout)
+            assert tried.returncode == 0, tried.stderr
+            assert "db.acme.io/failover" in tried.stdout
+            children = {pid for pid, parent in _parents().items() if parent == playground.pid}
+        finally:
+            playground.send_signal(signal.SIGINT)
+            playground.wait(PATIENCE)
+    assert playground.returncode == 0
+    assert children
+    assert not children & _parents().keys()
+    assert not Path(re.search(r"KUBECONFIG=(\S+)", output)[1]).parent.exists()
+
+
+def _parents() -> dict[int, int]:
+    table = subprocess.check_output(["ps", "-A", "-o", "pid=", "-o", "ppid="], text=True)
+    return dict(map(int, line.split()) for line in table.splitlines())
