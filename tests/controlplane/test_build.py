@@ -61,17 +61,17 @@ def test_programs_have_places_of_their_own(calls: Path) -> None:
 def test_files_of_a_tool_lie_beside_it(
     calls: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    tool = BINARIES["kwok"].tool
+    tool = BINARIES["karpenter"].tool
     assert tool is not None
     for file in tool.files:
         path = tmp_path / "module" / file
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(file)
     monkeypatch.setenv("GO_TEST_MODULE", str(tmp_path / "module"))
-    program = binary_path("kwok")
+    program = binary_path("karpenter")
     found = {path.read_text() for path in program.parent.glob("*.yaml")}
     assert found == set(tool.files)
-    assert calls.read_text().splitlines()[0].endswith(f"/kwok {tool.package}")
+    assert calls.read_text().splitlines()[0].endswith(f"/karpenter {tool.package}")
 
 
 def test_two_runs_at_once_build_once(calls: Path) -> None:

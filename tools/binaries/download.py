@@ -16,7 +16,7 @@ from tools.binaries.packages import CHANNEL, PINNED_PLATFORM, Package
 
 _TIMEOUT_SECONDS = 900
 _REPORT_BYTES = 10_000_000
-_unavailable: set[Package] = set()
+_unavailable: dict[Package, Exception] = {}
 """Failed downloads are not retried, or every test would wait for the same timeout."""
 
 
@@ -29,11 +29,11 @@ def downloaded(package: Package) -> Path:
                 # In a thread, because the caller may already be running an event loop.
                 with ThreadPoolExecutor(1) as pool:
                     pool.submit(asyncio.run, _install(package, target)).result()
-            except (OSError, LookupError, GatewayError) as error:
-                say(f"cannot download {package.name}: {error}")
-                _unavailable.add(package)
+            except (OSError, RuntimeError, LookupError, GatewayError) as error:
+                _unavailable[package] = error
     if not target.exists():
-        raise NoToolchainError("the prebuilt binaries cannot be downloaded from conda-forge")
+        cause = str(_unavailable[package]).partition("\n")[0]
+        raise NoToolchainError(f"cannot download {package.name} {package.version}: {cause}")
     return target
 
 
@@ -61,7 +61,8 @@ async def _locate(package: Package) -> tuple[str, str]:
         file = f"{package.name}-{package.version}-{package.build}"
         return f"{Channel(CHANNEL).base_url}{platform}/{file}", package.sha256
     spec = f"{package.name} =={package.version}"
-    for records in await Gateway().query([CHANNEL], [platform], [spec], recursive=False):
+    gateway = Gateway(cache_dir=cache_folder() / "index")
+    for records in await gateway.query([CHANNEL], [platform], [spec], recursive=False):
         for record in records:
             return record.url, record.sha256.hex()
     raise LookupError(f"version {package.version} has no build for {platform}")

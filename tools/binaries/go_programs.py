@@ -9,14 +9,7 @@ TESTS = _TOOLS.parent / "tests"
 """The ``tests`` folder, root of the main Go module."""
 
 _STRIP = ("-s", "-w")
-_STAGES = (
-    "node/fast/node-initialize",
-    "node/heartbeat/node-heartbeat",
-    "pod/fast/pod-ready",
-    "pod/fast/pod-complete",
-    "pod/fast/pod-delete",
-)
-"""What kwok makes of nodes and pods: they are up at once, and pods go when they are deleted."""
+_DRAIN_TOOLS = _TOOLS / "binaries/drain-tools"
 
 
 def _version_flags(version: str) -> tuple[str, ...]:
@@ -54,7 +47,7 @@ class Binary:
     toolchain: str | None = None
     """Release of Go to fetch and build with, where an installed one would be too old."""
     is_for_tests: bool = True
-    """Whether tests need it; what only benchmarks need is built when they ask for it."""
+    """Whether ``make test-all`` needs it. The others are built on demand."""
 
     @property
     def package(self) -> str:
@@ -75,7 +68,7 @@ _ALL = (
     Binary(
         name="etcd",
         title="etcd 3.7.3",
-        module=TESTS / "controlplane/etcd",
+        module=_TOOLS / "binaries/etcd",
         sources=(".",),
         first_build_seconds=30,
         asset="etcd",
@@ -98,16 +91,45 @@ _ALL = (
         linker_flags=(*_STRIP, *_version_flags("1.37.2")),
     ),
     Binary(
-        name="kwok",
-        title="kwok 0.8.0",
-        module=TESTS / "controlplane/kwok",
+        name="descheduler",
+        title="descheduler 0.36.0",
+        module=_DRAIN_TOOLS,
         sources=(),
-        first_build_seconds=120,
+        first_build_seconds=30,
         tool=Tool(
-            package="sigs.k8s.io/kwok/cmd/kwok",
-            module="sigs.k8s.io/kwok",
-            files=tuple(f"kustomize/stage/{stage}.yaml" for stage in _STAGES),
+            package="sigs.k8s.io/descheduler/cmd/descheduler", module="sigs.k8s.io/descheduler"
         ),
+    ),
+    Binary(
+        name="vpa-updater",
+        title="VPA updater 1.8.1",
+        module=_DRAIN_TOOLS,
+        sources=(),
+        first_build_seconds=30,
+        tool=Tool(
+            package="k8s.io/autoscaler/vertical-pod-autoscaler/pkg/updater",
+            module="k8s.io/autoscaler/vertical-pod-autoscaler",
+            files=("deploy/vpa-v1-crd-gen.yaml",),
+        ),
+        is_for_tests=False,
+    ),
+    Binary(
+        name="karpenter",
+        title="Karpenter 1.14.1 with its fake cloud provider",
+        module=_DRAIN_TOOLS,
+        sources=(),
+        first_build_seconds=90,
+        tool=Tool(
+            package="sigs.k8s.io/karpenter/kwok",
+            module="sigs.k8s.io/karpenter",
+            files=(
+                "kwok/apis/crds/karpenter.kwok.sh_kwoknodeclasses.yaml",
+                "pkg/apis/crds/karpenter.sh_nodeclaims.yaml",
+                "pkg/apis/crds/karpenter.sh_nodeoverlays.yaml",
+                "pkg/apis/crds/karpenter.sh_nodepools.yaml",
+            ),
+        ),
+        is_for_tests=False,
     ),
     Binary(
         name="oracle",

@@ -1,0 +1,88 @@
+"""The real descheduler, restarted for each cycle as its chart does by default."""
+
+import json
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+
+from tests.controlplane import Mode, binary_path
+from tests.e2e.cluster import Cluster
+from tests.e2e.waiting import eventually
+from tests.gate.replicas import WITH_RESPONDER, Replicas
+from tests.gate.scene import controlled, gated
+from tests.patience import PATIENCE
+
+pytestmark = pytest.mark.e2e
+
+_IN_BACKGROUND = {"descheduler.alpha.kubernetes.io/request-evict-only": "true"}
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    with (
+        gated(Mode.CRD, workloads=True) as (cluster, _),
+        controlled(cluster, tmp_path_factory.mktemp("controller")),
+    ):
+        cluster.plane.start_scheduler()
+        cluster.plane.add_node("node-a")
+        cluster.plane.add_node("node-b")
+        yield cluster
+
+
+def run_cycle(replicas: Replicas, *flags: str) -> str:
+    """Run one cycle that wants to evict every replica but is limited to one. Returns its log."""
+    arguments = {"states": ["Running"], "namespaces": {"include": [replicas.namespace]}}
+    policy = {
+        "apiVersion": "descheduler/v1alpha2",
+        "kind": "DeschedulerPolicy",
+        "maxNoOfPodsToEvictTotal": 1,
+        "profiles": [
+            {
+                "name": "test",
+                "pluginConfig": [{"name": "PodLifeTime", "args": arguments}],
+                "plugins": {"deschedule": {"enabled": ["PodLifeTime"]}},
+            }
+        ],
+    }
+    plane = replicas.cluster.plane
+    file = plane.folder / "descheduler.json"
+    file.write_text(json.dumps(policy))
+    command = [
+        *(binary_path("descheduler"), f"--kubeconfig={plane.kubeconfig()}"),
+        *("--secure-port=0", f"--policy-config-file={file}", "--v=3", *flags),
+    ]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stderr
+
+
+def test_limit_of_one_holds_with_and_without_responders(cluster: Cluster) -> None:
+    control, guarded = Replicas(cluster, 6, {}), Replicas(cluster, 6, WITH_RESPONDER)
+    finished: set[str] = set()
+    for _ in range(2):
+        # Cycles before and during a turn evict nothing, and start only one responder.
+        run_cycle(guarded)
+        eventually(guarded.responding, "a responder is Active")
+        run_cycle(guarded)
+        assert guarded.evicted() == finished
+        pod = guarded.finish_only_turn()
+
+        assert "totalEvicted=1" in run_cycle(control)
+        assert (guarded.evicted(), guarded.responding()) == (finished, {})
+        assert "totalEvicted=1" in run_cycle(guarded)
+        finished.add(pod)
+        control.wait_until_ready()
+        guarded.wait_until_ready()
+        assert guarded.evicted() == finished
+        assert len(control.evicted()) == len(finished)
+
+
+def test_background_eviction_needs_no_second_call(cluster: Cluster) -> None:
+    guarded = Replicas(cluster, 6, WITH_RESPONDER | _IN_BACKGROUND)
+    run_cycle(guarded, "--feature-gates=EvictionsInBackground=true")
+    assert guarded.evicted() == set()
+    pod = guarded.finish_only_turn()
+    assert eventually(guarded.evicted, "Usher's evictor evicts the pod") == {pod}
+    # The descheduler counted the held call against its limit, so it tried no other pod.
+    assert guarded.evictions_called(429).keys() == {pod}
