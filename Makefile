@@ -1,17 +1,20 @@
-# One command a habit; README, CI and CONTRIBUTING call these targets.
+# `make help` lists the targets.
 SHELL := /bin/bash
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
+INSTALL := pip install --quiet --disable-pip-version-check
 LOCK := uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 	--no-strip-extras --no-emit-index-url --no-header
 CODE := rules cluster webhook controller certs cli sdk tests examples tools
 
-# Tests start hundreds of programs: what is compiled once is kept, whatever a container wants.
+# Tests start hundreds of Python processes, which need the bytecode cache.
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
+.NOTPARALLEL:
+.PHONY: playground test-all test-core test-extended test-autoscalers binaries
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-controller bench-nodes bench-cli controlplane rule docs chart kustomize \
 	site image image-python krew sbom release lock clean
@@ -19,23 +22,36 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## Show this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-setup: $(READY) ## Make the virtual environment from the hash-locked requirements
+setup: $(READY) ## Create the virtual environment from the hash-locked requirements
 
-$(READY): requirements/dev.txt pyproject.toml sdk/pyproject.toml
+$(BIN)/pip:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
-		{ echo "Python 3.11 or newer is needed; call make PYTHON=python3.13 (or the like)"; exit 1; }
+		{ echo "Python 3.11 or newer is needed; try make PYTHON=python3.13"; exit 1; }
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements/dev.txt
-	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . -e sdk
+
+$(READY): requirements/dev.txt pyproject.toml sdk/pyproject.toml | $(BIN)/pip
+	$(BIN)/$(INSTALL) --require-hashes -r requirements/dev.txt
+	$(BIN)/$(INSTALL) --no-deps --no-build-isolation -e . -e sdk
 	@touch $@
 
-run: setup ## Start the webhook on localhost, send it sample reviews, keep serving
-	$(BIN)/python -m examples.demo --keep
+# `make run` and `make playground` skip the development packages, which take a minute to install.
+$(VENV)/.runtime $(VENV)/.playground: $(VENV)/.%: requirements/%.txt | $(BIN)/pip
+	@echo "Installing $< into $(VENV) ..."
+	@$(BIN)/$(INSTALL) --no-compile --require-hashes -r $<
+	@touch $@
 
-demo: setup ## The same, and stop
-	$(BIN)/python -m examples.demo
+run: $(VENV)/.runtime ## Start the webhook on localhost, send it sample reviews, keep serving
+	@$(BIN)/python -m examples.demo --keep
 
-test: setup check image-python site e2e fuzz ## Everything that CI runs
+demo: $(VENV)/.runtime ## The same, then stop
+	@$(BIN)/python -m examples.demo
+
+playground: $(VENV)/.runtime $(VENV)/.playground ## Watch a real drain on a local control plane
+	@$(BIN)/python -m tools.playground
+
+test: check test-core ## Lint, types, unit tests and core end-to-end tests; needs no Go
+
+test-all: test test-extended ## Everything that CI runs; needs Go
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
@@ -52,22 +68,41 @@ types: setup
 layers: setup
 	$(BIN)/lint-imports
 
-# Measuring coverage makes a test take twice to five times as long: the rules' own tests, run once
-# more, have to reach every line; but not the one that judges every rule thousands of times.
+# Coverage slows tests down two to five times, so it is measured only where it is enforced.
+# test_reads.py evaluates every rule thousands of times and runs without it.
 fast-tests: setup
-	$(BIN)/pytest -n auto -m "not e2e and not slow"
+	$(BIN)/pytest -n auto -m "not e2e and not slow" --ignore tests/rules
+	$(BIN)/pytest -m "not slow" tests/rules/test_reads.py
 	$(BIN)/pytest -n auto -m "not slow" tests/rules --ignore tests/rules/test_reads.py \
 		--cov=rules --cov-report=
 	$(BIN)/coverage report --include='rules/*' --fail-under=100 --skip-covered
 
-# More than cores, as these tests wait for much of their time; but not many more, see docs/tests.md.
-# Go's programs get one processor each: on two, an API server that nobody asks takes twice as much.
+# These tests mostly wait, so there are more processes than cores. On two cores, eight were slower
+# than five. GOMAXPROCS=1 halves the CPU time of an idle API server.
 E2E_PROCESSES ?= 5
-e2e: setup ## Tests on real API servers, built on first use (E2E_PROCESSES=2 takes less memory)
-	$(BIN)/python -m tests.controlplane build
-	GOMAXPROCS=1 $(BIN)/pytest -n $(E2E_PROCESSES) --dist loadfile --no-loadscope-reorder -m "e2e or slow"
+E2E = GOMAXPROCS=1 $(BIN)/pytest -n $(E2E_PROCESSES) --dist loadfile --no-loadscope-reorder
+CORE := core and not needs_go
+# Naming the files saves each process from importing all the other tests.
+CORE_FILES = $(shell grep -rl --include='test_*.py' pytest.mark.core tests sdk/tests)
 
-fix: setup ## Format, and mend what can be mended automatically
+test-core: setup ## The core end-to-end tests, on a prebuilt Kubernetes 1.30
+	$(E2E) -m "$(CORE)" $(CORE_FILES)
+
+test-extended: setup image-python site fuzz binaries ## What test-all adds to test
+	$(E2E) -m "(e2e or slow) and not ($(CORE))" --durations=20
+
+e2e: binaries ## All end-to-end and slow tests (E2E_PROCESSES=2 uses less memory)
+	$(E2E) -m "e2e or slow"
+
+test-autoscalers: binaries ## The real Karpenter and VPA updater; Linux only, not part of CI
+	$(BIN)/python -m tests.controlplane build vpa-updater karpenter
+	unshare --map-root-user --net sh -c \
+		'ip link set lo up && $(BIN)/pytest tests/gate/optional_autoscalers.py'
+
+binaries: setup
+	$(BIN)/python -m tests.controlplane build
+
+fix: setup ## Format, and apply automatic lint fixes
 	$(BIN)/ruff format $(CODE)
 	$(BIN)/ruff check --fix $(CODE)
 
@@ -79,19 +114,19 @@ chaos: setup ## 500 evictions while controller and API server are killed and res
 	$(BIN)/pytest tests/controller/test_e2e_chaos.py
 
 SCHEDULES ?= 10000
-soak: setup ## Live through 10,000 random schedules of failures, takeovers and clock jumps (SCHEDULES=…)
+soak: setup ## Simulate 10,000 random schedules of failures, takeovers and clock jumps (SCHEDULES=…)
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
 
-bench: bench-webhook bench-gate bench-controller bench-nodes bench-cli ## All figures; prints tables
+bench: bench-webhook bench-gate bench-controller bench-nodes bench-cli ## Run all benchmarks
 
-bench-webhook: setup ## The webhook beside one in Go (needs wrk); writes build/bench.json
+bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
 	$(BIN)/python -m tools.bench
 
 bench-gate: setup ## What the gate costs while ten nodes are drained; writes build/bench-gate.json
 	$(BIN)/python -m tools.bench.gate
 
 SIZES ?= 250 1000 4000
-bench-controller: setup ## The controller beside the reference (SIZES=…); writes build/bench-controller.json
+bench-controller: setup ## The controller compared with upstream (SIZES=…); writes build/bench-controller.json
 	$(BIN)/python -m tools.bench.controller $(SIZES)
 
 NODES ?= 5000
@@ -99,13 +134,13 @@ PODS ?= 150000
 bench-nodes: setup ## The planning of node health for large clusters (NODES=…, PODS=…)
 	$(BIN)/python -m tools.bench.nodes --nodes $(NODES) --pods $(PODS)
 
-bench-cli: setup ## How long the command line takes, beside what it should
+bench-cli: setup ## The run time of CLI commands
 	$(BIN)/python -m tools.bench.cli
 
-controlplane: setup ## Run a real API server for yourself (MODE=native|crd|crd-1.30)
+controlplane: setup ## Run a real API server (MODE=native|crd|crd-1.30)
 	$(BIN)/python -m tests.controlplane up --mode $(or $(MODE),native)
 
-rule: setup ## Start a rule: make rule NAME=my-rule
+rule: setup ## Scaffold a rule: make rule NAME=my-rule
 	$(BIN)/python -m tools.generate.rule $(NAME)
 
 docs: setup ## Generate the documents that come from code
@@ -113,7 +148,7 @@ docs: setup ## Generate the documents that come from code
 	$(BIN)/python -m tools.generate.metrics > docs/metrics.md
 	$(BIN)/python -m tools.generate.pictures
 
-chart: setup ## Generate what the chart has from elsewhere: definitions, README, descriptions
+chart: setup ## Generate the chart's CRDs, README and schema descriptions
 	$(BIN)/python -m tools.generate.chart
 
 kustomize: setup ## Generate charts/kustomize and docs/rbac.md from the chart
@@ -129,7 +164,7 @@ image: ## Build the image (ENGINE=podman IMAGE=registry/usher:tag); needs a cont
 	$(ENGINE) build --tag $(IMAGE) --build-arg REVISION="$$(git rev-parse HEAD)" \
 		--build-arg SOURCE_DATE_EPOCH="$$(git log -1 --format=%ct)" .
 
-# The minor version is that of the Dockerfile. pyenv's python3.13 wants to be told which one it is.
+# The minor version is that of the Dockerfile. pyenv's shim needs PYENV_VERSION to find it.
 IMAGE_MINOR := $(shell sed -n 's|^ARG BUILD_IMAGE=.*/python:\(3\.[0-9]*\).*|\1|p' Dockerfile)
 IMAGE_PYTHON ?= python$(IMAGE_MINOR)
 IMAGE_VENV := build/python$(IMAGE_MINOR)
@@ -140,8 +175,7 @@ image-python: ## Test TLS and the rest of the client on the image's Python, if i
 	set -e; \
 	[ $(IMAGE_VENV)/.ready -nt requirements/dev.txt ] || { \
 		$(IMAGE_PYTHON) -m venv --clear $(IMAGE_VENV); \
-		$(IMAGE_VENV)/bin/pip install --quiet --disable-pip-version-check --require-hashes \
-			-r requirements/dev.txt; \
+		$(IMAGE_VENV)/bin/$(INSTALL) --no-compile --require-hashes -r requirements/dev.txt; \
 		touch $(IMAGE_VENV)/.ready; }; \
 	$(IMAGE_VENV)/bin/python -m pytest -m "not e2e" tests/cluster
 
@@ -149,7 +183,7 @@ URL ?= https://example.com/releases
 krew: setup ## Build kubectl's plugin for krew, to be found at URL=…; writes build/krew
 	$(BIN)/python -m tools.krew.build $(URL)
 
-sbom: setup ## Write build/sbom.cdx.json: what is in the image beside its base (CycloneDX)
+sbom: setup ## Write build/sbom.cdx.json: the image's Python packages (CycloneDX)
 	@mkdir -p build
 	$(BIN)/cyclonedx-py requirements --pyproject pyproject.toml --output-reproducible \
 		-o build/sbom.cdx.json requirements/runtime.txt
@@ -163,6 +197,7 @@ lock: setup ## Pin the dependencies again, with hashes
 	$(BIN)/$(LOCK) pyproject.toml -o requirements/runtime.txt
 	$(BIN)/$(LOCK) pyproject.toml --extra dev -o requirements/dev.txt
 	$(BIN)/$(LOCK) --group build -o requirements/build.txt
+	$(BIN)/$(LOCK) --group playground -c requirements/dev.txt -o requirements/playground.txt
 
 clean: ## Remove everything that these targets made in this folder
 	rm -rf $(VENV) build site .mypy_cache .pytest_cache .ruff_cache .hypothesis .coverage*

@@ -4,6 +4,7 @@ import os
 import re
 import secrets
 import signal
+from enum import StrEnum
 from pathlib import Path
 from typing import Any, Final
 
@@ -53,9 +54,10 @@ _MODE: Final = re.compile(r"[\[-](native|crd-1\.30|crd)(?=[\]-])")
 """In a test's id: the API server that it is for."""
 
 
-def pytest_configure() -> None:
+def pytest_configure(config: pytest.Config) -> None:
     """Choose one seed for all random cases; the processes that share it inherit it."""
     os.environ.setdefault(_SEED, str(secrets.randbits(32)))
+    config.pluginmanager.import_plugin("tests.controlplane.availability")
     # No test may reach a cluster that somebody happens to work with.
     os.environ["KUBECONFIG"] = os.devnull
     # Whoever is started in the background ignores Ctrl-C, and so would all that tests start.
@@ -65,6 +67,13 @@ def pytest_configure() -> None:
 def pytest_report_header() -> str:
     """Say how to have the same random cases again."""
     return f"random cases: {_SEED}={os.environ[_SEED]}"
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Keep the 1.37 cases of core tests out of ``make test``."""
+    values = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    if any(isinstance(value, StrEnum) and value in ("native", "crd") for value in values):
+        item.add_marker(pytest.mark.needs_go)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

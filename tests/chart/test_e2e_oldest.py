@@ -10,7 +10,7 @@ from tests.chart.scene import ROLES, Scene
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
 
 @pytest.fixture(scope="module")

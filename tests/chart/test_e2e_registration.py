@@ -32,7 +32,7 @@ from tests.e2e.objects import FIRST, pod
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Webhook
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
 _AWAY: Final = 'failed calling webhook "validate.usher.dev"'
 _READABLE: Final = {RESPONDERS_ANNOTATION: json.dumps([{"name": FIRST, "priority": 10_000}])}

@@ -1,25 +1,42 @@
-"""What a test does when the programs that it needs can't be had. A pytest plugin.
+"""A pytest plugin that skips tests whose binaries are unavailable, and reports what really ran.
 
 PYTEST_DONT_REWRITE: it asserts nothing, and fixtures import it before pytest registers it.
 """
 
 import os
+from collections.abc import Generator
 from typing import NoReturn
 
 import pytest
 
-_reasons: set[str] = set()
+from tools.binaries.cache import NoToolchainError
+
+_PREFIX = "unavailable: "
 
 
 def skip_or_fail(reason: str) -> NoReturn:
-    """Skip the test; under CI fail it, where a silent skip would hide a broken set-up."""
+    """Skip the test. In CI fail it, because a skip would hide a broken set-up."""
     if os.environ.get("CI", "").lower() == "true":
         pytest.fail(reason, pytrace=False)
-    _reasons.add(reason)
-    pytest.skip(reason)
+    pytest.skip(_PREFIX + reason)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call() -> Generator[None, None, None]:
+    try:
+        return (yield)
+    except NoToolchainError as error:
+        skip_or_fail(str(error))
+
+
+pytest_runtest_setup = pytest_runtest_call
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Say once why tests were skipped; by itself pytest only counts them."""
-    for reason in sorted(_reasons):
+    """Print each cause once. The reports are used because they also come from xdist workers."""
+    stats = terminalreporter.stats
+    reasons = {each.longrepr[2].partition(_PREFIX)[2] for each in stats.get("skipped", ())}
+    for reason in sorted(reasons - {""}):
         terminalreporter.write_line(f"end-to-end tests were skipped: {reason}", yellow=True)
+    if passed := sum("core" in each.keywords for each in stats.get("passed", ())):
+        terminalreporter.write_line(f"{passed} core tests passed on a real Kubernetes API server")

@@ -83,6 +83,7 @@ def apiserver_arguments(options: ApiserverOptions) -> list[str]:
     if options.audit_log and options.audit_policy:
         arguments += [
             f"--audit-log-path={options.audit_log}",
+            "--audit-log-maxsize=10000",  # MB; a rotation would hide events from tests
             f"--audit-policy-file={options.audit_policy}",
         ]
     return [*arguments, *options.extra_arguments]

@@ -65,6 +65,7 @@ class ControlPlane:
         self._port = port
         self._audit = audit
         self._audit_bodies = audit_bodies
+        self._audit_read: tuple[int, tuple[dict[str, Any], ...]] = (0, ())
         self._workloads = workloads
         self._real_pods = real_pods
         self._extra_arguments = tuple(extra_arguments)
@@ -114,6 +115,7 @@ class ControlPlane:
         for process in self._processes():
             process.stop(patience=0)  # nothing to save: the data goes with them
         self._others.clear()
+        self._audit_read = (0, ())
         self._apiserver = self._etcd = self._client = None
         if self._folder is not None:
             shutil.rmtree(self._folder, ignore_errors=True)
@@ -316,9 +318,14 @@ class ControlPlane:
         path = self._audit_log
         if not path.exists():
             return []
-        # The last line may still be in the writing.
-        complete, _, _ = path.read_text().rpartition("\n")
-        return [json.loads(line) for line in complete.splitlines()]
+        # Tests poll this, and the log grows to many megabytes: parse only the new, complete lines.
+        offset, events = self._audit_read
+        with path.open("rb") as log:
+            log.seek(offset)
+            lines = [line for line in log.read().splitlines(keepends=True) if line.endswith(b"\n")]
+        events = (*events, *map(json.loads, lines))
+        self._audit_read = (offset + sum(map(len, lines)), events)
+        return list(events)
 
     def apiserver_log(self, lines: int = 100) -> str:
         """Return the last lines of kube-apiserver's log."""

@@ -35,6 +35,7 @@ def skip_impossible(cluster: Cluster, case: Case) -> None:
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
+@pytest.mark.core
 def test_case(case: Case, cluster: Cluster, namespace: str) -> None:
     skip_impossible(cluster, case)
     answer = cases.write(cluster, namespace, case)
@@ -42,6 +43,7 @@ def test_case(case: Case, cluster: Cluster, namespace: str) -> None:
 
 
 @pytest.mark.parametrize("case", first_refusals(), ids=lambda case: case.rule)
+@pytest.mark.core
 def test_kubectl_prints_every_cause(case: Case, cluster: Cluster, namespace: str) -> None:
     skip_impossible(cluster, case)
     new, stored = cases.documents(case)

@@ -24,7 +24,7 @@ from tests.e2e.objects import (
 from tests.e2e.times import ago
 from tests.e2e.usher import Registration
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
 FIRST_INDEX, SECOND_INDEX, EVICTOR_INDEX = 0, 1, 2
 _MANAGER: Final = "system:kube-controller-manager"

@@ -16,7 +16,7 @@ from tests.e2e.objects import FIRST, SECOND, eviction, pod, request
 from tests.e2e.usher import Usher, running_usher
 from tests.e2e.waiting import eventually
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
 WEBHOOK_USER: Final = "viewer"
 ASK: Final[list[Object]] = [
