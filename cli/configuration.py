@@ -1,96 +1,131 @@
-"""The configuration file: every long flag of every command can stand there."""
+"""Read the configuration file, whose keys are the long flags of all commands.
 
-import importlib
+One file may serve several commands, and they can define a flag differently. So a value that the
+running command rejects is a warning if another command accepts it, and an error otherwise.
+"""
+
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, Final
 
 import click
+from click.core import ParameterSource
 
 from cli.exits import InputError
+from cli.main import usher
 from cli.suggestions import nearest
+
+if TYPE_CHECKING:
+    from cluster.files.documents import Document
+
+_LOCATIONS: Final = "usher.locations"
+"""Key in ``Context.meta`` of each applied key's parameter name and ``file:line``."""
+_NEVER_IGNORED: Final = ("dry-run",)
+"""Keys whose default is unsafe as a fallback."""
+_MAX_ERRORS: Final = 100
 
 
 def read_configuration(ctx: click.Context, _: click.Parameter, path: Path | None) -> None:
-    """Make the values in the file ``path`` the defaults of ``ctx``. Raises InputError."""
+    """Make the file's values the defaults of ``ctx``. Raises InputError with all its errors."""
     if path is None:
         return
-    import yaml  # noqa: PLC0415 - flags alone need none
+    # Commands without a configuration file skip importing the parser.
+    from cluster.files.content import FileError, read_file  # noqa: PLC0415
+    from cluster.files.documents import read_document  # noqa: PLC0415
 
     try:
-        # Every scalar stays text, so that 'off' and 'on' mean here what they mean in a flag.
-        text = path.read_bytes()
-        content = yaml.load(text, yaml.BaseLoader) or {}  # noqa: S506 - makes text only
-    except OSError as error:
-        raise InputError(f"--config {path}: {error.strerror}") from None
-    except (yaml.YAMLError, UnicodeDecodeError) as error:
-        raise InputError(f"--config {path}: must be YAML: {error}") from None
-    if not isinstance(content, dict):
-        raise InputError(f"--config {path}: must be a map of flags to values")
-    root = yaml.compose(text, yaml.BaseLoader)
-    keys = [key.value for key, _ in root.value] if isinstance(root, yaml.MappingNode) else []
-    if repeated := next((key for key in keys if keys.count(key) > 1), None):
-        raise InputError(f"--config {path}: '{repeated}' stands there twice; keep one of them")
-    own = _flags(ctx.command)
-    settings = {}
-    for key, value in content.items():
-        if key in own and _fits(ctx, own[key], value):
-            settings[own[key].name] = _setting(path, key, own[key], value)
-            continue
-        commands = _all_flags()
-        others = [flags[key] for flags in commands if key in flags]
-        if not others:
-            known = {flag for flags in commands for flag in flags}
-            raise InputError(f"--config {path}: unknown key '{key}'{nearest(key, known)}")
-        if not any(_fits(ctx, option, value) for option in others):
-            # Nobody takes this value: say so in the words of the nearest option.
-            option = own.get(key, others[0])
-            settings[option.name] = _setting(path, key, option, value)
-    ctx.default_map = {**(ctx.default_map or {}), **settings}
-
-
-def _fits(ctx: click.Context, option: click.Parameter, value: Any) -> bool:
-    """Whether ``option`` takes ``value``; one file serves commands with different choices."""
-    try:
-        option.type_cast_value(ctx, _setting(Path(), "", option, value))
-    except click.ClickException:
-        return False
-    return True
-
-
-def _setting(path: Path, key: str, option: click.Parameter, value: Any) -> Any:
-    """``value`` as click takes it from a default map: text, or a list where flags may repeat."""
-    if isinstance(option, click.Option) and option.multiple:
-        if isinstance(value, dict):
-            value = [f"{name}={choice}" for name, choice in value.items()]
-        value = value if isinstance(value, list) else [value]
-        if all(isinstance(item, str) for item in value):
-            return value
-    elif isinstance(value, str):
-        return value
-    raise InputError(f"--config {path}: '{key}' must have one value")
-
-
-def _all_flags() -> list[dict[str, click.Parameter]]:
-    """The long flags of each command. Imports all of them."""
-    from cli.main import usher  # noqa: PLC0415 - the commands import this module
-
-    names = usher.list_commands(click.Context(usher))
-    return [_flags(importlib.import_module(f"cli.commands.{name}").command) for name in names]
-
-
-def _flags(command: click.Command) -> dict[str, click.Parameter]:
-    """A command's long flags, and those of the commands below it, without dashes."""
-    below = command.commands.values() if isinstance(command, click.Group) else ()
-    flags = {flag: option for each in below for flag, option in _flags(each).items()}
-    return flags | {
-        flag.removeprefix("--"): parameter
-        for parameter in command.params
-        for flag in parameter.opts
-        if flag.startswith("--") and flag != "--config"
-    }
+        # Scalars stay text, so that 'off' and 'on' mean the same as in a flag.
+        _apply(ctx, str(path), read_document(str(path), read_file(path), as_text=True))
+    except FileError as error:
+        raise InputError(str(error)) from None
 
 
 def location_of(ctx: click.Context, key: str) -> str | None:
     """Return ``file:line`` if the value in force for ``key`` comes from the configuration file."""
-    place: str | None = ctx.meta.get("usher.locations", {}).get(key)
-    return place
+    name, location = ctx.meta.get(_LOCATIONS, {}).get(key, ("", None))
+    return location if ctx.get_parameter_source(name) is ParameterSource.DEFAULT_MAP else None
+
+
+def configurable_options(command: click.Command) -> Iterator[tuple[str, str, click.Option]]:
+    """Yield subcommand path, key and option for every configurable flag of ``command``.
+
+    Subcommands are imported as the iteration reaches them. A flag that cannot be set from the
+    environment cannot be set from the file either.
+    """
+    if isinstance(command, click.Group):
+        ctx = click.Context(command)
+        for name in command.list_commands(ctx):
+            if subcommand := command.get_command(ctx, name):
+                for path, key, found in configurable_options(subcommand):
+                    yield f"{name} {path}".strip(), key, found
+        return
+    for option in command.params:
+        if isinstance(option, click.Option) and option.allow_from_autoenv:
+            for flag in option.opts:
+                if flag.startswith("--") and flag != "--config":
+                    yield "", flag.removeprefix("--"), option
+
+
+def _apply(ctx: click.Context, file: str, document: "Document") -> None:
+    from cluster.files.models import file_error, problem_at  # noqa: PLC0415 - see above
+
+    content = document.value or {}
+    if not isinstance(content, dict):
+        raise file_error(file, [problem_at(document, (), "must be a map of flags to values")])
+    own = {key: option for _, key, option in configurable_options(ctx.command)}
+    errors, defaults, locations = list(document.problems), {}, {}
+    for key, value in content.items():
+        option = own.get(key)
+        if option and not _rejection(ctx, option, value):
+            defaults[option.name] = _as_arguments(option, value)
+            locations[key] = option.name, f"{file}:{problem_at(document, (key,), '').line}"
+            continue
+        try:
+            if warning := _check_unused(ctx, key, value, option):
+                located = file_error(file, [problem_at(document, (key,), warning)])
+                click.echo(f"Warning: {located}", err=True)
+        except ValueError as error:
+            errors.append(problem_at(document, (key,), str(error)))
+            if len(errors) > _MAX_ERRORS:
+                break
+    if errors:
+        raise file_error(file, errors)
+    ctx.default_map = {**(ctx.default_map or {}), **defaults}
+    ctx.meta[_LOCATIONS] = locations
+
+
+def _check_unused(ctx: click.Context, key: str, value: Any, own: click.Option | None) -> str | None:
+    """Check an entry that the running command cannot use. Return a warning, or raise ValueError."""
+    known = list(configurable_options(usher))
+    rejections = [_rejection(ctx, option, value) for _, each, option in known if each == key]
+    if own is None:
+        if not rejections:
+            raise ValueError(f"unknown key{nearest(key, {each for _, each, _ in known})}")
+        return f"{rejections[0]}; this command does not use the key" if all(rejections) else None
+    reason = _rejection(ctx, own, value)
+    if all(rejections) or key in _NEVER_IGNORED:
+        raise ValueError(reason)
+    default = own.get_help_extra(ctx).get("default", "unset")
+    return f"{reason}; this command ignores the value and defaults to {default}"
+
+
+def _rejection(ctx: click.Context, option: click.Option, value: Any) -> str | None:
+    """Return why the option's parser or its pydantic field rejects ``value``, if one does."""
+    try:
+        option.type_cast_value(ctx, _as_arguments(option, value))
+    except click.BadParameter as error:
+        return error.message.rstrip(".")
+    return None
+
+
+def _as_arguments(option: click.Option, value: Any) -> str | list[str]:
+    """Convert a YAML value to a flag's text, or to a list of them if the flag may repeat."""
+    if isinstance(value, str):
+        return [value] if option.multiple else value
+    if option.multiple:
+        if isinstance(value, list) and all(isinstance(item, str) for item in value):
+            return value
+        if isinstance(value, dict) and all(isinstance(item, str) for item in value.values()):
+            return [f"{name}={item}" for name, item in value.items()]
+        raise click.BadParameter("must be one value, or a list or map of single values")
+    raise click.BadParameter("must have one value")

@@ -1,1 +1,1 @@
-"""What the commands of ``usher certs`` share: options, where certificates are, failures."""
+"""Options and error handling shared by the ``usher certs`` commands."""

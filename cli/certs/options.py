@@ -1,115 +1,72 @@
-"""Options for names and lives, and the types of their values."""
+"""Options for the names and lifetimes of certificates."""
 
-from collections.abc import Callable
-from typing import Any, Final
-
-import click
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Annotated, Final
 
 from certs.handshake import Address
 from certs.issue import check_name
 from certs.renewal import DEFAULT_LIVES, Lives
 from cli.durations import Duration
 from cli.exits import InputError
-from cli.options import ENVIRONMENT_PREFIX, combined
+from cli.settings.model import Option, Options
+from cli.settings.values import KEY, Parsed
 from cluster.key import Key
-from rules.times import format_duration
+
+ADDRESS: Final = Parsed("host:port", Address.parse)
 
 
-class _Parsed(click.ParamType[Any]):
-    """A value that ``parse`` reads from text, or refuses with ValueError."""
-
-    def __init__(self, name: str, parse: Callable[[str], Any]) -> None:
-        self.name = name
-        self._parse = parse
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        """Parse text; defaults are parsed already."""
-        if not isinstance(value, str):
-            return value
-        try:
-            return self._parse(value)
-        except ValueError as error:
-            self.fail(f"'{value}' {error}", param, ctx)
-
-
-def _name(text: str) -> str:
+def _checked_name(text: str) -> str:
     check_name(text)
     return text
 
 
-_NAME: Final = _Parsed("name", _name)
-KEY: Final = _Parsed("namespace/name", Key.parse)
-_SPAN: Final = Duration()
-ADDRESS: Final = _Parsed("address", Address.parse)
+class NameOptions(Options):
+    names: Annotated[
+        tuple[str, ...],
+        Option(
+            "DNS name or IP address for the certificate. May be repeated.",
+            "--name",
+            type=Parsed("name", _checked_name),
+        ),
+    ] = ()
+    service: Annotated[Key | None, Option("Add all DNS names of this Service.", type=KEY)] = None
+    cluster_domain: Annotated[str, Option("The cluster's DNS domain.", metavar="DOMAIN")] = (
+        "cluster.local"
+    )
+
+    def subject_names(self, *, required: bool = True) -> tuple[str, ...]:
+        """Return the subject alternative names. Raises InputError if required and empty."""
+        names = list(self.names)
+        if self.service is not None:
+            host = f"{self.service.name}.{self.service.namespace}"
+            names += [self.service.name, host, f"{host}.svc", f"{host}.svc.{self.cluster_domain}"]
+        if required and not names:
+            raise InputError("--service NAMESPACE/NAME or --name is needed for the certificate")
+        return tuple(dict.fromkeys(names))
 
 
-name_options: Final = combined(
-    click.option(
-        "--name",
-        "names",
-        envvar=f"{ENVIRONMENT_PREFIX}_NAME",
-        type=_NAME,
-        multiple=True,
-        metavar="NAME",
-        help="A DNS name or IP address that the certificate is for. May be repeated.",
-    ),
-    click.option(
-        "--service",
-        type=KEY,
-        metavar="NAMESPACE/NAME",
-        help="The Service that the certificate is for, by all of its names.",
-    ),
-    click.option(
-        "--cluster-domain",
-        default="cluster.local",
-        metavar="DOMAIN",
-        help="The domain of Services' names.",
-    ),
-)
-"""See :func:`names_of`."""
+class LifetimeOptions(Options):
+    ca_life: Annotated[
+        timedelta, Option("Lifetime of a CA. It is renewed after two thirds.", type=Duration())
+    ] = DEFAULT_LIVES.authority
+    leaf_life: Annotated[
+        timedelta,
+        Option("Lifetime of a serving certificate. Renewed after two thirds.", type=Duration()),
+    ] = DEFAULT_LIVES.leaf
+    wait: Annotated[
+        timedelta,
+        Option(
+            "Time for API servers to load a new caBundle before its CA signs a certificate.",
+            type=Duration(),
+        ),
+    ] = DEFAULT_LIVES.wait
 
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        # The last third of a lifetime is reserved for the rotation and for repairs.
+        if not 3 * self.wait < self.leaf_life <= self.ca_life:
+            yield "--leaf-life must exceed three times --wait and must not exceed --ca-life"
 
-life_options: Final = combined(
-    click.option(
-        "--ca-life",
-        type=_SPAN,
-        default=format_duration(DEFAULT_LIVES.authority),
-        help="For how long a CA is valid; renewed at two thirds.",
-    ),
-    click.option(
-        "--leaf-life",
-        type=_SPAN,
-        default=format_duration(DEFAULT_LIVES.leaf),
-        help="For how long a serving certificate is valid; renewed at two thirds.",
-    ),
-    click.option(
-        "--wait",
-        type=_SPAN,
-        default=format_duration(DEFAULT_LIVES.wait),
-        help="From a CA's arrival in every caBundle to its first certificate: for API servers "
-        "to hear of it.",
-    ),
-)
-"""See :func:`lives_of`."""
-
-
-def names_of(flags: dict[str, Any], *, needed: bool = True) -> tuple[str, ...]:
-    """What the options of :func:`name_options` ask for."""
-    found, service = list(flags["names"]), flags["service"]
-    if service is not None:
-        local = f"{service.name}.{service.namespace}"
-        found += [service.name, local, f"{local}.svc", f"{local}.svc.{flags['cluster_domain']}"]
-    if needed and not found:
-        raise InputError(
-            "--service NAMESPACE/NAME or --name is needed: what the certificate is for"
-        )
-    return tuple(dict.fromkeys(found))
-
-
-def lives_of(flags: dict[str, Any]) -> Lives:
-    """What the options of :func:`life_options` ask for."""
-    lives = Lives(flags["ca_life"], flags["leaf_life"], flags["wait"])
-    # The last third of a life is for the rotation and for repairs.
-    if not 3 * lives.wait < lives.leaf <= lives.authority:
-        raise InputError("must be three times --wait < --leaf-life <= --ca-life")
-    return lives
+    def lives(self) -> Lives:
+        return Lives(self.ca_life, self.leaf_life, self.wait)

@@ -1,20 +1,20 @@
-"""Where a pair and its CA are, and who must trust them."""
+"""Locate the stored certificates and the webhook configurations that must trust them."""
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import Annotated, Final
 
 import click
 
 from certs.injection import Bundles, Target
 from certs.store import DirectoryStore, SecretStore, Store
-from cli.certs.options import KEY
-from cli.clients import cluster_options, kubeconfig_from
+from cli.clients import ClusterOptions
 from cli.exits import InputError
-from cli.options import ENVIRONMENT_PREFIX, combined
+from cli.settings.model import Option
+from cli.settings.values import KEY
 from cluster import clock
 from cluster.client import Cluster
 from cluster.key import Key
@@ -25,23 +25,23 @@ _USER_AGENT: Final = "usher-certs"
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where the pair is, and who must trust it."""
+    """The Secret or directory that stores the certificates, and the caBundles to maintain."""
 
     secret: Key | None
     directory: Path | None
     cluster: Callable[[], Cluster]
-    """Called only if there is anything in a cluster."""
+    """Creates the client. Called only for a Secret or a webhook configuration."""
     targets: tuple[Target, ...] = ()
 
     @asynccontextmanager
     async def opened(self) -> AsyncIterator["Opened"]:
-        """Connect to the cluster, if there is anything in it."""
+        """Open the store, connecting to the cluster only if needed."""
         if self.secret is None and not self.targets:
             yield Opened(_directory(self.directory), Bundles(None, ()), clock.now)
             return
         async with self.cluster() as cluster:
             secret = SecretStore(cluster, self.secret) if self.secret else None
-            # API servers are the ones that verify: certificates go by their clocks.
+            # API servers verify the certificates, so use their clock.
             yield Opened(
                 secret or _directory(self.directory),
                 Bundles(cluster, self.targets),
@@ -51,12 +51,12 @@ class Place:
 
 @dataclass(frozen=True, slots=True)
 class Opened:
-    """A place that can be read and written."""
+    """An open certificate store with its caBundles."""
 
     store: Store
     bundles: Bundles
     wall: Callable[[], datetime]
-    """Returns the time by which certificates are judged."""
+    """Returns the current time for validity checks."""
 
 
 def _directory(path: Path | None) -> DirectoryStore:
@@ -65,50 +65,40 @@ def _directory(path: Path | None) -> DirectoryStore:
     return DirectoryStore(path)
 
 
-place_options: Final = combined(
-    cluster_options,
-    click.option(
-        "--secret",
-        type=KEY,
-        metavar="NAMESPACE/NAME",
-        help="Secret with tls.crt, tls.key, ca.crt and ca.key.",
-    ),
-    click.option(
-        "--dir",
-        "directory",
-        envvar=f"{ENVIRONMENT_PREFIX}_DIR",
-        type=click.Path(file_okay=False, path_type=Path),
-        help="Directory with tls.crt, tls.key, ca.crt and ca.key.",
-    ),
-    click.option(
-        "--validating",
-        multiple=True,
-        metavar="NAME",
-        help="A ValidatingWebhookConfiguration whose caBundles are meant. May be repeated.",
-    ),
-    click.option(
-        "--mutating",
-        multiple=True,
-        metavar="NAME",
-        help="A MutatingWebhookConfiguration whose caBundles are meant. May be repeated.",
-    ),
-)
-"""See :func:`place_of`."""
+class StorageOptions(ClusterOptions):
+    secret: Annotated[
+        Key | None, Option("Secret with tls.crt, tls.key, ca.crt and ca.key.", type=KEY)
+    ] = None
+    directory: Annotated[
+        Path | None,
+        Option(
+            "Directory with tls.crt, tls.key, ca.crt and ca.key.",
+            "--dir",
+            type=click.Path(file_okay=False, path_type=Path),
+        ),
+    ] = None
+    validating: Annotated[
+        tuple[str, ...],
+        Option(
+            "ValidatingWebhookConfiguration that must trust the CA. May be repeated.",
+            metavar="NAME",
+        ),
+    ] = ()
+    mutating: Annotated[
+        tuple[str, ...],
+        Option(
+            "MutatingWebhookConfiguration that must trust the CA. May be repeated.", metavar="NAME"
+        ),
+    ] = ()
 
-
-def place_of(flags: dict[str, Any]) -> Place:
-    """What the options of :func:`place_options` ask for."""
-    targets = [
-        Target(resource, name)
-        for resource, option in (
-            (VALIDATING_CONFIGURATIONS, "validating"),
-            (MUTATING_CONFIGURATIONS, "mutating"),
+    def place(self) -> Place:
+        targets = (
+            *(Target(VALIDATING_CONFIGURATIONS, name) for name in self.validating),
+            *(Target(MUTATING_CONFIGURATIONS, name) for name in self.mutating),
         )
-        for name in flags[option]
-    ]
-    return Place(
-        flags["secret"],
-        flags["directory"],
-        lambda: Cluster(kubeconfig_from(flags), _USER_AGENT),
-        tuple(targets),
-    )
+        return Place(
+            self.secret,
+            self.directory,
+            lambda: Cluster(self.load_kubeconfig(), _USER_AGENT),
+            targets,
+        )

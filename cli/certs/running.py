@@ -1,4 +1,4 @@
-"""Runs a command's work; failures become errors with a way out."""
+"""Turn failures of the ``usher certs`` commands into errors that name a remedy."""
 
 import asyncio
 import errno
@@ -16,7 +16,7 @@ _PAGE: Final = "docs/certificates.md"
 
 
 def run(work: Coroutine[Any, Any, ResultT]) -> ResultT:
-    """Run ``work``; failures become errors with a way out."""
+    """Run ``work``, raising InputError or ClusterError on failure."""
     try:
         return asyncio.run(work)
     except ConfigurationError as error:

@@ -1,5 +1,6 @@
 """Flag > environment > configuration file > default, and typos in the file."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -63,19 +64,19 @@ def test_every_flag_can_stand_in_the_file(usher: Usher, config: str, severity: s
 @pytest.mark.parametrize(
     ("config", "message"),
     [
-        ("outptu: json\n", "unknown key 'outptu'; did you mean 'output'?"),
-        ("--output: json\n", "unknown key '--output'; did you mean 'output'?"),
-        ("config: other.yaml\n", "unknown key 'config'"),
-        ("1: json\n", "unknown key '1'"),
+        ("outptu: json\n", "config.yaml:1: outptu: unknown key; did you mean 'output'?"),
+        ("--output: json\n", "config.yaml:1: --output: unknown key; did you mean 'output'?"),
+        ("config: other.yaml\n", "config.yaml:1: config: unknown key"),
+        ("1: json\n", "config.yaml:1: 1: unknown key"),
         ("output: xml\n", "'xml' is not one of 'text', 'json'"),
-        ("mode: [crd]\n", "'mode' must have one value"),
-        ("mode: {a: b}\n", "'mode' must have one value"),
-        ("enforce: [{a: b}]\n", "'enforce' must have one value"),
+        ("mode: [crd]\n", "mode: must have one value"),
+        ("mode: {a: b}\n", "mode: must have one value"),
+        ("enforce: [{a: b}]\n", "enforce: must be one value"),
         ("response-budget: many\n", "'many' is not a valid integer"),
         ("enforce: {first-sinc: deny}\n", "did you mean 'first-sync'?"),
-        ("strict: true\nstrict: false\n", "'strict' stands there twice; keep one"),
+        ("strict: true\nstrict: false\n", "config.yaml:2: the key 'strict' appears twice"),
         ("- output\n", "must be a map of flags to values"),
-        ("a: [\n", "must be YAML"),
+        ("a: [\n", "must be valid YAML"),
     ],
 )
 def test_mistakes_in_the_file(usher: Usher, config: str, message: str) -> None:
@@ -107,3 +108,98 @@ def test_the_common_flags_are_those_of_the_interface() -> None:
     common_options(command)
     flags = {flag for option in command.__click_params__ for flag in option.opts}  # type: ignore[attr-defined]
     assert flags == {"--config", "--log-format", "--log-level"}
+
+
+def test_all_errors_are_reported_with_their_lines(usher):
+    config = _config("prot: 1\nport: 70000\n\nenforce: {first-sinc: deny}\nmax-body: 1Gi\n")
+    run = usher("serve", "--config", config)
+    assert run.exit_code == 2
+    assert re.findall(r"config.yaml:(\d): ([\w-]+):", run.stderr) == [
+        ("1", "prot"),
+        ("2", "port"),
+        ("4", "enforce"),
+        ("5", "max-body"),
+    ]
+
+
+def test_all_invalid_flags_are_reported(usher):
+    run = usher("controller", "--concurrency=0", "--gate-patience=1s", "--node-eviction-rate=nan")
+    assert run.exit_code == 2
+    assert re.findall(r"Invalid value for '--([\w-]+)'", run.stderr) == [
+        "concurrency",
+        "gate-patience",
+        "node-eviction-rate",
+    ]
+
+
+def test_all_conflicts_are_reported_with_the_lines_in_force(usher):
+    config = _config("retry-period: 1s\nrenew-deadline: 1m\nnode-health-dry-run: true\n")
+    run = usher("controller", "--config", config, "--retry-period=2s")
+    assert run.exit_code == 2
+    assert "(renew-deadline is set at config.yaml:2)" in run.stderr
+    assert "(node-health-dry-run is set at config.yaml:3)" in run.stderr
+
+
+@pytest.mark.parametrize(
+    ("command", "warning"),
+    [
+        (["controller", "--node-health-dry-run"], "1: concurrency: 100 is not .* defaults to 10"),
+        (["serve"], "2: timeout: '60s' must be from 0.1s to 30s; .* defaults to 10s"),
+    ],
+)
+def test_a_value_for_another_command_is_skipped_with_a_warning(usher, command, warning):
+    run = usher(*command, "--config", _config("concurrency: 100\ntimeout: 60s\n"))
+    assert re.match(f"Warning: config.yaml:{warning}\nError: --", run.stderr)
+
+
+def test_an_invalid_value_of_an_unused_key_is_a_warning(usher):
+    run = usher("version", "--config", _config("port: https\n"))
+    assert run.exit_code == 0
+    assert run.stderr.startswith("Warning: config.yaml:1: port: 'https' is not")
+
+
+def test_a_dry_run_is_never_skipped(usher):
+    run = usher("restore", "missing.jsonl", "--config", _config("dry-run: server\n"))
+    assert run.stderr.startswith("Error: config.yaml:1: dry-run: ")
+
+
+def test_workers_is_accepted_with_one_notice(usher):
+    config = _config("workers: 1\n")
+    assert _format(usher, "--config", config) == "text"
+    assert usher("serve", "--config", config).stderr.count("--workers is deprecated") == 1
+    assert "--workers" not in usher("serve", "--help").stdout
+
+
+@pytest.mark.parametrize("text", ["surge-pods:\n", "---\n", '{"audit-only": true, "port": 1}'])
+def test_empty_values_and_json_are_accepted(usher, text):
+    run = usher("version", "--config", _config(text))
+    assert (run.exit_code, run.stderr) == (0, "")
+
+
+@pytest.mark.parametrize("line", ['"a\\n::error::\\e[2J": 1', 'port: "\\n::error::\\e[2J"'])
+def test_keys_and_values_are_escaped(usher, line):
+    (message,) = usher("serve", "--config", _config(line)).stderr.splitlines()
+    assert "::error::\\x1b[2J" in message
+
+
+def test_the_gate_secret_is_not_echoed(usher):
+    for flags in (["--gate-secret=Hunter2"], ["--config", _config("gate-secret: Hunter2")]):
+        run = usher("serve", *flags)
+        assert "gate-secret" in run.stderr
+        assert "Hunter2" not in run.stderr
+
+
+ALIASES = "enforce:\n  a0: &a0 [x]\n" + "".join(
+    f"  a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 9)}]\n" for n in range(1, 12)
+)
+
+
+@pytest.mark.parametrize(
+    ("text", "limit"),
+    [(ALIASES, "alias"), ("[" * 2000 + "]" * 2000, "nest")],
+    ids=["alias", "deep"],
+)
+def test_limits_are_named(usher, text, limit):
+    run = usher("version", "--config", _config(text))
+    assert run.exit_code == 2
+    assert limit in run.stderr

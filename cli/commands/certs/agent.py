@@ -1,22 +1,26 @@
-"""``usher certs agent``: keeps certificates and caBundles as they should be."""
+"""``usher certs agent``: renew certificates and keep caBundles in sync."""
 
 import asyncio
 import signal
 from collections.abc import Coroutine, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
-import click
 import structlog
+from pydantic import Field
 
 from certs.agent import Agent, Settings
 from certs.handshake import Address
 from certs.store import DirectoryStore
-from cli import logs
-from cli.certs.options import ADDRESS, life_options, lives_of, name_options, names_of
-from cli.certs.place import place_of, place_options
+from cli.certs.options import (
+    ADDRESS,
+    LifetimeOptions,
+    NameOptions,
+)
+from cli.certs.place import StorageOptions
 from cli.certs.running import run
-from cli.options import CONTEXT_SETTINGS, common_options, health_options
+from cli.settings.model import Option, typed_command
+from cli.settings.values import HealthBind
 from cluster.health import serving
 
 _log = structlog.get_logger()
@@ -24,9 +28,28 @@ _log = structlog.get_logger()
 _EVERY_ADDRESS: Final = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
 
 
-@click.command(
-    name="agent",
-    context_settings=CONTEXT_SETTINGS,
+class AgentOptions(NameOptions, LifetimeOptions, StorageOptions):
+    served: Annotated[
+        Address | None,
+        Option(
+            "The webhook's address. An old CA is kept until the new certificate is served there.",
+            type=ADDRESS,
+        ),
+    ] = None
+    health_bind: HealthBind = _EVERY_ADDRESS
+    health_port: Annotated[
+        int | None,
+        Field(ge=0, le=65535),
+        Option(
+            "Plain HTTP port for /livez, /readyz and /metrics. 0 picks a free port.  "
+            "[default: not served]"
+        ),
+    ] = None
+
+
+@typed_command(
+    "agent",
+    AgentOptions,
     epilog="\b\nExamples:\n"
     "  usher certs agent --secret usher-system/usher-tls --service usher-system/usher \\\n"
     "    --validating usher --mutating usher --dir /certs --served localhost:9443\n"
@@ -34,63 +57,45 @@ _EVERY_ADDRESS: Final = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from
     "  usher certs agent --dir certs --name localhost --validating usher \\\n"
     "    --context kind-dev",
 )
-@place_options
-@name_options
-@life_options
-@click.option(
-    "--served",
-    type=ADDRESS,
-    metavar="HOST:PORT",
-    help="Where the pair is served: a handshake tells whether a new one has arrived, and no CA is "
-    "dropped before.",
-)
-@health_options(_EVERY_ADDRESS, None)
-@common_options
-def command(
-    *,
-    served: Address | None,
-    health_bind: tuple[str, ...],
-    health_port: int | None,
-    **flags: Any,
-) -> None:
-    """Keep certificates and caBundles as they should be.
+def command(options: AgentOptions) -> None:
+    """Renew certificates and keep caBundles in sync.
 
-    It runs until SIGTERM, one beside every webhook: they agree among themselves. With --secret, the
-    pair is kept there and written to --dir for 'usher serve'; without, --dir is all there is. With
-    --health-port it serves /livez, /readyz (the pair is there) and /metrics over plain HTTP.
+    Run one beside each webhook replica; it runs until SIGTERM. With --secret, the agents share that
+    Secret and copy the key pair to --dir for 'usher serve'. Without it, --dir is the only store.
+    /readyz succeeds once the key pair exists.
     """
-    place = place_of(flags)
-    settings = Settings(names_of(flags), lives_of(flags), served)
-    logs.configure_from(flags)
+    place = options.place()
+    settings = Settings(options.subject_names(), options.lives(), options.served)
+    options.configure_logs()
 
     async def work() -> None:
         async with place.opened() as at:
             output = DirectoryStore(place.directory) if place.secret and place.directory else None
             running = Agent(at.store, at.bundles, settings, at.wall, output=output)
-            await _until_signal(_run_visibly(running, health_bind, health_port))
+            await _until_signal(_run_with_health(running, options.health_bind, options.health_port))
 
     run(work())
 
 
-async def _run_visibly(agent: Agent, hosts: Sequence[str], port: int | None) -> None:
-    """Run ``agent``, and answer the kubelet and Prometheus if ``port`` is given."""
+async def _run_with_health(agent: Agent, hosts: Sequence[str], port: int | None) -> None:
+    """Run ``agent``, serving health checks and metrics if ``port`` is set."""
     if port is None:
         await agent.run()
         return
-    questions = serving(
+    health = serving(
         hosts,
         port,
         not_live=agent.not_live,
         not_ready=agent.not_ready,
         registry=agent.metrics.registry,
     )
-    async with questions as addresses:
+    async with health as addresses:
         _log.info("answering", health=addresses)
         await agent.run()
 
 
 async def _until_signal(work: Coroutine[Any, Any, None]) -> None:
-    """Run ``work`` until SIGTERM or SIGINT. Whatever it is doing then may be left half-done."""
+    """Run ``work`` until SIGTERM or SIGINT cancels it, possibly in the middle of a step."""
     task = asyncio.ensure_future(work)
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):

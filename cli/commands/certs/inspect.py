@@ -1,66 +1,62 @@
-"""``usher certs inspect``: what there is, and what is wrong with it."""
+"""``usher certs inspect``: report certificates and their problems."""
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Literal
 
 import click
 
 from certs.handshake import Address, look
 from certs.holdings import Holdings, bundle, bundle_certificates, decode
 from certs.inspection import Report
-from cli import logs
-from cli.certs.options import ADDRESS, name_options, names_of
-from cli.certs.place import Place, place_of, place_options
+from cli.certs.options import ADDRESS, NameOptions
+from cli.certs.place import Place, StorageOptions
 from cli.certs.running import run
 from cli.exits import VIOLATIONS, ClusterError, InputError
-from cli.options import CONTEXT_SETTINGS, common_options, output_option
+from cli.settings.model import Option, typed_command
 from cluster import clock
+from cluster.files.content import FileError, read_file
 
 
-@click.command(
-    name="inspect",
-    context_settings=CONTEXT_SETTINGS,
+class InspectOptions(NameOptions, StorageOptions):
+    address: Annotated[
+        Address | None, Option("Inspect the certificate served at this address.", type=ADDRESS)
+    ] = None
+    ca: Annotated[
+        Path | None, Option("PEM file of CAs to verify --address with.  [default: the stored CAs]")
+    ] = None
+    output: Annotated[
+        Literal["text", "json"],
+        Option("Output format. JSON has the keys now, certificates, caBundles and problems.", "-o"),
+    ] = "text"
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if not (self.secret or self.directory or self.validating or self.mutating or self.address):
+            yield "--secret, --dir, --address, --validating or --mutating is needed"
+
+
+@typed_command(
+    "inspect",
+    InspectOptions,
     epilog="\b\nExamples:\n"
     "  usher certs inspect --dir certs\n"
     "  usher certs inspect --secret usher-system/usher-tls --validating usher -o json\n"
     "  usher certs inspect --address localhost:9443 --ca certs/ca.crt\n\n"
-    "Exit code 1: something is wrong, or less than a quarter of a life is left.",
+    "Exit code 1: a problem was found, or less than a quarter of a lifetime remains.",
 )
-@place_options
-@name_options
-@click.option(
-    "--address",
-    type=ADDRESS,
-    metavar="HOST:PORT",
-    help="A server to look at, beside the rest or alone.",
-)
-@click.option(
-    "--ca",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="PEM file of CAs that the server must satisfy.  [default: those of the store]",
-)
-@output_option("JSON: one object with now, certificates, caBundles and problems.", "text", "json")
-@common_options
-def command(
-    *,
-    address: Address | None,
-    ca: Path | None,
-    output: str,
-    **flags: Any,
-) -> int:
-    """Show certificates and what is wrong with them.
+def command(options: InspectOptions) -> int:
+    """Show certificates and their problems.
 
-    Also what is left of their lives, and whether caBundles agree. Looks at a Secret, a directory, a
-    served address, or all of a kind at once.
+    Reports remaining lifetimes and whether the caBundles match. It inspects a Secret or a
+    directory, a served address, or both.
     """
-    place = place_of(flags)
-    wanted = names_of(flags, needed=False)
-    if not (place.secret or place.directory or place.targets or address):
-        raise InputError("--secret, --dir, --address, --validating or --mutating is needed")
-    logs.configure_from(flags)
-    report = run(_inspection(place, wanted, address, ca))
-    if output == "json":
+    place = options.place()
+    wanted = options.subject_names(required=False)
+    options.configure_logs()
+    report = run(_inspection(place, wanted, options.address, options.ca))
+    if options.output == "json":
         click.echo(json.dumps(report.json(), indent=2))
     else:
         click.echo("\n".join(report.lines()))
@@ -101,11 +97,11 @@ def _trusted(ca: Path | None, holdings: Holdings | None) -> bytes:
     if ca is None:
         return bundle(holdings.authorities) if holdings else b""
     try:
-        content = ca.read_bytes()
+        content = read_file(ca)
         if bundle_certificates(content):
             return content
-    except OSError as error:
-        raise InputError(f"--ca {ca}: {error.strerror}") from None
+    except FileError as error:
+        raise InputError(f"--ca {error}") from None
     except ValueError:
         pass
     raise InputError(f"--ca {ca}: must be certificates in PEM")

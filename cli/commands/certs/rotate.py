@@ -1,6 +1,7 @@
-"""``usher certs rotate``: new certificates before the old ones run out."""
+"""``usher certs rotate``: replace certificates on demand."""
 
-from typing import Any
+from collections.abc import Iterator
+from typing import Annotated
 
 import click
 
@@ -9,67 +10,64 @@ from certs.agent import Agent, Settings
 from certs.handshake import Address
 from certs.holdings import decode
 from certs.renewal import Step
-from cli import logs
-from cli.certs.options import ADDRESS, life_options, lives_of
-from cli.certs.place import place_of, place_options
+from cli.certs.options import ADDRESS, LifetimeOptions
+from cli.certs.place import StorageOptions
 from cli.certs.running import run
 from cli.exits import InputError
-from cli.options import CONTEXT_SETTINGS, common_options
+from cli.settings.model import Option, typed_command
 
 
-@click.command(
-    name="rotate",
-    context_settings=CONTEXT_SETTINGS,
+class RotateOptions(LifetimeOptions, StorageOptions):
+    leaf: Annotated[bool, Option("Replace only the serving certificate, keeping the CA.")] = False
+    distrust_old: Annotated[
+        bool,
+        Option(
+            "After a leak: remove all older CAs once --served presents the new certificate and "
+            "the other replicas have had --wait to load it."
+        ),
+    ] = False
+    served: Annotated[
+        Address | None, Option("The webhook's address, for --distrust-old.", type=ADDRESS)
+    ] = None
+
+    @property
+    def only_adds_ca(self) -> bool:
+        """Whether the user must distribute the new CA before the rotation can finish."""
+        return not (self.leaf or self.secret or self.validating or self.mutating)
+
+    def conflicts(self) -> Iterator[str]:
+        yield from super().conflicts()
+        if self.distrust_old and self.served is None:
+            yield "--distrust-old needs --served HOST:PORT, the webhook's address"
+        if self.distrust_old and self.only_adds_ca:
+            yield (
+                "--distrust-old would come too early: rotate without it, give ca.crt to every "
+                "client, then use it with --leaf"
+            )
+
+
+@typed_command(
+    "rotate",
+    RotateOptions,
     epilog="\b\nExamples:\n"
     "  usher certs rotate --secret usher-system/usher-tls\n"
     "  usher certs rotate --secret usher-system/usher-tls --distrust-old --served localhost:9443\n"
     "  usher certs rotate --leaf --dir certs",
 )
-@place_options
-@life_options
-@click.option("--leaf", is_flag=True, help="Only the serving certificate, of the same CA.")
-@click.option(
-    "--distrust-old",
-    is_flag=True,
-    help="Then drop every older CA, after a leak: when --served shows the new certificate, and "
-    "other replicas have had --wait to take it, too.",
-)
-@click.option(
-    "--served",
-    type=ADDRESS,
-    metavar="HOST:PORT",
-    help="Where the pair is served, for --distrust-old.",
-)
-@common_options
-def command(
-    *,
-    leaf: bool,
-    distrust_old: bool,
-    served: Address | None,
-    **flags: Any,
-) -> None:
-    """Replace CA and serving certificate now.
+def command(options: RotateOptions) -> None:
+    """Replace the CA and the serving certificate without downtime.
 
-    The order is such that no call fails. With --secret alone the agents that look after it do the
-    work, by their own settings: they know every configuration that calls the webhook, and how long
-    certificates are to live.
+    With only --secret, the running agents do the rotation, using their own webhook configurations
+    and lifetimes.
 
-    Where no agent runs name the configurations: the new CA must be in their caBundles before
-    anything is signed by it. In a directory without any, the new CA stands beside the old one in
-    ca.crt at first: hand that out, then rotate again with --leaf.
+    If no agent runs, name the webhook configurations: their caBundles must contain the new CA
+    before it signs anything. With only --dir, the new CA is added to ca.crt. Distribute that file,
+    then run the command again with --leaf.
     """
-    place = place_of(flags)
-    lives = lives_of(flags)
+    place = options.place()
+    lives = options.lives()
     has_agents = place.secret is not None and not place.targets
-    is_half = not (leaf or place.secret or place.targets)
-    if distrust_old and served is None:
-        raise InputError("--distrust-old needs --served HOST:PORT, where the pair is served")
-    if distrust_old and is_half:
-        raise InputError(
-            "--distrust-old would come too early: rotate without it, give ca.crt to every client, "
-            "then add it to --leaf"
-        )
-    logs.configure_from(flags)
+    options.configure_logs()
 
     async def work() -> None:
         async with place.opened() as at:
@@ -78,11 +76,11 @@ def command(
                 raise InputError(f"{at.store}: holds no usable pair; try 'usher certs issue'")
             own = Agent(at.store, at.bundles, Settings(serving.names, lives), at.wall)
             if has_agents:
-                replace = rotation.replace_leaf if leaf else rotation.replace_authority
+                replace = rotation.replace_leaf if options.leaf else rotation.replace_authority
                 await replace(at.store, lives.wait)
             else:
-                await own.force(Step.ISSUE_LEAF if leaf else Step.ADD_AUTHORITY)
-            if is_half:
+                await own.force(Step.ISSUE_LEAF if options.leaf else Step.ADD_AUTHORITY)
+            if options.only_adds_ca:
                 click.echo(
                     f"{at.store}: ca.crt holds the new CA beside the old one. Give it to every "
                     "client, then run 'usher certs rotate --leaf' here."
@@ -90,8 +88,8 @@ def command(
                 return
             await own.settle()
             click.echo(f"{at.store}: rotated")
-            if distrust_old and served is not None:
-                await rotation.distrust(at.store, served, lives.wait)
+            if options.distrust_old and options.served is not None:
+                await rotation.distrust(at.store, options.served, lives.wait)
                 await own.settle()
                 click.echo(f"{at.store}: older CAs are dropped; caBundles follow in seconds")
 
