@@ -56,6 +56,13 @@ ALIASES: dict[str, str] = {
     "cli.nodes.rates:limits_from": "cli.settings._legacy:limits_from",
     "cli.nodes.rates:lead_from": "cli.settings._legacy:lead_from",
     "cli.commands.controller:Labels": "cli.settings.values:Labels",
+    "cli.certs.options:name_options": "cli.settings._legacy:name_options",
+    "cli.certs.options:life_options": "cli.settings._legacy:life_options",
+    "cli.certs.options:names_of": "cli.settings._legacy:names_of",
+    "cli.certs.options:lives_of": "cli.settings._legacy:lives_of",
+    "cli.certs.place:place_options": "cli.settings._legacy:place_options",
+    "cli.certs.place:place_of": "cli.settings._legacy:place_of",
+    "cli.options:health_options": "cli.settings._legacy:health_options",
 }
 
 install(ALIASES)

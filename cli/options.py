@@ -3,7 +3,7 @@
 Precedence: flag > environment (``USHER_PORT`` for ``--port``) > file > default.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from datetime import datetime
 from pathlib import Path
 from typing import Any, Final, TypeVar
@@ -94,26 +94,6 @@ PATH: Final = click.Path(allow_dash=True, readable=False)
 
 PORT: Final = click.IntRange(0, 65535)
 """A port to listen on; 0 takes a free one."""
-
-
-def health_options(hosts: Sequence[str], port: int | None) -> Callable[[CommandT], CommandT]:
-    """``--health-bind`` and ``--health-port``, with these defaults; None: not served."""
-    return combined(
-        click.option(
-            "--health-bind",
-            multiple=True,
-            default=hosts,
-            metavar="ADDRESS",
-            help="Address to serve health and metrics on; may be repeated.",
-        ),
-        click.option(
-            "--health-port",
-            type=PORT,
-            default=port,
-            help="Port of /livez, /readyz and /metrics, plain HTTP; 0 takes a free one."
-            + ("" if port is not None else "  [default: not served]"),
-        ),
-    )
 
 
 def _instant(_: click.Context, __: click.Parameter, value: str | None) -> datetime | None:

@@ -29,7 +29,8 @@ from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Inquiry, Policy
 from rules.facts import Facts
 from rules.texts import counted, printable
-from webhook.review import decode, respond
+from webhook.response import respond
+from webhook.review import decode
 
 
 class ReplayOptions(RbacOptions, GuardOptions):

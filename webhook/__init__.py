@@ -1,3 +1,3 @@
-"""The HTTP rim: AdmissionReview in, AdmissionReview out."""
+"""The admission webhook server: HTTPS, AdmissionReview encoding and the eviction gate."""
 
 from webhook import _compat  # noqa: F401

@@ -1,10 +1,9 @@
-"""Lets connections in: at once while they are needed, one after another beyond that.
+"""Accept connections, throttling new ones while enough are idle.
 
-An API server calls over the connections that it has, and opens another one whenever none is free.
-Where it is short of processor time it is late to read its answers, finds none free, and opens
-hundreds a second. Each costs both sides more than a call, which makes them later still. So whatever
-nobody needs yet has to wait; the call that it was opened for goes over the first connection that
-becomes free (``Transport`` of Go's net/http).
+An API server opens a connection whenever none of its own is free. When short of CPU it reads
+responses late, finds none free and opens hundreds per second. Each TLS handshake costs both sides
+more than a review, which adds to the delay. Throttling breaks that loop without delaying reviews:
+Go's ``http.Transport`` sends a waiting request over the first connection that becomes free.
 """
 
 import asyncio
@@ -20,18 +19,17 @@ from webhook.settings import HEADER_SECONDS, SHUTDOWN_SECONDS
 
 _log = structlog.get_logger()
 
-_ENOUGH: Final = 25
-"""Connections without a request that waits for anything: an API server keeps no more of them
-(``idleConnsPerHost`` in transport/cache.go of client-go). And those that are let in together."""
-_PACE_SECONDS: Final = 0.01
-"""From one connection to the next where there are enough. Our own choice: 100 TLS handshakes a
-second take a twentieth of a core here, and a tenth there."""
-_QUEUE: Final = 128
-"""Connections that may wait to be let in. Our own choice: the last of them waits for little more
-than a second, and a call for up to three. For whoever comes then the kernel has him try again."""
-_AGAIN_SECONDS: Final = 1.0
-"""After which it is tried again where none can be accepted, for want of files perhaps. Our own
-choice, and asyncio's."""
+_MAX_IDLE_CONNECTIONS: Final = 25
+"""The most that an API server keeps (``idleConnsPerHost`` in client-go's transport/cache.go). Also
+the number of concurrent handshakes before throttling starts."""
+_THROTTLE_SECONDS: Final = 0.01
+"""Interval between throttled connections. 100 handshakes per second cost the webhook 5% of a core
+and the API server 10%."""
+_BACKLOG: Final = 128
+"""The last connection in the backlog waits just over a second, and a call times out after three.
+Beyond the backlog, TCP retransmission makes the client retry."""
+_RETRY_SECONDS: Final = 1.0
+"""Delay after accept() fails, for example with no file descriptors left. asyncio uses the same."""
 
 
 class Acceptor:
@@ -43,27 +41,27 @@ class Acceptor:
         protocol: Callable[[], asyncio.Protocol],
         context: ssl.SSLContext | None = None,
     ) -> None:
-        """``protocol`` makes what serves a connection; they speak TLS if there is a ``context``."""
+        """``protocol`` creates each connection's handler. A ``context`` enables TLS."""
         self._bounds = bounds
         self._protocol = protocol
         self._context = context
         self._handshakes: set[asyncio.Task[None]] = set()
 
     async def accept(self, listener: socket.socket) -> None:
-        """Let in whoever comes to ``listener``, until it is cancelled: that closes it."""
+        """Accept connections until cancelled, then close ``listener``."""
         loop = asyncio.get_running_loop()
         with listener:
             listener.settimeout(0)
-            listener.listen(_QUEUE)
+            listener.listen(_BACKLOG)
             while True:
                 try:
                     client, _ = await loop.sock_accept(listener)
                 except OSError as error:
-                    _log.error("no connection can be accepted", error=str(error))
-                    await asyncio.sleep(_AGAIN_SECONDS)
+                    _log.error("cannot accept a connection", error=str(error))
+                    await asyncio.sleep(_RETRY_SECONDS)
                     continue
                 try:
-                    await self._turn()
+                    await self._throttle()
                 except asyncio.CancelledError:
                     client.close()
                     raise
@@ -71,15 +69,15 @@ class Acceptor:
                 self._handshakes.add(handshake)
                 handshake.add_done_callback(self._handshakes.discard)
 
-    async def _turn(self) -> None:
-        """Wait until it is the turn of one more; never for somebody who does not speak."""
-        if len(self._handshakes) >= _ENOUGH:
+    async def _throttle(self) -> None:
+        """Throttle new connections. A stalled TLS handshake never blocks the queue."""
+        if len(self._handshakes) >= _MAX_IDLE_CONNECTIONS:
             await asyncio.wait(
-                self._handshakes, timeout=_PACE_SECONDS, return_when=asyncio.FIRST_COMPLETED
+                self._handshakes, timeout=_THROTTLE_SECONDS, return_when=asyncio.FIRST_COMPLETED
             )
         free = len(self._bounds.open) - self._bounds.waiting
-        if free >= _ENOUGH:
-            await asyncio.sleep(_PACE_SECONDS)
+        if free >= _MAX_IDLE_CONNECTIONS:
+            await asyncio.sleep(_THROTTLE_SECONDS)
 
     async def _connect(self, client: socket.socket) -> None:
         try:

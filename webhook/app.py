@@ -1,4 +1,4 @@
-"""The server: it listens, looks after itself, and goes down without losing calls."""
+"""The webhook server's lifecycle: start-up, background tasks and graceful shutdown."""
 
 import asyncio
 import socket
@@ -37,27 +37,26 @@ from webhook.tls import CertificateError, ServingCertificate
 _log = structlog.get_logger()
 
 _CLIENT_ERRORS: Final = (ConnectionError, TimeoutError, ssl.SSLError)
-"""What clients can bring about: no failure of ours."""
+"""Errors that clients cause, logged only at debug level."""
 
 
 class Shutdown:
-    """The way down: told once, serve on for a while; told again, end at once."""
+    """Shutdown state: the first signal starts draining, and the second stops at once."""
 
     def __init__(self) -> None:
         self.begun = asyncio.Event()
         self.hurried = asyncio.Event()
 
     def tell(self) -> None:
-        """Go down, or faster down."""
+        """Record a shutdown signal."""
         (self.hurried if self.begun.is_set() else self.begun).set()
 
 
 class Server:
-    """Answers admission reviews.
+    """The admission webhook server. Raises RecordingError if it cannot open its recording.
 
-    ``connect`` opens the cluster that guards ask, and whose time is the present; by default there
-    is none. ``clock`` is the machine's: for certificates, and for the present without a cluster.
-    Raises RecordingError where it is to record and can't.
+    ``connect`` opens the cluster that supplies lookups and the current time; by default there is
+    none. ``clock`` is the local clock, used for certificates and when there is no cluster.
     """
 
     def __init__(
@@ -84,7 +83,7 @@ class Server:
         )
 
     async def serve(self, sockets: Sequence[socket.socket], shutdown: Shutdown) -> None:
-        """Answer until ``shutdown``, and then whatever is under way."""
+        """Serve until ``shutdown``, then finish the requests in flight."""
         asyncio.get_running_loop().set_exception_handler(_log_failure)
         async with self._connect() as cluster:
             app = self._application(cluster)
@@ -95,9 +94,9 @@ class Server:
                 stop()
                 self._bounds.close_idle()
                 rest = self.settings.timeout + LINGER_SECONDS
-                await _first(rest, self._bounds.emptied(), shutdown.hurried.wait())
+                await _wait_for_any(rest, self._bounds.emptied(), shutdown.hurried.wait())
                 self._bounds.abort()
-                await _first(SHUTDOWN_SECONDS, self._bounds.emptied())
+                await _wait_for_any(SHUTDOWN_SECONDS, self._bounds.emptied())
 
     def _application(self, cluster: ClusterFacts | None) -> web.Application:
         finder: Finder = Offline()
@@ -120,45 +119,45 @@ class Server:
             app.cleanup_ctx.append(self._recorder.beside)
         self.status.trouble = gate.trouble
         app.cleanup_ctx.append(lambda _: meanwhile(gate.run()))
-        upkeep = (self._refresh, self._complain)
-        app.cleanup_ctx.append(lambda _: meanwhile(every(REFRESH_SECONDS, *upkeep)))
+        periodic = (self._reload_certificate, self._log_overload)
+        app.cleanup_ctx.append(lambda _: meanwhile(every(REFRESH_SECONDS, *periodic)))
         if cluster is None:
             self.status.knows_time = True
         else:
-            app.cleanup_ctx.append(lambda _: meanwhile(self._keep_time(cluster)))
+            app.cleanup_ctx.append(lambda _: meanwhile(self._sync_time(cluster)))
         return app
 
-    async def _keep_time(self, cluster: ClusterFacts) -> None:
-        """Ask for the API server's time, at first until it is known, then every now and then."""
+    async def _sync_time(self, cluster: ClusterFacts) -> None:
+        """Poll the API server's time, more often until the first success."""
         while True:
             try:
                 await cluster.ask_time()
             except ClusterFailure as failure:
-                _log.warning("the API server does not tell the time", error=str(failure))
+                _log.warning("cannot read the API server's time", error=str(failure))
             if cluster.time.is_known:
                 self.status.knows_time = True
                 self.metrics.clock_ahead.set(cluster.clock_ahead.total_seconds())
             await asyncio.sleep(TIME_SECONDS if cluster.time.is_known else TIME_AGAIN_SECONDS)
 
     async def _drain(self, shutdown: Shutdown) -> None:
-        """Serve on until nobody sends new calls any more, but make every caller connect anew."""
+        """Keep serving while endpoints are updated, closing each connection after its response."""
         self.status.is_draining = self._bounds.draining = True
-        _log.info("draining", seconds=self.settings.drain, hint="the same signal again ends it")
-        await _first(self.settings.drain, shutdown.hurried.wait())
+        _log.info("draining", seconds=self.settings.drain, hint="signal again to stop now")
+        await _wait_for_any(self.settings.drain, shutdown.hurried.wait())
 
-    def _refresh(self) -> None:
+    def _reload_certificate(self) -> None:
         certificate = self.certificate
         try:
             changed = certificate.refresh(self._clock())
         except CertificateError as error:
             self.metrics.reload_failures.inc()
-            _log.warning("certificate refused, the last good one stays", error=str(error))
+            _log.warning("new certificate rejected; keeping the current one", error=str(error))
             return
         if changed:
             _log.info("certificate loaded", not_after=certificate.not_after.isoformat())
 
-    def _complain(self) -> None:
-        # Not a line for each: they come in floods, and without their bodies they have no uid.
+    def _log_overload(self) -> None:
+        # One summary line: shed requests come in floods, and have no uid without their body.
         if turned_away := self._bounds.turned_away:
             _log.error("overloaded", turned_away=turned_away, waiting=self._bounds.waiting)
             self._bounds.turned_away = 0
@@ -171,14 +170,14 @@ async def serve_health(
     until: Awaitable[object],
     clock: Callable[[], datetime] = now,
 ) -> None:
-    """Answer the kubelet and Prometheus about ``server`` until ``until`` is done.
+    """Serve health checks and metrics until ``until`` completes.
 
-    ``served`` is where reviews are answered: address and port.
+    ``served`` is the HTTPS address and port that the readiness check connects to.
     """
     check = SelfCheck(server.certificate, served)
     health = Health(server.status, server.certificate, clock, check)
     app = application(
-        not_live=list,  # who hangs does not answer
+        not_live=list,  # always live: a hung process fails the probe by timing out
         not_ready=health.not_ready,
         registry=server.metrics.registry,
     )
@@ -186,7 +185,7 @@ async def serve_health(
         await until
 
 
-async def _first(seconds: float, *ends: Coroutine[Any, Any, object]) -> None:
+async def _wait_for_any(seconds: float, *ends: Coroutine[Any, Any, object]) -> None:
     """Wait until one of ``ends`` is done, but no longer than ``seconds``."""
     tasks = [asyncio.create_task(end) for end in ends]
     await asyncio.wait(tasks, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)

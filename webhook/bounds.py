@@ -1,12 +1,12 @@
-"""The bounds that no client can cross, around what aiohttp.web does with a connection.
+"""Limit the time and memory that incomplete requests can consume.
 
-aiohttp bounds one header field and the time that a connection may be idle. How long a header may
-take, and what all clients together may leave unfinished, it does not bound. So every connection's
-bytes pass through a :class:`Connection`, which counts them; the first middleware says when a header
-was complete, and the answer, when it is prepared, that the request is done with.
+aiohttp limits the size of a header field and a connection's idle time. It limits neither the time
+to send the headers nor the total buffered across clients. So :class:`Connection` counts all
+received bytes, a middleware marks the end of the headers, and a response hook marks the end of the
+request.
 
-Nobody is turned away because others are slow: where too much is unfinished, whoever has waited
-longest for the rest of theirs is given up. That is never a caller that sends what it has to say.
+When a limit is reached, the oldest incomplete request is dropped. Slow clients therefore cannot
+lock out a client that sends its request promptly.
 """
 
 import asyncio
@@ -32,51 +32,48 @@ from webhook.settings import (
 _log = structlog.get_logger()
 
 UID: Final = web.RequestKey("UID", str)
-"""Under what a request remembers the uid of its review, for the log."""
+"""Request key of the review's uid, for logging."""
 
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
 class OverloadedError(web.HTTPInternalServerError):
-    """There is no room for the request."""
+    """The request was shed because too many are waiting."""
 
 
 class Unfinished(dict["Connection", tuple[float, int]]):
-    """Connections that have begun something: since when, and how many bytes of it have come.
-
-    Those that began first come first.
-    """
+    """Connections with an incomplete transfer, oldest first: start time and bytes so far."""
 
     def __init__(self, most: float = inf, most_bytes: float = inf) -> None:
         super().__init__()
-        self._most = most
-        self._most_bytes = most_bytes
+        self._max_connections = most
+        self._max_bytes = most_bytes
         self._bytes = 0
 
     def add(self, connection: "Connection", size: int = 0) -> None:
-        """Count ``size`` bytes more of ``connection``, which begins now if it has not before."""
+        """Add ``size`` bytes to a connection, starting its timer if it is new."""
         since, held = self.get(connection) or (monotonic(), 0)
         self[connection] = since, held + size
         self._bytes += size
 
     def remove(self, connection: "Connection") -> int:
-        """Forget ``connection``; return how many bytes were counted."""
+        """Stop tracking ``connection`` and return its byte count."""
         _, held = self.pop(connection, (0, 0))
         self._bytes -= held
         return held
 
     def overdue(self, seconds: float) -> list["Connection"]:
-        """Those that began more than ``seconds`` ago."""
+        """Return the connections whose transfer started more than ``seconds`` ago."""
         latest = monotonic() - seconds
         return [each for each, (since, _) in self.items() if since < latest]
 
     @property
     def is_too_much(self) -> bool:
-        """Whether there are too many, or they hold too much."""
-        return len(self) > self._most or self._bytes > self._most_bytes
+        """Whether the connection limit or the byte limit is exceeded."""
+        return len(self) > self._max_connections or self._bytes > self._max_bytes
 
     def relieve(self) -> None:
-        """Give up the first ones, until the rest is within the bounds."""
+        """Drop the oldest transfers until the rest fit the limits."""
         while self.is_too_much:
             first = next(iter(self))
             self.remove(first)
@@ -84,79 +81,80 @@ class Unfinished(dict["Connection", tuple[float, int]]):
 
 
 class Bounds:
-    """All connections to one application, and what they may have unfinished."""
+    """Tracks an application's connections and enforces the limits across them."""
 
     def __init__(self, settings: Settings, refused: Callable[..., None] = lambda _: None) -> None:
         self._settings = settings
         self._refused = refused  # counts the HTTP error that it is given
         self.paths: list[str] = []
-        """What is served there, exactly so written."""
+        """The served paths. Requests must match one without percent-decoding."""
         self.open: dict[web.RequestHandler, Connection] = {}
-        """aiohttp's protocol → the connection that it serves."""
+        """Open connections, by their aiohttp protocol."""
         self.heads = Unfinished(most_bytes=MAX_HEADERS)
-        """Connections whose next request's header is not complete."""
+        """Connections with incomplete request headers."""
         self.bodies = Unfinished(settings.concurrency, MAX_BUFFERED)
-        """Connections whose request's body is not complete, or that send more before the answer."""
+        """Connections with an incomplete body, or that pipeline data before the response."""
         self.gate_bodies = Unfinished(most_bytes=MAX_PARSED)
         """The same for the gate, limited only by size: a 429 needs the review's uid, so dropping
         an unread body would fail open."""
         self.unread = Unfinished()
-        """Connections that do not read what was written to them."""
+        """Connections whose client is not reading its responses."""
         self.asking = 0
-        """How many requests wait for what their verdict depends on."""
-        self._parsed = 0
-        """How many bytes the bodies of these had."""
+        """Number of requests waiting for the API server."""
+        self._waiting_bytes = 0
+        """Total body size of the requests waiting for the API server."""
         self.turned_away = 0
-        """How many requests found no room, since somebody last set this back."""
+        """Requests shed since the last overload log line."""
         self.draining = False
-        """Whether every answer closes its connection."""
+        """Whether every response closes its connection."""
         self._lost = asyncio.Event()
 
     def overloaded(self) -> OverloadedError:
-        """What to raise for a request for which there is no room."""
+        """Count a shed request and return the error to raise."""
         self.turned_away += 1
         return OverloadedError(text="too many requests are waiting\n")
 
     @property
     def waiting(self) -> int:
-        """How many requests wait, for their bodies or for what their verdict depends on."""
+        """Number of requests waiting for their body or for the API server."""
         return len(self.bodies) + len(self.gate_bodies) + self.asking
 
     @contextmanager
     def place(self, size: int) -> Iterator[None]:
-        """A place among the requests that wait for an answer of the cluster.
+        """Reserve a slot for a request of ``size`` bytes to wait for the API server.
 
-        ``size`` is that of the request's body. Raises OverloadedError where all are taken.
+        Raises OverloadedError if none is free.
         """
-        if self.asking >= self._settings.concurrency or self._parsed > MAX_PARSED:
+        if self.asking >= self._settings.concurrency or self._waiting_bytes > MAX_PARSED:
             raise self.overloaded()
         self.asking += 1
-        self._parsed += size
+        self._waiting_bytes += size
         try:
             yield
         finally:
             self.asking -= 1
-            self._parsed -= size
+            self._waiting_bytes -= size
 
     async def read(self, request: web.Request, seconds: float) -> bytes:
-        """The body of ``request``, which may take ``seconds``.
-
-        Raises the HTTP errors for one that is too large, or does not come.
-        """
+        """Read the request body within ``seconds``. Raises HTTP 413 or 408 on failure."""
         limit, content = self._settings.max_body, request.content
         if (request.content_length or 0) <= limit:
-            body = content.read_nowait() if content.is_eof() else await self._wait(request, seconds)
+            body = (
+                content.read_nowait()
+                if content.is_eof()
+                else await self._read_stream(request, seconds)
+            )
             if len(body) <= limit:
                 return body
         text = f"the body may have at most {limit} bytes\n"
         raise web.HTTPRequestEntityTooLarge(limit, text=text)
 
-    async def _wait(self, request: web.Request, seconds: float) -> bytes:
+    async def _read_stream(self, request: web.Request, seconds: float) -> bytes:
         connection, body = self.open[request.protocol], bytearray()
         try:
             async with asyncio.timeout(seconds) as connection.patience:
                 connection.bodies.relieve()
-                # Taken out of aiohttp's buffer at once, which keeps every chunk by itself.
+                # Empty aiohttp's buffer promptly: it has an overhead for every chunk.
                 while part := await request.content.readany():
                     body += part
                     if len(body) > self._settings.max_body:
@@ -174,21 +172,21 @@ class Bounds:
 
     @web.middleware
     async def guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Take the header of ``request`` for complete; answer and count whatever is refused."""
+        """Mark the headers as received, and turn exceptions into counted error responses."""
         connection = self.open.get(request.protocol)
         if connection is None:
-            raise ConnectionResetError  # gone before its turn; aiohttp drops such a request
+            raise ConnectionResetError  # already disconnected; aiohttp drops the request
         connection.begin(request)
         try:
             self._check(request)
             return await handler(request)
         except web.HTTPException as refusal:
-            return self._refuse(refusal)
+            return self._error_response(refusal)
         except Exception:  # noqa: BLE001 - it ends one connection, not the server
             _log.exception("failed", uid=request.get(UID, ""))
             failure = web.HTTPInternalServerError(text="internal error; see the log\n")
             failure.headers[hdrs.CONNECTION] = "close"
-            return self._refuse(failure)
+            return self._error_response(failure)
 
     def _check(self, request: web.Request) -> None:
         if request.version not in (HttpVersion11, HttpVersion10):
@@ -197,13 +195,13 @@ class Bounds:
         if request.raw_path.partition("?")[0] not in self.paths and not request.match_info:
             raise web.HTTPNotFound(text=f"only {', '.join(self.paths)} are served\n")
 
-    def _refuse(self, refusal: web.HTTPException) -> web.Response:
+    def _error_response(self, refusal: web.HTTPException) -> web.Response:
         self._refused(refusal)
         # Not the exception itself: aiohttp would keep it, and with its traceback the body.
         return web.Response(status=refusal.status, body=refusal.body, headers=refusal.headers)
 
     async def prepare(self, request: web.Request, response: web.StreamResponse) -> None:
-        """Say in the header of ``response`` whether the connection goes on."""
+        """Decide whether to keep the connection alive, and set the response headers to match."""
         headers = response.headers
         del headers[hdrs.SERVER]
         connection = self.open.get(request.protocol)
@@ -217,7 +215,7 @@ class Bounds:
             or not request.content.is_eof()
             or hdrs.UPGRADE in request.headers
             or request.method == hdrs.METH_CONNECT
-            # What a body of many small chunks took can't be told from what came after it.
+            # Chunk framing cannot be told apart from pipelined data.
             or (ahead and hdrs.TRANSFER_ENCODING in request.headers)
         ):
             response.force_close()
@@ -227,14 +225,14 @@ class Bounds:
             self.heads.add(connection, ahead)
 
     def sweep(self) -> None:
-        """Deal with overdue connections; to be called every ``SWEEP_SECONDS``."""
+        """Close timed-out connections. Called every ``SWEEP_SECONDS``."""
         for connection in self.heads.overdue(HEADER_SECONDS):
             connection.close()
         for connection in self.unread.overdue(IDLE_SECONDS):
             connection.give_up()
 
     def lost(self, connection: "Connection", protocol: web.RequestHandler) -> None:
-        """Forget ``connection``."""
+        """Stop tracking a closed connection."""
         del self.open[protocol]
         for each in (self.heads, self.bodies, self.gate_bodies, self.unread):
             each.remove(connection)
@@ -253,13 +251,13 @@ class Bounds:
                 connection.close()
 
     def abort(self) -> None:
-        """End all connections, whatever is happening on them."""
+        """Abort all connections, including those with a request in flight."""
         for connection in list(self.open.values()):
             connection.abort()
 
 
 class Connection(asyncio.Protocol):
-    """One connection: passes everything on to aiohttp's protocol, and keeps count of it."""
+    """Wraps aiohttp's protocol to count a connection's buffered bytes."""
 
     def __init__(self, bounds: Bounds, protocol: web.RequestHandler) -> None:
         self._bounds = bounds
@@ -268,15 +266,15 @@ class Connection(asyncio.Protocol):
         """Where the current request's unfinished body is counted."""
         self._transport: asyncio.Transport
         self._is_answering = False
-        """Whether a request has begun, from its complete header to the header of its answer."""
-        self._ahead = 0
-        """How many bytes came with that request, and perhaps after it."""
+        """True from the end of the request headers until the response headers."""
+        self._received = 0
+        """Bytes received with the current request, including pipelined data."""
         self.closing = False
-        """Whether it is closed as soon as what was written is sent."""
+        """Whether the connection closes once its write buffer is flushed."""
         self.patience: asyncio.Timeout | None = None
-        """How long the rest of a body is waited for."""
+        """The timeout of the body read in progress."""
         self.given_up = False
-        """Whether that ended because others need the room."""
+        """Whether the body read was cut short to shed load."""
 
     @property
     def is_idle(self) -> bool:
@@ -284,66 +282,62 @@ class Connection(asyncio.Protocol):
         return not (self._is_answering or self.closing or self in self._bounds.heads)
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Join the others."""
         self._transport = cast("asyncio.Transport", transport)
         self._bounds.open[self._protocol] = self
         self._protocol.connection_made(transport)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Leave them."""
         self.closing = True
         self._bounds.lost(self, self._protocol)
         self._protocol.connection_lost(exc)
 
     def data_received(self, data: bytes) -> None:
-        """Count ``data`` as part of a header, or of what comes after it."""
+        """Count ``data`` against the header limit or the body limit."""
         bounds = self._bounds
         if not self.closing:  # otherwise aiohttp drops it
-            line = self.bodies if self._is_answering else bounds.heads
-            line.add(self, len(data))
+            transfers = self.bodies if self._is_answering else bounds.heads
+            transfers.add(self, len(data))
         self._protocol.data_received(data)
         self.bodies.relieve()
         if bounds.heads.is_too_much:
-            # Until a complete header is known as such, aiohttp wakes a task, which starts another.
+            # aiohttp needs two more loop iterations to report headers that are already complete.
             later = asyncio.get_running_loop().call_soon
             later(later, later, bounds.heads.relieve)
 
     def pause_writing(self) -> None:
-        """Wait for a client that doesn't read its answers."""
         self._bounds.unread.add(self)
         self._protocol.pause_writing()
 
     def resume_writing(self) -> None:
-        """Write on."""
         self._bounds.unread.remove(self)
         self._protocol.resume_writing()
 
     def begin(self, request: web.Request) -> None:
-        """Take the header of ``request`` for complete."""
+        """Mark the request's headers as received."""
         held = self._bounds.heads.remove(self)
         self._is_answering = True
         is_gate = request.raw_path.startswith("/gate")
         self.bodies = self._bounds.gate_bodies if is_gate else self._bounds.bodies
         if request.content.is_eof():
-            self._ahead = held
+            self._received = held
         else:
             self.bodies.add(self, held)
 
     def complete(self) -> None:
-        """Take the body for complete."""
-        self._ahead = self.bodies.remove(self)
+        """Mark the request's body as received."""
+        self._received = self.bodies.remove(self)
 
     def finish(self, request: web.Request) -> int:
-        """Take ``request`` for answered; return how many bytes came after it, if it is many."""
-        ahead = self._ahead + self.bodies.remove(self)
-        self._ahead, self._is_answering = 0, False
-        if ahead > MAX_AHEAD:  # for once it is worth to count exactly
+        """Mark the request as answered. Return the pipelined bytes if above ``MAX_AHEAD``."""
+        ahead = self._received + self.bodies.remove(self)
+        self._received, self._is_answering = 0, False
+        if ahead > MAX_AHEAD:  # rare, so an exact count is affordable
             ahead -= len(request.raw_path) + request.content.total_bytes
             ahead -= sum(len(name) + len(value) + 4 for name, value in request.raw_headers)
         return ahead if ahead > MAX_AHEAD else 0
 
     def give_up(self) -> None:
-        """End what is unfinished, for others need the room."""
+        """Drop the incomplete request to shed load."""
         if self.patience is None:
             self.abort()
         elif not self.patience.expired():
@@ -351,11 +345,11 @@ class Connection(asyncio.Protocol):
             self.patience.reschedule(0)
 
     def close(self) -> None:
-        """Close, as soon as what was written is sent."""
+        """Close after flushing the write buffer."""
         self.closing = True
         self._transport.close()
 
     def abort(self) -> None:
-        """Close, and forget what is not sent yet."""
+        """Close at once, discarding the write buffer."""
         self.closing = True
         self._transport.abort()

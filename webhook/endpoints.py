@@ -1,7 +1,7 @@
-"""What is served: an endpoint for verdicts, and one for changes; the gate is :mod:`webhook.gate`.
+"""The validating and mutating endpoints. The third one is :mod:`webhook.gate`.
 
-An endpoint reads a review once, says what has to be known, and decides when it is. Who gets the
-answers, and when to give up, is the business of :mod:`webhook.handler`.
+An endpoint lists the cluster state that a review needs, then decides from that state.
+:mod:`webhook.handler` fetches the state and enforces the deadline.
 """
 
 from collections.abc import Awaitable, Callable, Mapping
@@ -14,40 +14,41 @@ from rules.evaluate import ADMITTED, Inquiry, Policy, Verdict
 from rules.facts import Facts, Question
 from rules.mutate import UNCHANGED, Draft, MutationPolicy, Revision
 from webhook.metrics import Metrics
-from webhook.review import Review, decision, encode, encode_revision, outcome
+from webhook.response import decision, encode, encode_revision, outcome
+from webhook.review import Review
 
 _log = structlog.get_logger()
 
 _MAX_LOGGED: Final = 10
-"""Violations in a log line; the answer has them all. Our own choice."""
+"""Violations per log line. The response lists all of them."""
 
 
 Work: TypeAlias = Callable[[], Awaitable[None]]
-"""Something that takes time."""
+"""An asynchronous side effect, such as creating an EvictionRequest."""
 
 
 class Pending(NamedTuple):
-    """A request on the way to its answer."""
+    """A review that is waiting for cluster state before it can be decided."""
 
     questions: Mapping[Question, bool]
-    """What has to be known; True marks what must be had."""
+    """The lookups to make. True marks those without which there is no decision."""
     decide: Callable[[Facts], bytes]
-    """Gives the body of the answer."""
+    """Returns the response body."""
     prepare: Callable[[Facts], Work | None] = lambda _: None
-    """Says what has to be done before that; mostly nothing."""
+    """Returns the side effect to run before ``decide``, if any."""
     answers_anyway: Callable[[Exception], bool] = lambda _: False
-    """Whether ``decide`` has an answer without facts as well, where that is why there are none."""
+    """Whether ``decide`` can respond without facts after this lookup error."""
 
 
 class Validating:
-    """Answers with verdicts."""
+    """The /validate endpoint."""
 
     def __init__(self, policy: Policy, metrics: Metrics) -> None:
         self._policy = policy
         self._metrics = metrics
 
     def take(self, review: Review, began: float) -> Pending:
-        """Read ``review``, whose header was complete at ``began`` (``perf_counter``)."""
+        """Start validating. ``began`` is the ``perf_counter`` value when the headers arrived."""
         if review.request is None:
             return Pending({}, lambda _: self._decide(review, ADMITTED, began))
         inquiry = Inquiry(review.request, self._policy)
@@ -61,19 +62,19 @@ class Validating:
         if verdict.violations:
             _log.info(**_verdict_line(review, verdict))
         elif review.request is None:
-            _log.debug("not ours", uid=review.uid, kind=review.kind, group=review.group)
+            _log.debug("no rule applies", uid=review.uid, kind=review.kind, group=review.group)
         return answer
 
 
 class Mutating:
-    """Answers with changes; refuses nothing."""
+    """The /mutate endpoint. It never denies a request."""
 
     def __init__(self, policy: MutationPolicy, metrics: Metrics) -> None:
         self._policy = policy
         self._metrics = metrics
 
     def take(self, review: Review, began: float) -> Pending:
-        """Read ``review``, whose header was complete at ``began`` (``perf_counter``)."""
+        """Start mutating. ``began`` is the ``perf_counter`` value when the headers arrived."""
         if review.request is None:
             return Pending({}, lambda _: self._decide(review, UNCHANGED, began))
         draft = Draft(review.request, review.document(), self._policy)
@@ -95,7 +96,7 @@ class Mutating:
 
 
 def about(review: Review) -> dict[str, Any]:
-    """Whose write it is, and of which object."""
+    """Return the log fields that identify a review's user and object."""
     return {
         "uid": review.uid,
         "user": review.user.name,
@@ -110,7 +111,7 @@ def about(review: Review) -> dict[str, Any]:
 
 
 def _verdict_line(review: Review, verdict: Verdict) -> dict[str, Any]:
-    """The log line of a request that broke rules."""
+    """Return the log fields for a review with violations."""
     decided = decision(verdict)
     shown = verdict.denied or verdict.violations
     return {

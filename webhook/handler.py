@@ -1,4 +1,4 @@
-"""One request of an API server, from its bytes to the bytes of the answer."""
+"""Handle an admission request: read, decode, fetch cluster state, decide and respond."""
 
 import asyncio
 from collections.abc import Callable
@@ -10,7 +10,7 @@ from typing import Final, TypeAlias
 from urllib.parse import parse_qs
 
 import structlog
-from aiohttp import hdrs, web
+from aiohttp import web
 
 from cluster.facts import Finder, SilentClusterError
 from rules.decode import DecodeError
@@ -21,6 +21,7 @@ from rules.texts import cut, printable
 from rules.times import parse_duration
 from webhook.access import GateAccess
 from webhook.bounds import UID, Bounds, OverloadedError
+from webhook.content import JSON, content_encoding, gunzip
 from webhook.endpoints import Mutating, Pending, Validating
 from webhook.gate.endpoint import Gate, OpenGate
 from webhook.metrics import Metrics
@@ -32,17 +33,16 @@ from webhook.settings import ANSWER_MARGIN_SECONDS, Settings
 PATH: Final = "/validate"
 MUTATE_PATH: Final = "/mutate"
 GATE_PATH: Final = "/gate"
-_JSON: Final = "application/json"
 Endpoint: TypeAlias = Validating | Mutating | GateAccess
 
 _log = structlog.get_logger()
 
 _MAX_DETAIL: Final = 300
-"""Characters of an error's text, in a refusal and in a log line. Our own choice."""
+"""Characters of a decoding error in an HTTP 400 response."""
 
 
 class Reviews:
-    """Answers admission reviews."""
+    """The HTTP handlers of /validate, /mutate and /gate."""
 
     def __init__(
         self,
@@ -56,6 +56,7 @@ class Reviews:
         recorder: Recorder | None = None,
     ) -> None:
         self._timeout = settings.timeout
+        self._max_body = settings.max_body
         access = GateAccess(gate, settings, metrics)
         self._endpoints: dict[str, Endpoint] = {
             PATH: Validating(policy, metrics),
@@ -69,20 +70,22 @@ class Reviews:
         self._recorder = recorder
 
     def application(self) -> web.Application:
-        """What is served."""
-        app = web.Application()
+        # aiohttp would decompress before the size limits apply.
+        app = web.Application(handler_args={"auto_decompress": False})
         for path, endpoint in self._endpoints.items():
-            app.router.add_post(path, partial(self._answer, endpoint))
+            app.router.add_post(path, partial(self._handle, endpoint))
         return app
 
-    async def _answer(self, endpoint: Endpoint, request: web.Request) -> web.Response:
+    async def _handle(self, endpoint: Endpoint, request: web.Request) -> web.Response:
         began = perf_counter()
-        seconds = min(_seconds(request.raw_path), self._timeout)
-        _check_media(request)
+        seconds = min(_time_limit(request.raw_path), self._timeout)
+        encoding = content_encoding(request)
         body = await self._bounds.read(request, seconds)
-        instant = self._clock()
+        if encoding == "gzip":
+            body = gunzip(body, self._max_body)
+        now = self._clock()
         try:
-            review = decode(body, instant)
+            review = decode(body, now)
             request[UID] = review.uid
             if isinstance(endpoint, GateAccess):
                 pending = endpoint.take(review, began, request.match_info.get("secret", ""))
@@ -91,14 +94,19 @@ class Reviews:
         except DecodeError as error:
             _log.info("refused", code=400, error=str(error))
             raise web.HTTPBadRequest(text=f"{cut(printable(str(error)), _MAX_DETAIL)}\n") from None
-        facts = await self._settle(review, pending, len(body), began + seconds)
+        facts = await self._fetch_facts(review, pending, len(body), began + seconds)
         answer = pending.decide(facts)
         if self._recorder and review.request is not None and isinstance(endpoint, Validating):
-            self._recorder.offer(Exchange(body, instant, facts, answer))
-        return web.Response(body=answer, content_type=_JSON)
+            self._recorder.offer(Exchange(body, now, facts, answer))
+        return web.Response(body=answer, content_type=JSON)
 
-    async def _settle(self, review: Review, pending: Pending, size: int, deadline: float) -> Facts:
-        """Get known and done what the answer depends on: at once, where all of that is so."""
+    async def _fetch_facts(
+        self, review: Review, pending: Pending, size: int, deadline: float
+    ) -> Facts:
+        """Fetch the cluster state that this review needs, from the cache if possible.
+
+        Then run the endpoint's side effects. Both must finish by ``deadline``.
+        """
         try:
             facts = self._finder.recall(review.user, pending.questions)
             work = pending.prepare(facts) if facts is not None else None
@@ -118,41 +126,19 @@ class Reviews:
                 return NO_FACTS
             raise
         except (SilentClusterError, TimeoutError) as error:
-            _log.error("the cluster does not answer", uid=review.uid, error=str(error) or "in time")
+            _log.error("API server lookup failed", uid=review.uid, error=str(error) or "timeout")
             if pending.answers_anyway(error):
                 return NO_FACTS
-            # No answer is no denial, and no half of a change: failurePolicy decides.
-            text = "the cluster gave no answer on which this one depends; see the log\n"
+            # An HTTP error rather than a denial or a partial patch: failurePolicy decides.
+            text = "a required API server lookup failed; see the webhook's log\n"
             raise web.HTTPInternalServerError(text=text) from None
 
 
-def _check_media(request: web.Request) -> None:
-    headers = request.headers
-    if not _is_json(headers.get(hdrs.CONTENT_TYPE, "")):
-        text = "Content-Type must be application/json in UTF-8\n"
-    elif headers.get(hdrs.CONTENT_ENCODING, "identity").strip().lower() != "identity":
-        text = "the body may not be compressed\n"
-    else:
-        return
-    raise web.HTTPUnsupportedMediaType(text=text)
-
-
 @lru_cache(maxsize=64)
-def _seconds(target: str) -> float:
-    """How long an answer to ``target`` may take; infinite without a usable ``?timeout=``."""
+def _time_limit(target: str) -> float:
+    """Return the seconds left to respond, from ``?timeout=``. Infinite if absent or invalid."""
     asked = parse_duration(parse_qs(target.partition("?")[2]).get("timeout", [""])[0])
     if not asked:
         return inf
     # A caller that waits for less than the margin gets half of its time.
     return max(asked - ANSWER_MARGIN_SECONDS, asked / 2)
-
-
-@lru_cache(maxsize=64)
-def _is_json(content_type: str) -> bool:
-    media, *parameters = (part.strip().lower() for part in content_type.split(";"))
-    charsets = [
-        value.strip('"')
-        for name, _, value in (parameter.partition("=") for parameter in parameters)
-        if name == "charset"
-    ]
-    return media == _JSON and all(charset == "utf-8" for charset in charsets)

@@ -1,8 +1,7 @@
-"""Whether the server should get requests; the kubelet asks.
+"""The webhook's readiness check.
 
-What a process knows of itself is not what clients meet: a full queue, or a context that hands out
-another leaf, shows only to who connects. So readiness depends on a handshake with the own port,
-made when somebody asks, and believed for a moment.
+A full listen backlog or a wrong certificate is visible only to a client. So each probe makes a TLS
+handshake with the server's own port, and the result is cached briefly.
 """
 
 import asyncio
@@ -19,62 +18,61 @@ from webhook.settings import REFRESH_SECONDS
 from webhook.tls import ServingCertificate
 
 HANDSHAKE_SECONDS: Final = 3.0
-"""For one handshake, which takes milliseconds; our own choice. An API server would wait 10 s for
-the handshake, but for the whole call no longer than ``timeoutSeconds``, 5 s by default."""
+"""Timeout of the readiness handshake, which normally takes milliseconds. An API server allows 10 s
+for a handshake, but only ``timeoutSeconds`` (5 s by default) for the whole call."""
 
-_ANY: Final = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104 - read, not bound
-"""Address to listen on → address by which the machine itself gets there."""
+_LOOPBACK: Final = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104 - read, not bound
+"""The loopback address for each wildcard address."""
 
 
 @dataclass(slots=True)
 class Status:
-    """How far the server is."""
+    """The server's start-up and shutdown state."""
 
     is_serving: bool = False
-    """Whether it takes connections."""
     knows_time: bool = False
-    """Whether the time to judge by is known."""
+    """Whether the API server's time is known, or not needed."""
     is_draining: bool = False
-    """Whether it has been told to end."""
+    """Whether shutdown has started."""
     trouble: Callable[[], str | None] = lambda: None
-    """Why what the gate watches is not known yet; None if it is."""
+    """Returns why the gate's cache has not synced, or None if it has."""
 
 
 class SelfCheck:
-    """Handshakes with ``address``, one at a time."""
+    """Checks the server's own port with TLS handshakes, one at a time."""
 
     def __init__(self, certificate: ServingCertificate, address: tuple[str, int]) -> None:
         host, port = address
         self._certificate = certificate
-        self._address = _ANY.get(host, host), port
-        self._trouble: list[str] = []
-        self._looked = -inf
-        self._looking = asyncio.Lock()
+        self._address = _LOOPBACK.get(host, host), port
+        self._problems: list[str] = []
+        self._checked_at = -inf
+        self._lock = asyncio.Lock()
 
     async def look(self) -> list[str]:
-        """Why the port is not as it should be, by a handshake of just now; empty if it is."""
-        async with self._looking:  # who waits here takes what the one before has found
-            if monotonic() - self._looked >= REFRESH_SECONDS:
-                self._trouble = await self._handshake()
-                self._looked = monotonic()
-        return self._trouble
+        """Return the problems that a recent handshake found."""
+        async with self._lock:  # concurrent probes share one handshake
+            if monotonic() - self._checked_at >= REFRESH_SECONDS:
+                self._problems = await self._handshake()
+                self._checked_at = monotonic()
+        return self._problems
 
     async def _handshake(self) -> list[str]:
-        # A new pair may arrive meanwhile: the old one is as good then.
-        meant = {self._certificate.content}
+        # The certificate may be reloaded during the handshake; accept both.
+        expected = {self._certificate.content}
         try:
-            leaf = await _shown(*self._address)
+            leaf = await _served_certificate(*self._address)
         except (OSError, TimeoutError) as error:
-            reason = str(error) or f"nothing in {HANDSHAKE_SECONDS:.0f} s"
-            return [f"the own port does not answer a TLS handshake: {reason}"]
-        if leaf not in meant | {self._certificate.content}:
-            return ["the own port shows another certificate than the one that was loaded"]
+            reason = str(error) or f"timed out after {HANDSHAKE_SECONDS:.0f} s"
+            return [f"TLS handshake with the HTTPS port failed: {reason}"]
+        if leaf not in expected | {self._certificate.content}:
+            return ["the HTTPS port does not serve the loaded certificate"]
         return []
 
 
-async def _shown(host: str, port: int) -> bytes:
-    """The certificate, in DER, that a new connection gets. Raises OSError or TimeoutError."""
-    # It is compared, not verified: whom clients trust is not known here.
+async def _served_certificate(host: str, port: int) -> bytes:
+    """Return the DER certificate served to a new connection. Raises OSError or TimeoutError."""
+    # Compare rather than verify: the server does not know which CAs its clients trust.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     async with asyncio.timeout(HANDSHAKE_SECONDS):
@@ -86,19 +84,19 @@ async def _shown(host: str, port: int) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """What /readyz answers by."""
+    """Combines the checks behind /readyz."""
 
     status: Status
     certificate: ServingCertificate
     clock: Callable[[], datetime]
-    """The machine's, by which clients judge ``certificate``."""
+    """The local clock, for the certificate's validity period."""
     check: SelfCheck
 
     async def not_ready(self) -> list[str]:
-        """Why not, by a handshake where nothing else speaks against it; empty if it should."""
-        return self._obstacles() or await self.check.look()
+        """Return the reasons for not being ready. The handshake runs only if all else passes."""
+        return self._local_problems() or await self.check.look()
 
-    def _obstacles(self) -> list[str]:
+    def _local_problems(self) -> list[str]:
         if self.status.is_draining:
             return ["shutting down"]
         if not self.status.is_serving:

@@ -1,4 +1,4 @@
-"""Starts the server, and ends it when it is told to."""
+"""The webhook process: bind the sockets, handle signals and run the event loop."""
 
 import asyncio
 import gc
@@ -27,8 +27,8 @@ def launch(
 ) -> None:
     """Serve until SIGTERM or SIGINT.
 
-    ``connect`` opens the cluster that guards ask. ``bound`` is called with the port before anything
-    is served. Raises CertificateError, AddressError and RecordingError where that is impossible.
+    ``connect`` opens the cluster. ``bound`` is called with the HTTPS port before serving starts.
+    Raises CertificateError, AddressError or RecordingError if the server cannot start.
     """
     certificate = ServingCertificate(settings)
     with ExitStack() as stack:
@@ -48,11 +48,11 @@ def launch(
             audit_only=policy.audit_only,
         )
         _raise_file_limit()
-        # What exists now is there for good: the collector need not look at it again.
+        # Start-up objects live forever, so exclude them from garbage collection.
         gc.collect()
         gc.freeze()
         server = Server(settings, policy, certificate, connect=connect)
-        import uvloop  # noqa: PLC0415 - Windows has none; flags are read there, too
+        import uvloop  # noqa: PLC0415 - unavailable on Windows, where --help must still work
 
         uvloop.run(_serve(server, sockets, health))
     _log.info("ended")
@@ -74,8 +74,8 @@ def _addresses(sockets: Sequence[socket.socket]) -> list[str]:
 
 
 def _raise_file_limit() -> None:
-    """Every connection is an open file; the limit that processes start with is often 1024."""
-    import resource  # noqa: PLC0415 - as uvloop
+    """Raise the soft limit on open files, often 1024: each connection needs one."""
+    import resource  # noqa: PLC0415 - unavailable on Windows
 
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))

@@ -1,6 +1,6 @@
-"""What the server counts, and how Prometheus reads it.
+"""The webhook's Prometheus metrics.
 
-No caller can make up a label value: whatever is not Usher's own is counted as ``other``.
+Label cardinality is bounded: unknown resources and subresources are counted as ``other``.
 """
 
 from functools import cache
@@ -23,7 +23,8 @@ from rules.evaluate import Verdict
 from rules.mutate import Revision
 from rules.request import STATUS
 from webhook.bounds import Bounds, OverloadedError
-from webhook.review import Review, decision, plural
+from webhook.response import decision
+from webhook.review import Review, plural
 from webhook.tls import ServingCertificate
 
 BUCKETS: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
@@ -42,44 +43,47 @@ MetricT = TypeVar("MetricT", Counter, Histogram)
 
 
 class Metrics:
-    """Counters of one process, and the registry that shows them."""
+    """The webhook's metrics and their registry."""
 
     def __init__(self) -> None:
-        # When a counter began says nothing that anybody asks.
+        # The *_created series would double the output.
         disable_created_metrics()  # type: ignore[no-untyped-call]
         self.registry = CollectorRegistry()
-        self._requests = self._counter("requests", "Requests.", *_LABELS)
+        self._requests = self._counter("requests", "Admission requests.", *_LABELS)
+        # Created now, so that the error rate has a series before the first request.
+        self._failed_requests = self._requests.labels("", "", "", "", "error", "false")
         self._durations = Histogram(
             f"{_PREFIX}request_duration_seconds",
-            "From the complete header to the answer.",
+            "Time from the end of the request headers to the response.",
             _LABELS,
             buckets=BUCKETS,
             registry=self.registry,
         )
-        self._violations = self._counter("violations", "Broken rules.", "rule", "enforcement")
-        self._mutations = self._counter("mutations", "Changes to objects.", "mutation")
+        self._violations = self._counter("violations", "Rule violations.", "rule", "enforcement")
+        self._mutations = self._counter("mutations", "Mutations applied.", "mutation")
         self._unanswered = self._counter(
-            "guards_unanswered", "Guards and mutations left out, for want of an answer.", "rule"
+            "guards_unanswered", "Guards and mutations skipped because a lookup failed.", "rule"
         )
         facts = self._counter(
-            "facts", "Answers to the questions of guards and mutations.", "source"
+            "facts", "Lookups of cluster state by guards and mutations.", "source"
         )
-        self._remembered, self._asked, self._unheard = (
+        self._cache_hits, self._lookups, self._failed_lookups = (
             facts.labels(source) for source in ("memory", "cluster", "failed")
         )
         self._recorded = self._counter(
-            "recorded", "Requests for --record: written, or dropped to answer others.", "result"
+            "recorded", "Reviews written to the --record file, or dropped.", "result"
         )
-        self._errors = self._counter("errors", "Requests without a verdict.", "code")
-        self._shed = self._counter("shed", "Requests refused because too many were waiting.")
+        self._errors = self._counter("errors", "Requests answered with an HTTP error.", "code")
+        self._shed = self._counter("shed", "Requests dropped because too many were waiting.")
         self.reload_failures = self._counter(
             "certificate_reload_failures", "New certificates that could not be used."
         )
+        self._counter("worker_starts", "Deprecated. Always 1: the webhook is one process.").inc()
         self._add_gauges()
 
     def _add_gauges(self) -> None:
         self._in_flight = self._gauge(
-            "in_flight", "Requests that wait for their bodies, or for an answer of the cluster."
+            "in_flight", "Requests waiting for their body or for the API server."
         )
         self._connections = self._gauge("connections", "Open connections.")
         self.clock_ahead = self._gauge(
@@ -88,11 +92,11 @@ class Metrics:
         )
         self._not_before = self._gauge(
             "certificate_not_before_timestamp_seconds",
-            "From when on the certificate is valid that new connections get (seconds since 1970).",
+            "Start of the serving certificate's validity, in Unix time.",
         )
         self._not_after = self._gauge(
             "certificate_not_after_timestamp_seconds",
-            "When the certificate expires that new connections get (seconds since 1970).",
+            "Expiry of the serving certificate, in Unix time.",
         )
         build = Gauge(
             "usher_build_info", "1; what runs.", ("version", "python"), registry=self.registry
@@ -101,7 +105,7 @@ class Metrics:
         ProcessCollector(registry=self.registry)
 
     def watch(self, bounds: Bounds, certificate: ServingCertificate) -> None:
-        """Look at ``bounds`` and ``certificate`` whenever somebody reads."""
+        """Read the gauges from ``bounds`` and ``certificate`` at each scrape."""
         self._in_flight.set_function(lambda: bounds.waiting)
         self._connections.set_function(lambda: len(bounds.open))
         self._not_before.set_function(lambda: certificate.not_before.timestamp())  # noqa: PLW0108
@@ -117,17 +121,17 @@ class Metrics:
         """Count a request that got ``verdict`` after ``seconds``."""
         self.answered(VALIDATING, review, decision(verdict), seconds)
         for violation in verdict.violations:
-            _having(self._violations, violation.rule, violation.enforcement).inc()
+            _series(self._violations, violation.rule, violation.enforcement).inc()
         for guard in verdict.unanswered:
-            _having(self._unanswered, guard).inc()
+            _series(self._unanswered, guard).inc()
 
     def revised(self, review: Review, revision: Revision, seconds: float) -> None:
         """Count a request that got ``revision`` after ``seconds``."""
         self.answered(MUTATING, review, "mutate" if revision.steps else "allow", seconds)
         for made in revision.made:
-            _having(self._mutations, made.mutation).inc()
+            _series(self._mutations, made.mutation).inc()
         for name in revision.unanswered:
-            _having(self._unanswered, name).inc()
+            _series(self._unanswered, name).inc()
 
     def answered(self, webhook: str, review: Review, decided: str, seconds: float) -> None:
         """Count a request to ``webhook`` that was answered after ``seconds``."""
@@ -140,30 +144,30 @@ class Metrics:
             decided,
             "true" if review.dry_run else "false",
         )
-        _having(self._requests, *labels).inc()
-        _having(self._durations, *labels).observe(seconds)
+        _series(self._requests, *labels).inc()
+        _series(self._durations, *labels).observe(seconds)
 
     def refused(self, refusal: HTTPException) -> None:
         """Count a request that got an HTTP error instead of a verdict."""
         self._errors.labels(str(refusal.status)).inc()
         if isinstance(refusal, OverloadedError):
             self._shed.inc()
-        self._requests.labels("", "", "", "", "error", "false").inc()
+        self._failed_requests.inc()
 
     def recorded(self, count: int, result: str) -> None:
         """Count requests that were ``written`` to a recording, or ``dropped``."""
         self._recorded.labels(result).inc(count)
 
     def recalled(self, count: int) -> None:
-        """Count facts that were remembered."""
-        self._remembered.inc(count)
+        """Count lookups served from the cache."""
+        self._cache_hits.inc(count)
 
     def asked(self, *, failed: bool) -> None:
-        """Count a question to the cluster, and whether it ``failed``."""
-        (self._unheard if failed else self._asked).inc()
+        """Count a lookup sent to the API server."""
+        (self._failed_lookups if failed else self._lookups).inc()
 
 
 @cache
-def _having(metric: MetricT, *labels: str) -> MetricT:
-    """What counts for ``labels``: to look it up in ``metric`` takes longer than to count."""
+def _series(metric: MetricT, *labels: str) -> MetricT:
+    """Cache the series for ``labels``: looking it up costs more than incrementing it."""
     return metric.labels(*labels)

@@ -1,4 +1,4 @@
-"""Serves an application within bounds."""
+"""Run an aiohttp application with connection limits and background tasks."""
 
 import asyncio
 import socket
@@ -32,14 +32,14 @@ async def serving(
     sockets: Sequence[socket.socket],
     context: ssl.SSLContext | None = None,
 ) -> AsyncIterator[Callable[[], None]]:
-    """Serve ``app`` within ``bounds``; yields what ends the listening, but no connection."""
+    """Serve ``app``. Yields a function that stops listening but keeps open connections."""
     bounds.paths = [resource.canonical for resource in app.router.resources()]
     app.middlewares.append(bounds.guard)
     app.on_response_prepare.append(bounds.prepare)
     runner = web.AppRunner(
         app,
         access_log=None,
-        logger=_library,
+        logger=_aiohttp_log,
         handler_cancellation=True,
         auto_decompress=False,
         keepalive_timeout=IDLE_SECONDS,
@@ -67,7 +67,7 @@ async def serving(
 
 @asynccontextmanager
 async def meanwhile(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]:
-    """Do ``work`` as long as the block runs."""
+    """Run ``work`` as a background task for the duration of the block."""
     task = asyncio.create_task(work)
     try:
         yield
@@ -76,20 +76,20 @@ async def meanwhile(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]:
 
 
 async def every(seconds: float, *steps: Callable[[], None]) -> None:
-    """Take ``steps`` every so many seconds, whatever they raise."""
+    """Call ``steps`` periodically, logging their exceptions."""
     while True:
         for step in steps:
             try:
                 step()
             except Exception:  # noqa: BLE001 - the next time may go well
-                _log.exception("upkeep failed")
+                _log.exception("periodic task failed")
         await asyncio.sleep(seconds)
 
 
-def _is_ours(record: LogRecord) -> bool:
-    """Whether ``record`` is not about a client that speaks no HTTP; bugs are logged by guards."""
+def _should_log(record: LogRecord) -> bool:
+    """Filter out aiohttp's logs of malformed HTTP. ``Bounds.guard`` logs handler errors."""
     return not str(record.msg).startswith("Error handling request")
 
 
-_library: Final = getLogger("aiohttp.server")
-_library.addFilter(_is_ours)
+_aiohttp_log: Final = getLogger("aiohttp.server")
+_aiohttp_log.addFilter(_should_log)

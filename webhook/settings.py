@@ -1,4 +1,4 @@
-"""What the webhook server can be told, and the bounds it keeps: each number once, with a source."""
+"""The webhook's settings and fixed limits. A value without a source is Usher's own choice."""
 
 import ssl
 from dataclasses import dataclass, field
@@ -13,52 +13,49 @@ from webhook.gate.decision import GateMode
 MIB: Final = 1024 * 1024
 
 HEADER_SECONDS: Final = 10.0
-"""A request's header, and a TLS handshake, must be complete this long after its first byte."""
+"""Timeout for request headers and for a TLS handshake, from the first byte."""
 IDLE_SECONDS: Final = 120.0
-"""An idle connection is kept so long. API servers keep theirs 90 s (``IdleConnTimeout`` of
-client-go's transport); whoever closes first risks cutting off a request, and they never retry one.
-"""
+"""Keep-alive timeout. It exceeds client-go's ``IdleConnTimeout`` of 90 s: closing first could cut
+off a request, and API servers do not retry webhook calls."""
 LINGER_SECONDS: Final = 2.0
-"""How long a refused body is read and dropped before the connection closes. Closing over unread
-data resets the connection, which can take the answer away from the client. Our own choice."""
+"""How long to read and discard a rejected body before closing. Closing with unread data resets the
+connection, and the client may lose the response."""
 ANSWER_MARGIN_SECONDS: Final = 0.5
-"""An answer leaves this long before the caller's deadline (``?timeout=``), for the way back."""
+"""Respond this long before the caller's ``?timeout=``, to allow for network delay."""
 SHUTDOWN_SECONDS: Final = 1.0
-"""How long a closed TLS connection waits for the peer's goodbye. Our own choice."""
+"""How long to wait for the peer's TLS close_notify."""
 SWEEP_SECONDS: Final = 0.25
-"""How often overdue connections are looked for: the precision of the spans above."""
+"""Interval between checks for timed-out connections."""
 REFRESH_SECONDS: Final = 1.0
-"""How often the certificate files are looked at."""
+"""Interval between checks of the certificate files."""
 TIME_SECONDS: Final = 30.0
-"""How often the API server is asked for its time. Our own choice: steady clocks drift by some
-milliseconds meanwhile, and every other answer tells it as well."""
+"""Interval between polls of the API server's time. The monotonic clock drifts only milliseconds in
+between, and every other API response updates the estimate too."""
 TIME_AGAIN_SECONDS: Final = 1.0
-"""The same as long as it is not known: until then the server is not ready. Our own choice."""
+"""Poll interval until the API server's time is known, which readiness requires."""
 MAX_BUFFERED: Final = 64 * MIB
-"""Bytes of unfinished bodies that are held. Parsing needs several times the size of one body; with
-this bound the process stays within a container's 256 MiB."""
+"""Total bytes of incomplete bodies. Parsing takes several times a body's size; this limit keeps the
+process within a 256 MiB container."""
 MAX_PARSED: Final = 8 * MIB
-"""Bytes that the bodies had of the requests that wait for the cluster. They are held as objects,
-which take three to ten times as much; one more body may come on top."""
+"""Total body bytes of requests waiting for the API server, exceeded by at most one body. Decoded,
+they take three to ten times as much."""
 MAX_HEADERS: Final = 4 * MIB
-"""Bytes of unfinished headers that are held. Those of API servers have less than 1 KiB and come
-whole, so that this much is none of theirs. Our own choice."""
+"""Total bytes of incomplete headers. API servers send under 1 KiB, in one piece."""
 MAX_FIELDS: Final = 64
-"""Header fields of one request; API servers send some ten, and proxies add to them. Together with
-aiohttp's 8190 bytes for a field it bounds a header. Our own choice."""
+"""Header fields per request. API servers send about ten, and proxies add some. aiohttp limits each
+field to 8190 bytes."""
 MAX_AHEAD: Final = 16 * 1024
-"""Bytes that may come after a request without being counted as the beginning of the next. Nobody
-is asked for exactness below that; API servers send nothing ahead. Our own choice."""
+"""Pipelined bytes that do not count against ``MAX_HEADERS``. API servers do not pipeline."""
 READ_SIZE: Final = 64 * 1024
-"""Bytes of a body that aiohttp buffers before it is read; it takes a sixteenth of that as a bound
-for the number of chunks, each of which takes some hundred bytes. Our own choice."""
+"""aiohttp's read buffer in bytes. A sixteenth of it limits the number of buffered chunks, which
+take a few hundred bytes each."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Settings:
-    """How to serve. Spans are in seconds, sizes in bytes.
+    """The server's settings. Durations are in seconds and sizes in bytes.
 
-    Without slots, so that the command line can read the defaults off the class.
+    The class has no slots, so that the command line can read the defaults from it.
     """
 
     certificate: Path
@@ -75,23 +72,23 @@ class Settings:
     health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
     health_port: int = 8080
     timeout: float = 10.0
-    """The longest wait for a body, also where the caller names a later deadline or none. API
-    servers wait 10 s by default and 30 s at most (``timeoutSeconds``)."""
+    """Maximum wait for a body, even if the caller allows more. API servers wait 10 s by default and
+    at most 30 s (``timeoutSeconds``)."""
     max_body: int = 7 * MIB
     """Two objects of 1.5 MiB (etcd's limit) with their managedFields, in JSON."""
     concurrency: int = 512
-    """How many requests may wait for their bodies, and as many for the cluster. An API server has
-    600 requests in flight by default, and sends each body at once."""
+    """Limit on requests waiting for their body, and separately on those waiting for the API server.
+    An API server allows 600 requests in flight by default, and sends each body at once."""
     drain: float = 10.0
-    """After SIGTERM, how long to serve on until every Service has stopped sending new calls."""
+    """How long to keep serving after SIGTERM, while Service endpoints are updated."""
     mode: Mode = Mode.AUTO
-    """Where the cluster has the API from. ``AUTO`` asks it, where a mutation depends on that."""
+    """Whether the API is native or served by CRDs. ``AUTO`` asks when a mutation needs to know."""
     mutations: frozenset[str] = frozenset(MUTATIONS)
-    """The ids of the mutations that may act."""
+    """The ids of the enabled mutations."""
     record: Path | None = None
-    """Where to write what is asked and answered; None: nowhere."""
+    """File to record reviews to. None disables recording."""
     record_size: int = 64 * MIB
-    """What a recording may take: some 20,000 requests about Evictions. Our own choice."""
+    """Maximum size of the recording: about 20,000 Eviction reviews."""
     gate: GateMode = GateMode.OFF
     """What to do with evictions of pods that have responders; needs a cluster unless off."""
     gate_secret: str = field(default="", repr=False)

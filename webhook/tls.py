@@ -1,9 +1,8 @@
-"""The serving certificate: loaded from files, and again whenever these change.
+"""Load the serving certificate, and reload it when its files change.
 
-A listener keeps one SSLContext for its whole life, and OpenSSL can't undo a half-done load into a
-live one. So the listener's context only ever hands a new connection over to the context that is
-current at that moment (``sni_callback``, which OpenSSL runs for clients without SNI, too), and a
-change of the files builds another context or, where that fails, changes nothing.
+A listener keeps one SSLContext for life, and OpenSSL cannot undo a failed load into a live context.
+So each reload builds a new context, and the listener's ``sni_callback`` switches new connections to
+the current one. OpenSSL runs that callback for clients without SNI too.
 """
 
 import ssl
@@ -22,12 +21,10 @@ _CIPHERS: Final = "ECDHE+AESGCM:ECDHE+CHACHA20"
 
 
 class CertificateError(ValueError):
-    """The files hold no usable certificate; the text says which one, and why."""
+    """The certificate files are unusable. The message names the file and the cause."""
 
 
-class _Loaded(NamedTuple):
-    """A pair that can be served."""
-
+class _LoadedPair(NamedTuple):
     context: ssl.SSLContext
     leaf: x509.Certificate
 
@@ -36,16 +33,16 @@ class _Loaded(NamedTuple):
 
 
 class ServingCertificate:
-    """What new connections get. ``context`` is for listeners and stays the same."""
+    """The reloadable serving certificate. ``context`` is for listeners and never changes."""
 
     def __init__(self, settings: Settings) -> None:
         """Load the files. Raises CertificateError."""
         self._settings = settings
         self._seen = self._read()
         self._current = self._load(self._seen)
-        self._next: _Loaded | None = None
+        self._next: _LoadedPair | None = None
         self.context = self._load(self._seen).context
-        self.context.sni_callback = self._hand_over
+        self.context.sni_callback = self._select_context
 
     @property
     def content(self) -> bytes:
@@ -63,11 +60,11 @@ class ServingCertificate:
         return self._current.leaf.not_valid_after_utc
 
     def refresh(self, now: datetime) -> bool:
-        """Use the files if they have changed; say whether that was so.
+        """Reload changed files, and return whether the served certificate changed.
 
-        Raises CertificateError, once for each change, if the new ones can't be used, or are not
-        valid at ``now`` while the last ones are. The last good ones stay in use; those that become
-        valid later are used then.
+        Raises CertificateError, once per change, if the new pair is unusable, or is not valid at
+        ``now`` while the current one is. The current pair then stays in use. A pair that is not
+        valid yet takes over once it is.
         """
         files = self._read()
         if files != self._seen:
@@ -76,16 +73,16 @@ class ServingCertificate:
                 self._next = self._load(files)
             except CertificateError:
                 if self._read() != files:
-                    return False  # read amid a change: the next refresh sees all of it
+                    return False  # the files were being replaced; retry at the next refresh
                 raise
-            self._check(self._next.leaf, now)
+            self._check_validity(self._next.leaf, now)
         if self._next is None or (self._current.is_valid(now) and not self._next.is_valid(now)):
             return False
         self._current, self._next = self._next, None
         return True
 
-    def _check(self, leaf: x509.Certificate, now: datetime) -> None:
-        """Raise CertificateError if the last one is better than ``leaf``."""
+    def _check_validity(self, leaf: x509.Certificate, now: datetime) -> None:
+        """Raise CertificateError if ``leaf`` is invalid at ``now`` and the current one is valid."""
         if not self._current.is_valid(now):
             return
         if now >= leaf.not_valid_after_utc:
@@ -96,16 +93,16 @@ class ServingCertificate:
                 f"{self._settings.certificate}: is not valid before {begin}; is the clock right?"
             )
 
-    def _hand_over(self, connection: ssl.SSLObject | ssl.SSLSocket, *_: Any) -> None:
+    def _select_context(self, connection: ssl.SSLObject | ssl.SSLSocket, *_: Any) -> None:
         connection.context = self._current.context
 
     def _read(self) -> list[bytes | str]:
-        """What is in the files, and what is wrong with those that can't be read."""
+        """Return each file's content, or an error message if it is unreadable."""
         settings = self._settings
         paths = (settings.certificate, settings.key, settings.client_ca)
         return [_content(path) for path in paths if path is not None]
 
-    def _load(self, files: list[bytes | str]) -> _Loaded:
+    def _load(self, files: list[bytes | str]) -> _LoadedPair:
         settings = self._settings
         if problems := [each for each in files if isinstance(each, str)]:
             raise CertificateError("; ".join(problems))
@@ -122,12 +119,12 @@ class ServingCertificate:
             context.load_cert_chain(settings.certificate, settings.key, self._refuse_password)
         except ssl.SSLError as error:
             raise CertificateError(self._explain(error)) from None
-        except OSError as error:  # gone since it was read; the next refresh looks again
+        except OSError as error:  # deleted since it was read; the next refresh retries
             raise CertificateError(f"{settings.certificate}: {error.strerror}") from None
         for authority in authorities:
             context.verify_mode = ssl.CERT_REQUIRED
             _trust(context, settings.client_ca, authority)
-        return _Loaded(context, leaf)
+        return _LoadedPair(context, leaf)
 
     def _refuse_password(self) -> NoReturn:
         # OpenSSL would ask for it on the terminal.

@@ -3,19 +3,22 @@
 Each ``*_from`` function removes its values from ``flags``.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import Any, Final
 
 import click
 from pydantic import ValidationError
 
+from certs.renewal import Lives
+from cli.certs.options import LifetimeOptions, NameOptions
+from cli.certs.place import Place, StorageOptions
 from cli.clients import AllNamespacesOptions, ClusterOptions
 from cli.exits import InputError
 from cli.judgement.options import GuardOptions, Mutations, PolicyOptions
 from cli.leases import LeaseHolderOptions, LeaseOptions
 from cli.nodes.rates import NodeRateOptions
-from cli.options import CommandT
+from cli.options import PORT, CommandT, combined
 from cli.output.destinations import ReportOptions
 from cli.rbac.options import RbacOptions
 from cli.settings.model import Options, OptionsT
@@ -47,6 +50,11 @@ mutations_option: Final = _SingleOptions.click_options("mutations")
 node_rate_options: Final = NodeRateOptions.click_options(*_RATES)
 rbac_options: Final = RbacOptions.click_options()
 report_options: Final = ReportOptions.click_options()
+name_options: Final = NameOptions.click_options()
+life_options: Final = LifetimeOptions.click_options()
+place_options: Final = StorageOptions.click_options(
+    "kubeconfig", "context", "secret", "directory", "validating", "mutating"
+)
 lead_option: Final = NodeRateOptions.click_options("node_health_lead")
 
 
@@ -90,3 +98,35 @@ def limits_from(flags: dict[str, Any]) -> Limits:
 
 def lead_from(flags: dict[str, Any]) -> timedelta:
     return _take(NodeRateOptions, flags, "node_health_lead").node_health_lead
+
+
+def names_of(flags: dict[str, Any], *, needed: bool = True) -> tuple[str, ...]:
+    return _take(NameOptions, dict(flags)).subject_names(required=needed)
+
+
+def lives_of(flags: dict[str, Any]) -> Lives:
+    return _take(LifetimeOptions, dict(flags)).lives()
+
+
+def place_of(flags: dict[str, Any]) -> Place:
+    return _take(StorageOptions, dict(flags)).place()
+
+
+def health_options(hosts: Sequence[str], port: int | None) -> Callable[[CommandT], CommandT]:
+    """``--health-bind`` and ``--health-port``, with these defaults; None: not served."""
+    return combined(
+        click.option(
+            "--health-bind",
+            multiple=True,
+            default=hosts,
+            metavar="ADDRESS",
+            help="Address to serve health and metrics on; may be repeated.",
+        ),
+        click.option(
+            "--health-port",
+            type=PORT,
+            default=port,
+            help="Port of /livez, /readyz and /metrics, plain HTTP; 0 takes a free one."
+            + ("" if port is not None else "  [default: not served]"),
+        ),
+    )

@@ -152,7 +152,7 @@ def test_another_name(plane: ControlPlane, usher: Usher) -> None:
 
 
 def test_guards_get_no_answer(plane: ControlPlane, usher: Usher) -> None:
-    expected = "the cluster gave no answer on which this one depends; see the log"
+    expected = "a required API server lookup failed; see the webhook's log"
     url = f"https://{HOST}:{usher.port}/validate"
     bundle = _trusting(usher.authority.pair.certificate)
     # Of an administrator nobody asks what he may.

@@ -506,7 +506,7 @@ def test_in_silence_the_failure_policy_decides(
             if policy == "Fail":
                 assert answer.code == 500
             events = [line["event"] for line in usher.log()]
-            assert "the cluster does not answer" in events
+            assert "API server lookup failed" in events
             # What needs no answer goes on.
             annotated = pod("other", annotation="[]")
             assert RESPONDERS_ANNOTATION in annotated["metadata"]["annotations"]

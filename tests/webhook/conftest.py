@@ -2,11 +2,49 @@
 
 import io
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
+from aiohttp import web
 
 from cli import logs
-from tests.webhook.running import Running, running
+from cluster.facts import Offline
+from rules.evaluate import Policy
+from tests.webhook.reviews import NOW, encoded
+from tests.webhook.running import JSON, Answer, Running, running
+from webhook.bounds import Bounds
+from webhook.gate.endpoint import gate_for
+from webhook.handler import Reviews
+from webhook.metrics import Metrics
+from webhook.settings import Settings
+
+
+@pytest.fixture
+async def client(aiohttp_client):
+    """A client of the routes alone. Tests of TLS and connection limits use ``site``."""
+
+    @web.middleware
+    async def whole_body(request, handler):
+        await request.content.wait_eof()  # Bounds waits only on connections that it accepted.
+        return await handler(request)
+
+    settings = Settings(certificate=Path(), key=Path())
+    policy, metrics, finder = Policy(), Metrics(), Offline()
+    gate = gate_for(settings, policy, None, finder, metrics)
+    reviews = Reviews(settings, policy, metrics, lambda: NOW, finder, Bounds(settings), gate)
+    app = reviews.application()
+    app.middlewares.append(whole_body)
+    return await aiohttp_client(app)
+
+
+@pytest.fixture
+def post(client):
+    async def send(document=None, *, data=None, path="/validate", headers=JSON):
+        body = encoded(document) if data is None else data
+        async with client.post(path, data=body, headers=headers) as response:
+            return Answer(response.status, response.headers, await response.read())
+
+    return send
 
 
 @pytest.fixture(scope="session")

@@ -21,8 +21,8 @@ _ENOUGH = 2
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Where there are two connections, the next one waits for ever."""
-    monkeypatch.setattr("webhook.accepting._ENOUGH", _ENOUGH)
-    monkeypatch.setattr("webhook.accepting._PACE_SECONDS", 10 * PATIENCE)
+    monkeypatch.setattr("webhook.accepting._MAX_IDLE_CONNECTIONS", _ENOUGH)
+    monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 10 * PATIENCE)
 
 
 @contextmanager
@@ -51,7 +51,7 @@ def test_what_nobody_needs_waits_while_others_are_served(tmp_path: Path) -> None
 
 
 def test_it_is_let_in_after_a_moment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("webhook.accepting._PACE_SECONDS", 0.01)
+    monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 0.01)
     with calm(tmp_path) as site, ExitStack() as stack:
         for _ in range(5 * _ENOUGH):
             stack.enter_context(site.connect())
@@ -79,7 +79,7 @@ def test_it_goes_on_when_there_are_files_again(tmp_path: Path) -> None:
             resource.prlimit(pid, resource.RLIMIT_NOFILE, (files + 4, before[1]))
             for _ in range(10):
                 stack.enter_context(socket.create_connection((HOST, site.port)))
-            (line, *_) = eventually(lambda: site.lines("no connection can be accepted"))
+            (line, *_) = eventually(lambda: site.lines("cannot accept a connection"))
             assert "Too many open files" in line["error"]
         assert site.call(creation()).status == 200
 
@@ -87,7 +87,7 @@ def test_it_goes_on_when_there_are_files_again(tmp_path: Path) -> None:
 def test_who_does_not_speak_holds_up_nobody(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("webhook.accepting._PACE_SECONDS", 0.01)
+    monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 0.01)
     with calm(tmp_path) as site, ExitStack() as stack:
         for _ in range(5 * _ENOUGH):
             stack.enter_context(socket.create_connection((HOST, site.port)))

@@ -203,7 +203,7 @@ def test_silence_is_no_verdict(site: Running, cluster: FakeCluster, log: io.Stri
     assert reply.status == 500
     assert "Retry-After" not in reply.headers
     lines = [json.loads(line) for line in log.getvalue().splitlines()]
-    (line,) = [line for line in lines if line["event"] == "the cluster does not answer"]
+    (line,) = [line for line in lines if line["event"] == "API server lookup failed"]
     assert line["uid"]
     assert "db.acme.io/failover" in line["error"]
     assert "connection refused" in line["error"]

@@ -217,7 +217,7 @@ def test_fractions_and_zones_are_accepted(site: Running, time: str) -> None:
         {**JSON, "Content-Encoding": "br"},
         {**JSON, "Content-Encoding": "deflate"},
         {**JSON, "Content-Encoding": "zstd"},
-        {**JSON, "Content-Encoding": "gzip"},
+        {**JSON, "Content-Encoding": "gzip, gzip"},
         {**JSON, "Content-Encoding": "x-gzip-ä"},
         {**JSON, "Content-Encoding": ""},
     ],

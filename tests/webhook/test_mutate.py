@@ -294,10 +294,10 @@ def test_without_an_answer_there_is_no_half_of_a_change(
     before = site.metric("usher_webhook_errors_total", code="500")
     answer = mutate(site, call)
     assert answer.status == 500
-    assert answer.body.startswith(b"the cluster gave no answer")
+    assert answer.body.startswith(b"a required API server lookup failed")
     assert "Retry-After" not in answer.headers
     (line,) = map(json.loads, log.getvalue().splitlines())
-    assert (line["event"], line["uid"]) == ("the cluster does not answer", UID)
+    assert (line["event"], line["uid"]) == ("API server lookup failed", UID)
     assert line["error"].endswith("?: refused")
     assert site.metric("usher_webhook_errors_total", code="500") == before + 1
 

@@ -88,7 +88,7 @@ def test_a_full_disk_is_counted_and_told_once(tmp_path: Path, log: Any) -> None:
         for number in (1, 2):
             assert site.call(creation()).status == 200
             eventually(lambda number=number: site.metric(WRITTEN, result="dropped") == number)
-    told = [line for line in log.getvalue().splitlines() if "recording fails" in line]
+    told = [line for line in log.getvalue().splitlines() if "cannot write recording" in line]
     assert len(told) == 1
     assert "No space left on device" in told[0]
 

@@ -13,7 +13,8 @@ from rules.field import FieldError, Path, forbidden, invalid, required
 from rules.rule import Enforcement, Outcome
 from rules.texts import printable
 from tests.webhook.reviews import NOW, creation, encoded, review
-from webhook.review import MAX_ANNOTATION, Review, decode, encode, respond, warnings
+from webhook.response import MAX_ANNOTATION, encode, respond, warnings
+from webhook.review import Review, decode
 
 
 def read(document: Any) -> Review:

@@ -31,13 +31,13 @@ from webhook.health import SelfCheck
 def looks(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[bytes]]:
     """The certificates that handshakes have shown."""
     seen: list[bytes] = []
-    shown = health._shown
+    shown = health._served_certificate
 
     async def spy(host: str, port: int) -> bytes:
         seen.append(await shown(host, port))
         return seen[-1]
 
-    monkeypatch.setattr(health, "_shown", spy)
+    monkeypatch.setattr(health, "_served_certificate", spy)
     return seen
 
 
@@ -58,9 +58,7 @@ async def test_another_certificate_than_the_loaded_one_is_noticed(
     monkeypatch.setattr(health, "REFRESH_SECONDS", 0)
     loaded = Loaded()
     check = check_of((HOST, site.port), loaded)
-    assert await check.look() == [
-        "the own port shows another certificate than the one that was loaded"
-    ]
+    assert await check.look() == ["the HTTPS port does not serve the loaded certificate"]
     loaded.content = looks[0]
     assert await check.look() == []
 
@@ -73,7 +71,7 @@ async def test_a_port_that_is_silent_or_closed_is_noticed(
     with socket.create_server((HOST, 0)) as silent:
         check = check_of(silent.getsockname())
         (reason,) = await check.look()
-        assert reason.startswith("the own port does not answer a TLS handshake: nothing in ")
+        assert reason.startswith("TLS handshake with the HTTPS port failed: timed out after ")
     (reason,) = await check.look()
     assert "Connect call failed" in reason
 

@@ -5,7 +5,8 @@ from typing import Any, Final
 from msgspec.json import encode as as_json
 
 from webhook.gate.decision import Answer, Decision
-from webhook.review import API_VERSION, KIND, Review, warnings
+from webhook.response import warnings
+from webhook.review import KIND, Review
 
 _DENIALS: Final = {Answer.HOLD: (429, "TooManyRequests"), Answer.NOT_FOUND: (404, "NotFound")}
 """Sent without ``retryAfterSeconds``: client-go would retry silently, and kubectl print nothing."""
@@ -23,7 +24,7 @@ def encode(review: Review, decision: Decision, text: str, responder: str = "") -
         response["status"] = _status(review, decision.answer, text, responder)
     elif text:
         response["warnings"] = warnings([text])
-    return as_json({"apiVersion": API_VERSION, "kind": KIND, "response": response})
+    return as_json({"apiVersion": review.api_version, "kind": KIND, "response": response})
 
 
 def _status(review: Review, answer: Answer, text: str, responder: str) -> dict[str, Any]:

@@ -1,1 +1,1 @@
-"""Recordings of what API servers ask, for ``usher replay``."""
+"""Record admission reviews for ``usher replay``."""

@@ -1,8 +1,8 @@
-"""One line of a recording: a request, its instant, what the cluster said, and the answer.
+"""The storage format of a recording: one JSON line per admission review.
 
-A line is ``{"now": TIME, "review": AdmissionReview, "facts": …}``, the review with its request and
-its response. It holds no more than rules can need: of pods only what they declare about responders,
-of users no credentials.
+A line is ``{"now": TIME, "review": AdmissionReview, "facts": …}``, where the review has both
+request and response. It holds only what rules need: pods are reduced to their responders, and
+users' credentials are removed.
 """
 
 from datetime import datetime
@@ -28,10 +28,10 @@ from rules.policies import POLICY_GROUP
 
 
 class Exchange(NamedTuple):
-    """A request that has been judged."""
+    """A validated request, the cluster state used for it, and the response."""
 
     body: bytes
-    """The AdmissionReview as it came; rules exist for its kind."""
+    """The AdmissionReview as received. Its kind is one that Usher validates."""
     now: datetime
     facts: Facts
     answer: bytes
@@ -43,54 +43,54 @@ class Exchange(NamedTuple):
         return len(self.body) + len(self.answer)
 
 
-class _Known(Struct, frozen=True):
-    """The answers to what guards ask, by type of question: as JSON they would look the same."""
+class _StoredFacts(Struct, frozen=True):
+    """Lookup results, grouped by type because JSON cannot tell the types apart."""
 
     permissions: tuple[tuple[Permission, bool], ...] = ()
     targets: tuple[tuple[TargetLookup, Target], ...] = ()
     rights: tuple[tuple[EvictionRight, Right], ...] = ()
 
 
-class _Answered(Struct):
+class _ReviewResponse(Struct):
     response: Raw
 
 
 def encode_entry(exchange: Exchange) -> bytes:
-    """The line about ``exchange``, with its end."""
+    """Encode ``exchange`` as one line, including the newline."""
     review: dict[str, Any] = msgspec.json.decode(exchange.body)
     request = review["request"]
     kind = request["kind"]
     shape = SHAPES[kind.get("group") or "", kind["version"], kind["kind"]]
     for key in ("object", "oldObject"):
         if request.get(key) is not None:
-            request[key] = _reduced(shape, request[key])
+            request[key] = _redacted(shape, request[key])
     if isinstance(user := request.get("userInfo"), dict):
         user.pop("extra", None)
-    review["response"] = msgspec.json.decode(exchange.answer, type=_Answered).response
-    entry = {"now": exchange.now, "review": review, "facts": _known(exchange.facts)}
+    review["response"] = msgspec.json.decode(exchange.answer, type=_ReviewResponse).response
+    entry = {"now": exchange.now, "review": review, "facts": _stored_facts(exchange.facts)}
     return msgspec.json.encode(entry) + b"\n"
 
 
-_OURS: Final = f"{POLICY_GROUP}/"
+_ANNOTATION_PREFIX: Final = f"{POLICY_GROUP}/"
 
 
-def _reduced(shape: Shape, document: dict[str, Any]) -> Any:
-    """``document`` without what no rule reads, which may be secret in a pod."""
+def _redacted(shape: Shape, document: dict[str, Any]) -> Any:
+    """Remove the fields that no rule reads. In a pod they may hold secrets."""
     if shape.model is not Pod:
         for name in UNREAD_METADATA:
             document.get("metadata", {}).pop(name, None)
         return document
     pod: Any = read_object(shape, msgspec.json.encode(document))
     annotations = pod.metadata.annotations.items()
-    ours = {name: value for name, value in annotations if name.startswith(_OURS)}
+    ours = {name: value for name, value in annotations if name.startswith(_ANNOTATION_PREFIX)}
     reduced: Any = replace(pod, metadata=replace(pod.metadata, annotations=ours))
     for name in reversed(shape.way):
         reduced = {name: reduced}
     return reduced
 
 
-def _known(facts: Facts) -> dict[str, list[tuple[Question, Answer]]]:
-    """``facts`` as a :class:`_Known`."""
+def _stored_facts(facts: Facts) -> dict[str, list[tuple[Question, Answer]]]:
+    """Arrange ``facts`` in the layout of :class:`_StoredFacts`."""
     answers = facts.answers.items()
     types = {"permissions": Permission, "targets": TargetLookup, "rights": EvictionRight}
     return {
@@ -99,8 +99,8 @@ def _known(facts: Facts) -> dict[str, list[tuple[Question, Answer]]]:
 
 
 def read_facts(value: Any) -> Facts:
-    """What ``facts`` of an entry hold. Raises DecodeError."""
-    known = decode_model(_Known, value)
+    """Decode an entry's ``facts``. Raises DecodeError."""
+    known = decode_model(_StoredFacts, value)
     answers: dict[Question, Answer] = {}
     answers.update(known.permissions)
     answers.update(known.targets)

@@ -1,4 +1,4 @@
-"""Writes what is asked and answered to a file, beside the answers and never in their way."""
+"""Write reviews to a file in the background, without delaying responses."""
 
 import asyncio
 import os
@@ -17,74 +17,71 @@ from webhook.settings import MIB
 
 _log = structlog.get_logger()
 
-_MAX_WAITING: Final = 16 * MIB
-"""Bytes of requests and answers that wait to be written; beyond that they are dropped. Two of the
-largest, so that a lone one never is. Our own choice."""
-_PERIOD_SECONDS: Final = 1.0
-"""How often what has come is written. To open a file for each request would take longer than to
-answer it. Our own choice."""
-_PARTS: Final = 8
-"""Such a part of what may be held is enough to be written at once. Our own choice."""
-_MODE: Final = 0o600
-"""A recording names users, and what they have done."""
+_MAX_QUEUED_BYTES: Final = 16 * MIB
+"""Exchanges are dropped beyond this. It fits two of the largest, so a single one always fits."""
+_FLUSH_SECONDS: Final = 1.0
+"""Flush interval. Opening the file per request would cost more than answering the request."""
+_BATCH_DIVISOR: Final = 8
+"""A batch is written once it reaches this fraction (1/n) of the recording's maximum size."""
+_FILE_MODE: Final = 0o600
+"""Recordings contain user names and their actions."""
 
 
 class RecordingError(Exception):
-    """The file can't be written; the text says why."""
+    """The recording file is not writable."""
 
 
 class Recorder:
-    """Takes exchanges and writes them when there is time; counts those that it must drop."""
+    """Queues exchanges, writes them in batches and counts the dropped ones."""
 
     def __init__(self, path: Path, most: int, metrics: Metrics) -> None:
-        """Find out whether ``path`` can be written, or raise RecordingError; see :func:`append`."""
+        """``most`` is the size limit of :func:`append`. Raises RecordingError if unwritable."""
         try:
             append(path, b"", most)
         except OSError as error:
             raise RecordingError(f"{path}: {error.strerror}") from None
         self._path = path
-        self._most = most
+        self._max_bytes = most
         self._metrics = metrics
         self._exchanges: deque[Exchange] = deque()
-        self._waiting = 0
-        self._is_ending = asyncio.Event()
+        self._queued_bytes = 0
+        self._stopping = asyncio.Event()
         self._is_failing = False
 
     def offer(self, exchange: Exchange) -> None:
-        """Take ``exchange``, unless too much is waiting, or there is no room for one so large."""
-        is_too_large = exchange.size > self._most // 4  # with others it might not fit into a file
-        if is_too_large or self._waiting + exchange.size > _MAX_WAITING:
+        """Queue ``exchange``, or drop it if it is too large or the queue is full."""
+        is_too_large = exchange.size > self._max_bytes // 4  # its batch might not fit into a file
+        if is_too_large or self._queued_bytes + exchange.size > _MAX_QUEUED_BYTES:
             self._metrics.recorded(1, "dropped")
             return
-        self._waiting += exchange.size
+        self._queued_bytes += exchange.size
         self._exchanges.append(exchange)
 
     @asynccontextmanager
     async def beside(self, _: web.Application) -> AsyncIterator[None]:
-        """Write as long as an application runs, and then what is left."""
+        """Write in the background while the application runs, and flush when it stops."""
         task = asyncio.create_task(self._write_all())
         try:
             yield
         finally:
-            self._is_ending.set()
+            self._stopping.set()
             await task
 
     async def _write_all(self) -> None:
-        while not self._is_ending.is_set():
+        while not self._stopping.is_set():
             with suppress(TimeoutError):
-                await asyncio.wait_for(self._is_ending.wait(), _PERIOD_SECONDS)
+                await asyncio.wait_for(self._stopping.wait(), _FLUSH_SECONDS)
             while self._exchanges:
-                await self._write(await self._next_lines())
+                await self._write(await self._next_batch())
 
-    async def _next_lines(self) -> list[bytes]:
-        """What is to be written at once."""
+    async def _next_batch(self) -> list[bytes]:
         lines, size = [], 0
-        while self._exchanges and size < self._most // _PARTS:
+        while self._exchanges and size < self._max_bytes // _BATCH_DIVISOR:
             exchange = self._exchanges.popleft()
-            self._waiting -= exchange.size
+            self._queued_bytes -= exchange.size
             lines.append(self._line(exchange))
             size += len(lines[-1])
-            await asyncio.sleep(0)  # answers come first
+            await asyncio.sleep(0)  # let request handlers run
         return lines
 
     def _line(self, exchange: Exchange) -> bytes:
@@ -97,11 +94,11 @@ class Recorder:
     async def _write(self, lines: list[bytes]) -> None:
         """Write in a thread: a disk may be slow."""
         try:
-            await asyncio.to_thread(append, self._path, b"".join(lines), self._most)
+            await asyncio.to_thread(append, self._path, b"".join(lines), self._max_bytes)
         except OSError as error:
             self._metrics.recorded(len(lines), "dropped")
             if not self._is_failing:  # once, not for each line
-                _log.error("recording fails", file=str(self._path), error=error.strerror)
+                _log.error("cannot write recording", file=str(self._path), error=error.strerror)
             self._is_failing = True
         else:
             self._metrics.recorded(len(lines), "written")
@@ -109,15 +106,14 @@ class Recorder:
 
 
 def append(path: Path, lines: bytes, most: int) -> None:
-    """Add ``lines`` to the file at ``path``; may raise OSError.
+    """Append ``lines`` to ``path``, rotating a full file to ``NAME.1``. Raises OSError.
 
-    When it is full it becomes ``NAME.1``, in place of the one before: both together hold ``most``
-    bytes, if no ``lines`` are more than half of that. It is opened anew each time, and may be moved
-    away meanwhile.
+    The two files hold at most ``most`` bytes, if ``lines`` never exceeds half of that. The file is
+    reopened for every call, so it may be moved away at any time.
     """
     if path.exists() and path.stat().st_size + len(lines) > most // 2:
         path.replace(path.with_name(f"{path.name}.1"))
-    path.touch(_MODE)
+    path.touch(_FILE_MODE)
     with path.open("ab+") as file:
         if file.tell():
             file.seek(-1, os.SEEK_END)

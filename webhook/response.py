@@ -1,0 +1,191 @@
+"""Encode admission decisions and patches as AdmissionReview responses.
+
+Source: ``k8s.io/api/admission/v1``, ``metav1.Status``, and the wording of apimachinery's
+``errors.NewInvalid`` and ``NewForbidden``; Kubernetes 1.37.2.
+"""
+
+import base64
+from collections.abc import Iterable
+from typing import Any, Final
+
+from msgspec.json import Encoder
+
+from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
+from rules.mutate import Revision
+from rules.patch import render
+from rules.request import Request
+from rules.rule import Enforcement, Outcome
+from rules.texts import ELLIPSIS, cut, printable
+from webhook.review import KIND, Review, plural
+
+MAX_CAUSES: Final = 100
+"""Causes per response. An object within the API's size limits cannot have more."""
+MAX_TEXT: Final = 1024
+"""Characters per message or field path. Typical messages have about 200."""
+MAX_WARNING: Final = 256
+"""In characters. API servers truncate longer warnings (``truncateItemRunes``)."""
+MAX_WARNINGS: Final = 4096
+"""Characters in all warnings of a response (``truncateAtTotalRunes``)."""
+MAX_ANNOTATION: Final = 10 * 1024
+"""In bytes (``auditAnnotations`` in admission/v1 types.go asks for few and short ones)."""
+
+_HTTP: Final = {Outcome.INVALID: 422, Outcome.FORBIDDEN: 403}
+_json: Final = Encoder(enc_hook=str).encode
+"""The hook encodes :class:`rules.field.Path`, a subclass of str."""
+_MAX_BYTES_PER_CHARACTER: Final = 4
+
+
+def decision(verdict: Verdict) -> str:
+    """Return the decision as the client sees it: ``deny``, ``warn`` or ``allow``."""
+    if not verdict.violations:
+        return "allow"
+    if verdict.denied:
+        return "deny"
+    return "warn" if verdict.enforced(Enforcement.WARN) else "allow"
+
+
+def encode(review: Review, verdict: Verdict) -> bytes:
+    """Encode the response of /validate."""
+    return _json(respond(review, verdict))
+
+
+def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
+    """Build the response of /validate. Equal inputs give equal responses."""
+    response: dict[str, Any] = {"uid": review.uid, "allowed": True}
+    if verdict.violations:
+        if denied := verdict.denied:
+            response["allowed"] = False
+            response["status"] = _status(review, denied)
+        if warned := verdict.enforced(Enforcement.WARN):
+            response["warnings"] = warnings(str(v.error) for v in warned)
+    response["auditAnnotations"] = _annotations(verdict)
+    return {"apiVersion": review.api_version, "kind": KIND, "response": response}
+
+
+def encode_revision(review: Review, revision: Revision) -> bytes:
+    """Encode the response of /mutate. API servers require both patch and patchType, or neither."""
+    response: dict[str, Any] = {"uid": review.uid, "allowed": True}
+    if revision.steps:
+        response["patchType"] = "JSONPatch"
+        response["patch"] = base64.b64encode(render(revision.steps)).decode()
+    if annotations := _revision_annotations(revision):
+        response["auditAnnotations"] = annotations
+    return _json({"apiVersion": review.api_version, "kind": KIND, "response": response})
+
+
+def _revision_annotations(revision: Revision) -> dict[str, str]:
+    annotations: dict[str, str] = {}
+    if revision.made:
+        annotations["mutations"] = ",".join(made.mutation for made in revision.made)
+        changes = "; ".join(made.note for made in revision.made)
+        annotations["changes"] = cut(printable(changes), MAX_ANNOTATION // _MAX_BYTES_PER_CHARACTER)
+    if revision.unanswered:
+        annotations["unanswered"] = ",".join(revision.unanswered)
+    return annotations
+
+
+def outcome(denied: Iterable[Violation]) -> Outcome:
+    """Return Invalid if any violation is, else Forbidden. API servers use the same precedence."""
+    invalid = any(violation.outcome == Outcome.INVALID for violation in denied)
+    return Outcome.INVALID if invalid else Outcome.FORBIDDEN
+
+
+def _status(review: Review, denied: tuple[Violation, ...]) -> dict[str, Any]:
+    reason = outcome(denied)
+    shown = denied[:MAX_CAUSES]
+    causes = [_cause(violation) for violation in shown]
+    messages = list(dict.fromkeys(f"{cause['field']}: {cause['message']}" for cause in causes))
+    if len(denied) > len(shown):
+        messages.append(f"{ELLIPSIS} and {len(denied) - len(shown)} more")
+    listed = f"[{', '.join(messages)}]" if len(messages) > 1 else messages[0]
+    name = cut(review.name or _object_name(review.request), MAX_TEXT)
+    about = review.kind if reason == Outcome.INVALID else review.resource or plural(review.kind)
+    qualified = f"{about}.{review.group}" if review.group else about
+    return {
+        "status": "Failure",
+        "message": f'{qualified} "{name}" is {reason.lower()}: {listed}',
+        "reason": reason,
+        "details": {
+            "name": name,
+            "group": review.group,
+            # NewInvalid puts the kind here, and NewForbidden the resource.
+            "kind": about,
+            "causes": causes,
+        },
+        "code": _HTTP[reason],
+    }
+
+
+def _cause(violation: Violation) -> dict[str, str]:
+    error = violation.error
+    return {
+        "reason": error.type,
+        "message": cut(error.message, MAX_TEXT),
+        "field": cut(error.field, MAX_TEXT),
+    }
+
+
+def _object_name(request: Request | None) -> str:
+    # The request has no name for an object with generateName, or when a whole collection is
+    # deleted.
+    judged = (request.object or request.old_object) if request is not None else None
+    return judged.metadata.name if judged is not None else ""
+
+
+def warnings(messages: Iterable[str]) -> list[str]:
+    """Fit ``messages`` into the API server's warning limits, marking any truncation."""
+    texts = list(dict.fromkeys(cut(printable(message), MAX_WARNING) for message in messages))
+    kept, room = 0, MAX_WARNINGS
+    while kept < len(texts) and len(texts[kept]) <= room:
+        room -= len(texts[kept])
+        kept += 1
+    while kept < len(texts):
+        rest = f"{ELLIPSIS} and {len(texts) - kept} more warnings"
+        if len(rest) <= room:
+            return [*texts[:kept], rest]
+        kept -= 1
+        room += len(texts[kept])
+    return texts
+
+
+def _annotations(verdict: Verdict) -> dict[str, str]:
+    if not verdict.violations:
+        return {"verdict": "allow"} | _unanswered(verdict)
+    rules = dict.fromkeys(violation.rule for violation in verdict.violations)
+    return {
+        "verdict": decision(verdict),
+        "rules": ",".join(rules),
+        "violations": _audit_violations(verdict.violations),
+    } | _unanswered(verdict)
+
+
+def _unanswered(verdict: Verdict) -> dict[str, str]:
+    return {"unanswered": ",".join(verdict.unanswered)} if verdict.unanswered else {}
+
+
+def _audit_violations(violations: tuple[Violation, ...]) -> str:
+    """Encode violations as a JSON list. If some do not fit, a last entry counts them.
+
+    Rejected values are omitted: they may be sensitive, and audit logs are widely read.
+    """
+    entries, size = [], len(f'[,{{"omitted":{MAX_VIOLATIONS}}}]')
+    for position, entry in enumerate(map(_audit_entry, violations)):
+        if size + len(entry) + len(",") > MAX_ANNOTATION:
+            entries.append(_json({"omitted": len(violations) - position}))
+            break
+        entries.append(entry)
+        size += len(entry) + len(",")
+    return f"[{b','.join(entries).decode()}]"
+
+
+def _audit_entry(violation: Violation) -> bytes:
+    error = violation.error
+    return _json(
+        {
+            "rule": violation.rule,
+            "enforcement": violation.enforcement,
+            "field": cut(error.field, MAX_WARNING),
+            "reason": error.type,
+            "message": cut(error.detail, MAX_WARNING),
+        }
+    )
