@@ -10,6 +10,10 @@ _POLICIES: Final = {"registration": {"pods": {"policies": True}}}
 _FEATURES: Final[dict[str, tuple[str, Values]]] = {
     "registration.pods.policies": ("", _POLICIES),
     "surge.enabled": ("registration.pods.policies", {"surge": {"enabled": True}, **_POLICIES}),
+    "surge.releaseReplicas": (
+        "surge.enabled",
+        {"surge": {"enabled": True, "releaseReplicas": True}, **_POLICIES},
+    ),
     "controller.nodeHealth.enabled": ("", {"controller": {"nodeHealth": {"enabled": True}}}),
     "controller.nodeHealth.deadline": (
         "controller.nodeHealth.enabled",

@@ -1,7 +1,6 @@
-"""What would be evicted when, if nodes failed and recovered as a timeline has it.
+"""Simulates node health evictions for a timeline of node failures and recoveries. Pure.
 
-Pure: plan after plan, without a clock. An eviction is taken to last until its node recovers, as it
-does where no kubelet answers.
+An eviction is assumed to last until its node recovers, as it does without a working kubelet.
 """
 
 import sys
@@ -27,15 +26,15 @@ from controller.node_health.planning.zones import DEFAULTS, Health, Limits, Node
 from rules.api import ApiType, Time
 
 HORIZON: Final = 3600.0
-"""Seconds that are looked ahead, unless a timeline says otherwise."""
+"""The default duration of a simulation, in seconds."""
 
 
 class TimelineError(ValueError):
-    """A timeline means nothing for these nodes; the text says where and what is wanted."""
+    """A timeline names an unknown node, zone or state."""
 
 
 class TimelineEvent(ApiType):
-    """Nodes fail or recover: those that are named, or those of a zone, or a fraction of them."""
+    """A failure or recovery of named nodes, a zone, or a fraction of either."""
 
     after_seconds: Annotated[float, Meta(ge=0, le=sys.float_info.max)] = 0.0
     state: str = ""
@@ -44,20 +43,20 @@ class TimelineEvent(ApiType):
     zone: str | None = None
     """As the table of zones shows it; None: any."""
     fraction: Annotated[float, Meta(ge=0, le=1)] = 1.0
-    """How many of them, the first ones by name, rounded to whole nodes."""
+    """The share of the selected nodes, taken in name order and rounded to whole nodes."""
 
 
 class Timeline(ApiType):
-    """What happens to nodes."""
+    """A sequence of node failures and recoveries."""
 
     start: Time | None = None
     until_seconds: Annotated[float, Meta(ge=0, le=366 * 24 * 3600)] = HORIZON
-    """How long to look on, from the start."""
+    """The duration of the simulation."""
     events: tuple[TimelineEvent, ...] = ()
 
 
 class Change(NamedTuple):
-    """Nodes get into a state."""
+    """A timeline event, resolved to a time and node names."""
 
     time: datetime
     nodes: tuple[str, ...]
@@ -65,7 +64,7 @@ class Change(NamedTuple):
 
 
 class Departure(NamedTuple):
-    """Pods of a node are asked to leave, or need not leave any more."""
+    """A simulated eviction or withdrawal for the pods of one node."""
 
     time: datetime
     zone: Zone
@@ -74,7 +73,7 @@ class Departure(NamedTuple):
 
 
 class ZoneChange(NamedTuple):
-    """From now on a zone stands so."""
+    """A zone's new status."""
 
     time: datetime
     zone: Zone
@@ -83,7 +82,7 @@ class ZoneChange(NamedTuple):
 
 @dataclass(slots=True)
 class Course:
-    """What would happen, each in order."""
+    """The result of a simulation. Each list is in chronological order."""
 
     start: datetime
     end: datetime
@@ -95,7 +94,7 @@ class Course:
 
 
 def changes(timeline: Timeline, nodes: Iterable[Node], start: datetime) -> list[Change]:
-    """The events of ``timeline``, for these ``nodes``, in order. Raises TimelineError."""
+    """Resolve and sort the events of ``timeline``. Raises TimelineError."""
     known = sorted(nodes, key=lambda node: node.name)
     found = []
     for position, event in enumerate(timeline.events):
@@ -103,14 +102,14 @@ def changes(timeline: Timeline, nodes: Iterable[Node], start: datetime) -> list[
         if event.state not in tuple(Health):
             raise TimelineError(f"{where}.state: must be one of {', '.join(Health)}")
         time = start + timedelta(seconds=min(event.after_seconds, timeline.until_seconds + 1))
-        found.append(Change(time, _chosen(event, known, where), Health(event.state)))
+        found.append(Change(time, _selected_nodes(event, known, where), Health(event.state)))
     return sorted(found, key=lambda change: change.time)
 
 
 def with_full_budgets(
     snapshot: NodeHealthSnapshot, now: datetime, limits: Limits
 ) -> NodeHealthSnapshot:
-    """``snapshot`` as after a long time in which nothing had to be evicted."""
+    """Return ``snapshot`` with a full token bucket in every zone."""
     full = Budget(now, CAPACITY, limits.eviction_rate)
     return replace(snapshot, budgets={node.zone: full for node in snapshot.nodes.values()})
 
@@ -124,11 +123,11 @@ def simulate(
     timing: Timing = TIMING,
     watch: Callable[[timedelta], object] = lambda _: None,
 ) -> Course:
-    """What would happen in ``duration``; ``happenings`` in order of time.
+    """Simulate ``duration`` with the chronologically sorted node changes ``happenings``.
 
-    ``watch`` is told how far it has come.
+    ``watch`` is called with the simulated time that has elapsed.
     """
-    run = _Run(snapshot, Course(start, start + duration), limits, timing)
+    run = _Simulation(snapshot, Course(start, start + duration), limits, timing)
     left = list(happenings)[::-1]
     now: datetime | None = start
     while now is not None and now <= run.course.end:
@@ -136,15 +135,15 @@ def simulate(
             run.change(left.pop())
         watch(now - start)
         wait = run.tick(now)
-        instants = [change.time for change in left[-1:]]
+        times = [change.time for change in left[-1:]]
         if wait is not None and wait <= run.course.end - now:
-            instants.append(now + wait)
-        now = min(instants, default=None)
+            times.append(now + wait)
+        now = min(times, default=None)
     return run.course
 
 
-class _Run:
-    """A simulation under way."""
+class _Simulation:
+    """The state of a running simulation."""
 
     def __init__(
         self, snapshot: NodeHealthSnapshot, course: Course, limits: Limits, timing: Timing
@@ -160,7 +159,7 @@ class _Run:
         self._seen: dict[Zone, ZoneStatus] = {}
 
     def change(self, change: Change) -> None:
-        """Nodes fail or recover; who is in that state already stays so since then."""
+        """Apply a change. Nodes that are already in that state keep their timestamp."""
         for name in change.nodes:
             node = self._nodes[name]
             if node.health is not change.health:
@@ -168,7 +167,7 @@ class _Run:
                 self._nodes[name] = changed.after(node, change.time)
 
     def tick(self, now: datetime) -> timedelta | None:
-        """Plan, and do what was planned; returns when to plan again."""
+        """Make and apply a plan, and return the delay until the next one."""
         snapshot = NodeHealthSnapshot(
             self._nodes, self._pods, self._requests, self._budgets, outage=self._outage
         )
@@ -200,7 +199,7 @@ class _Run:
             self.course.withdrawals.append(Departure(now, zone, name, pods))
 
 
-def _chosen(event: TimelineEvent, known: list[Node], where: str) -> tuple[str, ...]:
+def _selected_nodes(event: TimelineEvent, known: list[Node], where: str) -> tuple[str, ...]:
     names = {node.name for node in known}
     for name in event.nodes:
         if name not in names:
