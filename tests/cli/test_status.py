@@ -1,5 +1,6 @@
 """What ``usher status`` says, without a cluster: rows, lines, changes, JSON."""
 
+from dataclasses import replace
 from datetime import timedelta
 from io import StringIO
 from typing import Any
@@ -16,6 +17,12 @@ from cli.status.table import render
 from cluster.key import Key
 from cluster.leader_election import PAUSED, PAUSED_TIME
 from rules.api import EVICTOR
+from rules.progress import (
+    AWAITING_RETRY_MESSAGE,
+    DEFERRED_MESSAGE,
+    RETRY_BLOCKED_PREFIX,
+    STUCK_TERMINATING_PREFIX,
+)
 from tests.cli.status_scene import (
     EVICTIONS,
     FAILOVER,
@@ -210,3 +217,36 @@ def test_json_has_the_same_keys_for_every_pod() -> None:
     assert pods["db-0"]["deadline"] == "2026-07-01T12:10:00Z"
     assert pods["db-0"]["requests"][0]["lastCallTime"] == "2026-07-01T11:59:56Z"
     assert pods["lost-0"]["failure"] == {"reason": "NoFurtherResponder", "message": "So it is."}
+
+
+@pytest.mark.parametrize(
+    ("message", "state", "text"),
+    [
+        (AWAITING_RETRY_MESSAGE, "evicting", "waiting for the caller to retry"),
+        (
+            f"{RETRY_BLOCKED_PREFIX}The disruption budget db needs 2",
+            "refused",
+            "blocked by PDB db:",
+        ),
+        (f"{STUCK_TERMINATING_PREFIX}a finalizer", "evicting", 'stuck terminating: "a finalizer"'),
+        (DEFERRED_MESSAGE.format(count=1, words="busy"), "evicting", 'another webhook: "busy"'),
+    ],
+)
+def test_stuck_causes_are_named(message, state, text) -> None:
+    stuck = eviction("db-0", {EVICTOR: "Active"}, message=message)
+    shown = overview(leadership=None, evictions=pod_evictions(PODS, [stuck], [request("db-0")]))
+    assert text in next(overview_lines(shown))
+    assert overview_json(shown)["pods"][0]["state"] == state
+
+
+def test_small_terminal_shows_every_pod_with_its_state_and_message() -> None:
+    renamed = [
+        replace(each, pod=Key("payments-production", f"checkout-5f7c9d8b6-x2v8{number}"))
+        for number, each in enumerate(overview().evictions)
+    ]
+    file = StringIO()
+    Console(file=file, width=80).print(render(overview(evictions=renamed), height=14))
+    text = file.getvalue()
+    assert len(text.splitlines()) < 14
+    assert all(f"-x2v8{number}" in text for number in range(6))
+    assert f"waiting for {FAILOVER} (2 of 2)\n  syncing replicas, 40 % done" in text

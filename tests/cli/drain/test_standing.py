@@ -262,3 +262,26 @@ def test_each_pod_is_in_one_place_only(present: list[str], asked: set[str]) -> N
     standing = stands(*pods, requests=requests, memory=memory)
     assert len(standing.due) + len(standing.waiting) + len(standing.left) == len(present)
     assert standing.gone == len(asked - set(present))
+
+
+def test_first_replacement_on_the_cordoned_node_is_not_evicted() -> None:
+    memory = DrainMemory(NOW, asked={WEB.metadata.uid: NOW}, seen={WEB.metadata.uid: WEB})
+    replacement = pod("web-1", creationTimestamp=format_time(NOW))
+    unrelated = pod("job", creationTimestamp=format_time(NOW), ownerReferences=[owner("Job")])
+    state = stands(replacement, unrelated, memory=memory)
+    assert ([left.pod for left in state.left], state.due) == ([replacement.key], (unrelated,))
+
+
+def test_evicted_pod_is_awaited_until_it_is_deleted() -> None:
+    stopped = pod(phase="Succeeded", deletionTimestamp=DELETED, finalizers=["acme.io/backup"])
+    state = stands(stopped, memory=DrainMemory(NOW, seen={WEB.metadata.uid: WEB}))
+    (left,) = remaining(progress_of(Overview(DEADLINE, None, ()), state))
+    assert left.reason == "is still stuck terminating: waiting for finalizers acme.io/backup"
+
+
+@pytest.mark.parametrize("then_evict", [False, True])
+def test_queued_pod_starts_after_the_deadline_only_to_be_evicted(then_evict) -> None:
+    order = replace(ORDER, deadline=DEADLINE, then_evict=then_evict)
+    outlooks = [outlook_of(WEB, Surroundings(NOW))]
+    state = plan_drain(outlooks, {}, {}, order, DrainMemory(NOW), now=DEADLINE)
+    assert (len(state.due), len(state.left)) == ((1, 0) if then_evict else (0, 1))
