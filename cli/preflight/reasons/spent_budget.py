@@ -31,13 +31,13 @@ def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
 
 
 def _surge_unblocks(pod: DrainedPod, budget: DisruptionBudget) -> bool:
-    """Return whether surge applies to the pod, and one more healthy pod would satisfy the PDB."""
-    owner = pod.controller
+    """Return whether surge applies to the pod, which requires healthy sibling pods."""
+    owner, status = pod.controller, budget.status
     return (
         SURGE_RESPONDER in pod.responders
         and owner is not None
         and owner.kind == "ReplicaSet"
-        and budget.status.current_healthy >= budget.status.desired_healthy
+        and status.current_healthy >= max(status.desired_healthy, status.expected_pods)
     )
 
 

@@ -55,12 +55,17 @@ class Terminal:
     @property
     def text(self) -> str:
         """What was written so far, without what moves the cursor or gives colours."""
+        return _controls.sub("", self.raw)
+
+    @property
+    def raw(self) -> str:
+        """Everything written so far, including escape sequences."""
         while select.select([self._master], [], [], _LOOK_SECONDS)[0]:
             try:
                 self._written += os.read(self._master, 2**16).decode(errors="replace")
             except OSError:  # nobody is left at the other end
                 break
-        return _controls.sub("", self._written)
+        return self._written
 
     def wait_for(self, text: str) -> None:
         """Return when ``text`` is to be seen."""
