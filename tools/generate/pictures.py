@@ -39,20 +39,21 @@ class _Arrow(NamedTuple):
 _PARTIES: Final = ("drain tool", "API server", "gate", "controller", "responder")
 _DRAIN: Final = (
     _Arrow("drain tool", "API server", "evict db-0"),
-    _Arrow("API server", "gate", "may it go?"),
+    _Arrow("API server", "gate", "admission review"),
     _Arrow("gate", "API server", "EvictionRequest"),
     _Arrow("API server", "drain tool", "429: wait for failover"),
     _Arrow("controller", "API server", "Eviction: failover is Active"),
-    _Arrow("API server", "responder", "it is your turn"),
+    _Arrow("API server", "responder", "turn starts"),
     _Arrow("responder", "API server", "heartbeats, completion"),
-    _Arrow("controller", "API server", "all are done: evict db-0"),
-    _Arrow("API server", "drain tool", "db-0 is gone, go on"),
+    _Arrow("drain tool", "API server", "retry: evict db-0"),
+    _Arrow("gate", "API server", "allowed"),
+    _Arrow("API server", "drain tool", "201: db-0 is evicted"),
 )
 _REASONS: Final = {
-    ResponderState.ACTIVE: "its turn has come",
-    ResponderState.COMPLETED: "it has reported so",
-    ResponderState.INTERRUPTED: "silent, or the pod is gone",
-    ResponderState.CANCELED: "nobody wants the eviction any more",
+    ResponderState.ACTIVE: "its turn starts",
+    ResponderState.COMPLETED: "it reports completion",
+    ResponderState.INTERRUPTED: "timeout, or the pod is gone",
+    ResponderState.CANCELED: "all requests are withdrawn",
 }
 """Why a responder comes to a state."""
 
@@ -80,7 +81,7 @@ def _drain() -> str:
         parts.append(f'<path class="line" d="M{source} {y} H{target}"/>')
         parts.append(_text(middle, y - 8, f"{number + 1} {arrow.text}"))
     said = ". ".join(f"{arrow.source} to {arrow.target}: {arrow.text}" for arrow in _DRAIN)
-    return _picture(960, height, "The way of a drain", said, parts)
+    return _picture(960, height, "A drain through the gate", said, parts)
 
 
 def _states() -> str:
@@ -125,7 +126,7 @@ def _picture(width: int, height: int, title: str, description: str, parts: list[
 
 def _status() -> str:
     """A terminal with ``usher status``, in fonts of the reader's."""
-    console = Console(record=True, width=110, force_terminal=True, file=StringIO())
+    console = Console(record=True, width=100, force_terminal=True, file=StringIO())
     console.print(render(overview()))
     text = console.export_svg(title="usher status", unique_id="status")
     return re.sub(r"@font-face \{.*?\}\s*", "", text, flags=re.DOTALL)
