@@ -1,5 +1,6 @@
 """What holds for all tests."""
 
+import gc
 import os
 import re
 import secrets
@@ -48,6 +49,18 @@ _LONGEST_FIRST = (
 )
 """Files that take a minute or more, longest first: begun last, one would run on alone."""
 
+_ONE_MODE: Final = {
+    "cli/test_e2e_status.py": "crd",
+    "cli/test_nodes_live.py": "crd",
+    "controller/test_e2e_admission.py": "crd",
+    "controller/test_e2e_node_health.py": "native",
+    "controller/test_e2e_pause.py": "crd",
+    "controller/test_e2e_takeover.py": "crd",
+    "docs/test_e2e_requesters.py": "crd",
+    "e2e/test_availability.py": "crd-1.30",
+}
+"""Files that share a fixture with several modes, but would prove the same thing in each."""
+
 _APART: Final = ("chart/test_random_values.py", "controller/test_schedules.py")
 """Files whose tests share nothing."""
 _MODE: Final = re.compile(r"[\[-](native|crd-1\.30|crd)(?=[\]-])")
@@ -71,16 +84,37 @@ def pytest_report_header() -> str:
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     """Keep the 1.37 cases of core tests out of ``make test``."""
-    values = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    if any(isinstance(value, StrEnum) and value in ("native", "crd") for value in values):
+    if _mode_of(item) in ("native", "crd"):
         item.add_marker(pytest.mark.needs_go)
+
+
+def _mode_of(item: pytest.Item) -> str | None:
+    values = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    modes = (each for each in values if isinstance(each, StrEnum) and _MODE.match(f"[{each}]"))
+    return next(modes, None)
+
+
+def _without_repetitions(items: list[pytest.Item]) -> list[pytest.Item]:
+    """Apply ``_ONE_MODE``. A test that has no case in the chosen mode keeps its other cases."""
+    chosen = {Path(__file__).parent / name: mode for name, mode in _ONE_MODE.items()}
+    listed = [item for item in items if item.path in chosen]
+    kept = {item for item in listed if _mode_of(item) == chosen[item.path]}
+    covered = {item.function for item in kept}
+    repeated = {item for item in listed if item.function in covered} - kept
+    return [item for item in items if item not in repeated]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Begin with the files that take longest; the order within a file stays."""
     places = {Path(__file__).parent / name: place for place, name in enumerate(_LONGEST_FIRST)}
     assert all(path.exists() for path in places)
+    items[:] = _without_repetitions(items)
     items.sort(key=lambda item: places.get(item.path, len(places)))
+
+
+def pytest_collection_finish() -> None:
+    """Spare the garbage collector from scanning thousands of collected tests again and again."""
+    gc.freeze()
 
 
 class _Scheduler(LoadScopeScheduling):

@@ -17,6 +17,8 @@ from tests.patience import PATIENCE
 
 _SOME: Final = 100
 """Writes after which surely every replica has been asked."""
+_BACKGROUND_SHARE: Final = 1 / 3
+"""Share of the rate while a test waits for something else, which needs the CPU too."""
 
 
 class Load:
@@ -28,10 +30,11 @@ class Load:
         self._stopped = threading.Event()
         self._lock = threading.Lock()
         self._began = time.monotonic()
+        self._target = 0
 
     def go_on(self, number: int = _SOME) -> None:
         """Return when some more writes have been made."""
-        target = self.made + number
+        target = self._target = self.made + number
         eventually(lambda: self.made >= target, "writes go on")
 
     @property
@@ -54,8 +57,9 @@ class Load:
         }
         due, number = time.monotonic(), 0
         while not self._stopped.wait(max(0.0, due - time.monotonic())):
+            share = 1 if self.made < self._target else _BACKGROUND_SHARE
             # What could not be sent in time is not sent later: no bursts.
-            due, number = max(due + 1 / rate, time.monotonic()), number + 1
+            due, number = max(due + 1 / (rate * share), time.monotonic()), number + 1
             patch = {"op": "add", "path": "/status/responders/0/message", "value": f"step {number}"}
             try:
                 connection.request("PATCH", path, json.dumps([patch]), headers)
@@ -84,8 +88,8 @@ def load(
 ) -> Iterator[Load]:
     """Write the status of the Evictions at ``paths`` until the block ends, ``rate`` times a second.
 
-    One writer for each path, so that none stands in another's way. What goes through is somewhat
-    less than what is aimed at; 100 a second are to.
+    One writer for each path, so that none stands in another's way. The full rate applies during
+    ``go_on``, and a third of it otherwise.
     """
     load = Load()
     threads = [

@@ -4,7 +4,7 @@ import functools
 import json
 import os
 import random
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 import pytest
@@ -145,26 +145,39 @@ def _path(document: Object) -> str:
     return f"{prefix}{scope}/{_PATHS[document['kind']]}/{metadata['name']}"
 
 
+@pytest.fixture(scope="module")
+def apply(api: Api) -> Callable[[Object], Answer]:
+    """A dry-run apply. Most objects, such as the CRDs, recur in every case and are sent once."""
+    answers: dict[str, Answer] = {}
+
+    def apply(document: Object) -> Answer:
+        key = json.dumps(document)
+        if key not in answers:
+            query = "?dryRun=All&fieldManager=helm&force=true&fieldValidation=Strict"
+            answers[key] = api("PATCH", f"{_path(document)}{query}", document, content_type=APPLY)
+        return answers[key]
+
+    return apply
+
+
 @pytest.mark.parametrize("case", MATRIX)
-def test_api_servers_accept_every_object(api: Api, case: str) -> None:
+def test_api_servers_accept_every_object(apply: Callable[[Object], Answer], case: str) -> None:
     refused = {}
     for document in rendered(case).objects:
         if document["kind"] == "Pod" and case in _PRIVILEGED:
             continue
-        query = "?dryRun=All&fieldManager=helm&force=true&fieldValidation=Strict"
-        answer = api("PATCH", f"{_path(document)}{query}", document, content_type=APPLY)
+        answer = apply(document)
         if not answer.ok or (answer.warnings and case not in _PRIVILEGED):
             refused[_path(document)] = (answer.message if not answer.ok else "", answer.warnings)
     assert refused == {}
 
 
-def test_api_servers_accept_what_random_values_make(api: Api) -> None:
+def test_api_servers_accept_what_random_values_make(apply: Callable[[Object], Answer]) -> None:
     dice = random.Random(os.environ["USHER_TEST_SEED"])
     for _ in range(_SAMPLE):
         values = roll(dice)
         for document in render(values).objects:
-            query = "?dryRun=All&fieldManager=helm&force=true&fieldValidation=Strict"
-            answer = api("PATCH", f"{_path(document)}{query}", document, content_type=APPLY)
+            answer = apply(document)
             assert answer.ok, f"{answer.message}\n{json.dumps(values)}"
 
 

@@ -27,7 +27,7 @@ from tests.e2e.objects import FIRST, REQUESTER, condition, eviction, initial_sta
 from tests.e2e.times import ago
 from tests.e2e.usher import WEBHOOK, Registration, registered, running_usher
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
 WEBHOOK_USER: Final = "viewer"
 CONTROLLER: Final = "controller"
