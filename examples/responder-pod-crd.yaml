@@ -1,5 +1,5 @@
-# The same pod where the API comes from CustomResourceDefinitions: API servers drop the field there,
-# and the annotation carries the list.
+# A pod with a responder, for clusters that get the API from CRDs. Their API servers drop
+# spec.evictionResponders, so an annotation holds the list.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,5 +1,5 @@
-# A pod that the example responder drains, where the cluster serves the API itself
-# (1.37 and newer, feature gate EvictionRequestAPI).
+# A pod with a responder, for clusters with the native API (Kubernetes 1.37 or newer, with the
+# EvictionRequestAPI feature gate).
 apiVersion: v1
 kind: Pod
 metadata:
@@ -8,7 +8,7 @@ metadata:
 spec:
   evictionResponders:
     - name: db.acme.io/failover
-      # Not the pod's own controller, which has 10000, but before it.
+      # Runs before the pod's own controller, whose priority is 10000.
       priority: 11000
   containers:
     - name: db

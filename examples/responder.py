@@ -1,8 +1,7 @@
-"""An example responder, to copy from: drains a pod by a command before the pod is evicted.
+"""An example responder that runs a command for each pod before the pod is evicted.
 
-The kit does the rest: it watches Evictions, reports, and ends the command when the turn is over.
-The program may be killed at any time; its successor begins the drain again, which must do no harm.
-See docs/responders.md.
+The command's output becomes the status message, and the command is stopped when the turn ends. It
+must be idempotent, because it runs again after a failure or a restart. See docs/responders.md.
 """
 
 import argparse
@@ -14,23 +13,28 @@ import signal
 import sys
 from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from itertools import count
 from typing import Final
+from weakref import WeakKeyDictionary
 
 from kubernetes_asyncio import config
 from usher_responder import GiveUp, Turn, responder, run
 
 MAX_WORDS: Final = 1000
-"""Bytes of the command's output in a message."""
+"""How many bytes from the end of the command's output go into a message."""
 STOP_SECONDS: Final = 10.0
-"""How long the command may take to end after SIGTERM; less than the pod's grace period."""
+"""Time between SIGTERM and SIGKILL. Keep it below the responder pod's grace period."""
 LONGEST_PAUSE: Final = 60.0
-"""Seconds between two attempts."""
+"""Maximum seconds between attempts."""
+
+_last_failure: WeakKeyDictionary[Turn, str] = WeakKeyDictionary()
+"""Keeps the cause in the status message when the SDK retries a handler that has timed out."""
 
 
 async def drain(turn: Turn, settings: argparse.Namespace) -> None:
-    """Run the command until it succeeds, or patience is at its end."""
-    words = "too late to begin"
+    """Retry the command until it succeeds or ``--patience`` runs out."""
+    message = _last_failure.get(turn, "the command did not finish within --patience")
     # Counted from the start of the turn, so that no restart prolongs it.
     left = (settings.patience - turn.elapsed).total_seconds()
     with suppress(TimeoutError):
@@ -40,14 +44,15 @@ async def drain(turn: Turn, settings: argparse.Namespace) -> None:
                 if status == 0:
                     await turn.report(f"Drained: {output or 'done'}")
                     return
-                words = f"attempt {attempt} ended with status {status}. {output}"
-                await turn.report(words)
+                message = f"attempt {attempt} ended with status {status}. {output}"
+                _last_failure[turn] = message
+                await turn.report(message)
                 await asyncio.sleep(min(2.0 ** (attempt - 1), LONGEST_PAUSE))
-    raise GiveUp(words) if settings.hand_over else RuntimeError(words)
+    raise GiveUp(message) if settings.hand_over else RuntimeError(message)
 
 
 async def run_command(turn: Turn, settings: argparse.Namespace) -> tuple[int, str]:
-    """Status and last words of the command; what it prints is reported while it runs."""
+    """Run the command once, reporting its output. Return its exit status and last output."""
     pod = {"POD_NAMESPACE": turn.pod.namespace, "POD_NAME": turn.pod.name, "POD_UID": turn.pod.uid}
     process = await asyncio.create_subprocess_exec(
         *settings.drain,
@@ -57,19 +62,21 @@ async def run_command(turn: Turn, settings: argparse.Namespace) -> tuple[int, st
         start_new_session=True,  # so that its children can be stopped with it
     )
     try:
-        output, words = b"", ""
+        output, message = b"", ""
+        if turn not in _last_failure:
+            await turn.report("running the command", expected=settings.expect - turn.elapsed)
         while process.stdout and (chunk := await process.stdout.read(MAX_WORDS)):
             output = (output + chunk)[-MAX_WORDS:]
-            words = output.decode(errors="replace").strip()
-            await turn.report(words, expected=settings.expect - turn.elapsed)
-        return await process.wait(), words
+            message = output.decode(errors="replace").strip()
+            await turn.report(message, expected=settings.expect - turn.elapsed)
+        return await process.wait(), message
     finally:
         if process.returncode is None:
             await stop(process)
 
 
 async def stop(process: asyncio.subprocess.Process) -> None:
-    """End the command and its children, gently at first."""
+    """Stop the command's process group with SIGTERM, then SIGKILL."""
     try:
         with suppress(ProcessLookupError, TimeoutError):
             os.killpg(process.pid, signal.SIGTERM)
@@ -83,37 +90,39 @@ async def stop(process: asyncio.subprocess.Process) -> None:
 
 def _settings() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        description="Drain pods by a command before they are evicted.",
+        description="Run a command for each pod before it is evicted.",
         epilog="Example: responder.py --name db.acme.io/failover --drain './failover.sh --fast'",
     )
     add = parser.add_argument
-    add("--name", required=True, help="the responder to be")
-    add("--namespace", default="default", help="where to respond (default: %(default)s)")
+    add("--name", required=True, help="responder name, as pods declare it")
+    add("--namespace", default="default", help="namespace to watch (default: %(default)s)")
     add("--kubeconfig", help="default: as kubectl, or the service account of the pod")
+    add("--lease", help="Lease for leader election, as [NAMESPACE/]NAME (default: none)")
+    add("--health-host", help="address for --health-port (default: all interfaces)")
     add("--health-port", type=int, help="port of /livez, /readyz and /metrics (default: none)")
     add(
         "--drain",
         type=shlex.split,
         default="sleep 30",
         metavar="COMMAND",
-        help="finds POD_NAME, POD_UID and POD_NAMESPACE in its environment; what it prints is "
-        "reported, and shows that it gets on; status 0 means drained (default: %(default)s)",
+        help="command to run, with POD_NAME, POD_UID and POD_NAMESPACE set; its output is "
+        "reported as progress, and exit status 0 completes the turn (default: %(default)s)",
     )
     for flag, default, what in (
-        ("--expect", "60", "that a drain takes as a rule"),
-        ("--patience", "3600", "after which a drain without success is given up"),
+        ("--expect", "60", "that the command usually takes"),
+        ("--patience", "3600", "to keep trying, from the start of the turn"),
     ):
         text = f"seconds {what} (default: %(default)s)"
         add(flag, type=_seconds, default=default, metavar="SECONDS", help=text)
     add(
         "--hand-over",
         action="store_true",
-        help="report completion after giving up, so that the next responder goes on at once "
-        "instead of after 20 minutes of silence",
+        help="report completion after giving up, so that the next responder starts at once "
+        "instead of after the 20-minute heartbeat timeout",
     )
     settings = parser.parse_args()
     if not settings.drain or shutil.which(settings.drain[0]) is None:
-        parser.error("argument --drain: there is no such command")
+        parser.error("argument --drain: command not found")
     return settings
 
 
@@ -124,16 +133,19 @@ def _seconds(text: str) -> timedelta:
 def main() -> None:
     """Respond until SIGTERM."""
     settings = _settings()
-    respond = responder(settings.name)(lambda turn: drain(turn, settings))
     try:
         run(
-            respond,
+            responder(settings.name)(partial(drain, settings=settings)),
             namespace=settings.namespace,
             kubeconfig=settings.kubeconfig,
             health_port=settings.health_port,
+            health_host=settings.health_host,
+            lease=settings.lease,
         )
     except config.ConfigException as problem:
         sys.exit(f"no usable configuration: {problem}")
+    except ValueError as problem:
+        sys.exit(str(problem))
 
 
 if __name__ == "__main__":

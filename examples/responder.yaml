@@ -1,9 +1,4 @@
-# The example responder (responder.py) with exactly the rights that it needs.
-#
-#   kubectl apply -f examples/responder.yaml
-#
-# db-responder:1 stands for an image with Python 3.11 or newer, usher-responder (sdk/), this program
-# and the script that does the work.
+# Deploys responder.py with the least permissions it needs. responder.Dockerfile builds the image.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -19,16 +14,26 @@ rules:
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions]
     verbs: [get, list, watch]
-  # Reports are applied to the status. Whoever may do that could write any entry; the last rule is
-  # what binds the name.
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions/status]
     verbs: [patch]
-  # There are no such objects: it is the right to respond under that name, for whoever asks.
+  # A virtual resource: Usher's webhook limits status updates to the entry with this name.
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionresponders]
     resourceNames: [db.acme.io/failover]
     verbs: [respond]
+  # Optional: for turn.get_pod(), and to run undo hooks after an Eviction is deleted.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
+  # Optional: for leader election. RBAC cannot limit "create" to a name.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [failover]
+    verbs: [get, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -50,10 +55,8 @@ metadata:
   name: responder
   namespace: db
 spec:
-  # One: two would drain the same pod twice at once.
-  replicas: 1
-  strategy:
-    type: Recreate
+  # Only the replica that holds the Lease acts.
+  replicas: 2
   selector:
     matchLabels: {app: responder}
   template:
@@ -61,7 +64,7 @@ spec:
       labels: {app: responder}
     spec:
       serviceAccountName: responder
-      # More than a stopped drain may take to end (STOP_SECONDS).
+      # Leaves time for cancelled handlers to clean up.
       terminationGracePeriodSeconds: 30
       containers:
         - name: responder
@@ -72,11 +75,15 @@ spec:
             - --namespace=db
             - --drain=/failover.sh
             - --expect=120
+            - --lease=failover
             - --health-port=8080
+          livenessProbe:
+            httpGet: {path: /livez, port: 8080}
+            initialDelaySeconds: 30
           readinessProbe:
             httpGet: {path: /readyz, port: 8080}
           resources:
-            requests: {cpu: 10m, memory: 64Mi}
+            requests: {cpu: 10m, memory: 96Mi}
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

@@ -1,42 +1,68 @@
-"""An example responder: makes another replica the primary before a database's pod is evicted.
+"""An example responder that moves a database's primary role with two shell commands.
 
-It needs two commands, which find POD_NAME and POD_NAMESPACE in their environment.
+For Patroni, use patroni_responder.py instead. Both commands come from environment variables, and
+receive POD_NAME and POD_NAMESPACE.
 
-IS_PRIMARY succeeds on the pod of the primary. For CloudNativePG:
-``kubectl get pod $POD_NAME -n $POD_NAMESPACE -o yaml | grep -q 'cnpg.io/instanceRole: primary'``;
-for Patroni the same with ``role: primary``, or ``master`` before version 4.
+IS_PRIMARY exits with 0 for the primary's pod, and with 1 and an empty stderr for a replica. Any
+other result means that the role is unknown, and the check is retried.
 
-SWITCH_OVER makes another one the primary. For CloudNativePG: ``kubectl cnpg promote CLUSTER
-REPLICA -n $POD_NAMESPACE``; for Patroni: ``patronictl switchover CLUSTER --leader $POD_NAME
---force``.
+SWITCH_OVER promotes another replica, which must not be one that is being evicted. It is repeated
+until IS_PRIMARY reports a replica, or until the turn times out after 20 minutes.
+
+NAMESPACE limits the responder to one namespace, and RESPONDER sets its name.
 """
 
 import asyncio
 import os
+import signal
+from contextlib import suppress
 from datetime import timedelta
+from typing import Final
 
-from usher_responder import GiveUp, Turn, responder, run
+from usher_responder import Turn, responder, run
+
+SWITCHOVER_SECONDS: Final = 30
 
 
 @responder(os.environ.get("RESPONDER", "postgres.acme.io/switchover"))
 async def switch_over(turn: Turn) -> None:
-    """Hand the role of the primary to another replica; a pod without it has nothing to do."""
+    """Promote another replica if this pod is the primary. The SDK retries after any exception."""
     if not await succeeds("IS_PRIMARY", turn):
         await turn.report("a replica: the primary runs elsewhere")
         return
-    await turn.report("switching over to another replica", expected=timedelta(seconds=30))
+    expected = timedelta(seconds=SWITCHOVER_SECONDS)
+    await turn.report("switching over to another replica", expected=expected)
     if not await succeeds("SWITCH_OVER", turn):
-        raise GiveUp("no other replica could take over")
-    while await succeeds("IS_PRIMARY", turn):  # noqa: ASYNC110 - nobody tells us
+        raise RuntimeError("no other replica could take over")
+    # Some tools exit with 0 even if the database rejects the switchover.
+    for _ in range(SWITCHOVER_SECONDS):
+        if not await succeeds("IS_PRIMARY", turn):
+            await turn.report("another replica is the primary now")
+            return
         await asyncio.sleep(1)
-    await turn.report("another replica is the primary now")
+    raise RuntimeError("the pod is still the primary after SWITCH_OVER")
 
 
 async def succeeds(command: str, turn: Turn) -> bool:
-    """Run the command that stands in that variable of the environment."""
-    pod = {"POD_NAMESPACE": turn.pod.namespace, "POD_NAME": turn.pod.name}
-    process = await asyncio.create_subprocess_shell(os.environ[command], env={**os.environ, **pod})
-    return await process.wait() == 0
+    """Run the command in this environment variable. Raises RuntimeError for an unclear result."""
+    process = await asyncio.create_subprocess_shell(
+        os.environ[command],
+        env={**os.environ, "POD_NAMESPACE": turn.pod.namespace, "POD_NAME": turn.pod.name},
+        stderr=asyncio.subprocess.PIPE,
+        start_new_session=True,
+    )
+    try:
+        _, stderr = await process.communicate()
+    except asyncio.CancelledError:
+        # Neither the command nor its children may act after the turn has ended.
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        await process.communicate()
+        raise
+    if process.returncode == 0 or (process.returncode == 1 and not stderr):
+        return process.returncode == 0
+    cause = stderr.decode(errors="replace").strip()
+    raise RuntimeError(f"{command} exited with status {process.returncode}: {cause}")
 
 
 if __name__ == "__main__":

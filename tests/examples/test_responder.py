@@ -45,7 +45,7 @@ async def test_too_late_is_told_and_nothing_is_run(
 ) -> None:
     eviction = await _taken(_example(f"touch {tmp_path}/run", patience=-1, hand_over=hand_over))
     assert eviction.outcome == outcome
-    assert eviction.messages[-1].endswith("too late to begin")
+    assert eviction.messages[-1].endswith("did not finish within --patience")
     assert not (tmp_path / "run").exists()
 
 
@@ -67,8 +67,8 @@ async def test_a_command_that_does_not_stop_is_killed(
 @pytest.mark.parametrize(
     ("flags", "message"),
     [
-        (["--drain", "no-such-command"], "--drain: there is no such command"),
-        (["--drain", ""], "--drain: there is no such command"),
+        (["--drain", "no-such-command"], "--drain: command not found"),
+        (["--drain", ""], "--drain: command not found"),
         (["--patience", "long"], "--patience: invalid"),
         (["--kubeconfig", "missing"], "no usable configuration"),
     ],
@@ -100,6 +100,8 @@ def test_the_manifests_name_one_responder() -> None:
     flags = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
     assert f"--name={NAME}" in flags
     assert f"--namespace={account['metadata']['namespace']}" in flags
-    assert [rule["resourceNames"] for rule in role["rules"] if "resourceNames" in rule] == [[NAME]]
+    assert [rule["resourceNames"] for rule in role["rules"] if "respond" in rule["verbs"]] == [
+        [NAME]
+    ]
     for mode in ("native", "crd"):
         assert NAME in str(documents(f"responder-pod-{mode}.yaml"))

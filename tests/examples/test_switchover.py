@@ -1,5 +1,7 @@
 """The example that switches a database over, with files in place of a database."""
 
+import asyncio
+import os
 from pathlib import Path
 
 import pytest
@@ -41,4 +43,30 @@ async def test_a_replica_leaves_at_once(primary: Path) -> None:
 
 async def test_nobody_to_take_over_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SWITCH_OVER", "false")
-    assert await _last_words("db-0") == ("given up", "Gave up: no other replica could take over")
+    assert await _last_words("db-0") == ("failed", "Failed: no other replica could take over")
+
+
+@pytest.mark.parametrize("check", ["exit 7", "(echo Forbidden >&2) | grep -q primary"])
+async def test_failed_role_check_does_not_release_the_pod(monkeypatch, check):
+    monkeypatch.setenv("IS_PRIMARY", check)
+    outcome, message = await _last_words("db-0")
+    assert outcome == "failed"
+    assert "IS_PRIMARY exited with status" in message
+
+
+async def test_switchover_without_effect_fails_so_that_it_is_retried(monkeypatch):
+    monkeypatch.setenv("SWITCH_OVER", "true")
+    monkeypatch.setattr("examples.switchover.SWITCHOVER_SECONDS", 1)
+    assert (await _last_words("db-0"))[0] == "failed"
+
+
+async def test_command_ends_with_the_turn(monkeypatch, tmp_path):
+    pid = tmp_path / "pid"
+    monkeypatch.setenv("SWITCH_OVER", f"echo $$ > {pid}.new; mv {pid}.new {pid}; sleep 60")
+    turn = asyncio.create_task(_last_words("db-0"))
+    while not pid.exists():  # noqa: ASYNC110
+        await asyncio.sleep(0.01)
+    turn.cancel()
+    await asyncio.wait([turn])
+    with pytest.raises(ProcessLookupError):
+        os.kill(int(_content(pid)), 0)

@@ -1,0 +1,114 @@
+# Deploys patroni_responder.py with the least permissions it needs.
+# responder.Dockerfile builds the image.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: patroni-responder
+  namespace: db
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: patroni-responder
+  namespace: db
+rules:
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictions]
+    verbs: [get, list, watch]
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictions/status]
+    verbs: [patch]
+  # A virtual resource: Usher's webhook limits status updates to the entry with this name.
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictionresponders]
+    resourceNames: [postgres.acme.io/switchover]
+    verbs: [respond]
+  # To find the Patroni cluster's members.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list]
+  # For leader election. RBAC cannot limit "create" to a name.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [switchover]
+    verbs: [get, update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: patroni-responder
+  namespace: db
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: patroni-responder
+subjects:
+  - kind: ServiceAccount
+    name: patroni-responder
+    namespace: db
+---
+# To avoid promoting a replica whose node is being drained.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: patroni-responder
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: patroni-responder
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: patroni-responder
+subjects:
+  - kind: ServiceAccount
+    name: patroni-responder
+    namespace: db
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: patroni-responder
+  namespace: db
+spec:
+  # Only the replica that holds the Lease acts.
+  replicas: 2
+  selector:
+    matchLabels: {app: patroni-responder}
+  template:
+    metadata:
+      labels: {app: patroni-responder}
+    spec:
+      serviceAccountName: patroni-responder
+      # Leaves time for cancelled handlers to clean up.
+      terminationGracePeriodSeconds: 30
+      containers:
+        - name: patroni-responder
+          image: db-responder:1
+          command: [python, /patroni_responder.py]
+          env:
+            - {name: NAMESPACE, value: db}
+            - {name: LEASE, value: switchover}
+            - {name: HEALTH_PORT, value: "8080"}
+          livenessProbe:
+            httpGet: {path: /livez, port: 8080}
+            initialDelaySeconds: 30
+          readinessProbe:
+            httpGet: {path: /readyz, port: 8080}
+          resources:
+            requests: {cpu: 10m, memory: 96Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: {type: RuntimeDefault}

@@ -1,0 +1,175 @@
+"""TLS, tokens, broken watches and leader election, against a fake API server on loopback."""
+
+import asyncio
+import json
+import ssl
+import sys
+from datetime import UTC, datetime, timedelta
+from ipaddress import ip_address
+
+import pytest
+from aiohttp import web
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+from kubernetes_asyncio import client, config
+from kubernetes_asyncio.config import incluster_config
+from usher_responder import connect, connection, election
+from usher_responder.election import LeaseElection, LeaseLostError
+from usher_responder.evictions import ClusterError, ClusterEvictions
+
+
+def write_certificates(folder):
+    """None of them has key identifiers, like those of older EKS clusters."""
+    issuers = {"root": "root", "middle": "root", "leaf": "middle", "other": "other"}
+    keys = {name: ec.generate_private_key(ec.SECP256R1()) for name in issuers}
+    names = {name: x509.Name.from_rfc4514_string(f"CN={name}") for name in issuers}
+    validity = (datetime.now(UTC) - timedelta(1), datetime.now(UTC) + timedelta(1))
+    address = x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1"))])
+    for name, issuer in issuers.items():
+        certificate = (
+            x509.CertificateBuilder(
+                names[issuer], names[name], keys[name].public_key(), 1, *validity
+            )
+            .add_extension(x509.BasicConstraints(name != "leaf", None), critical=True)
+            .add_extension(address, critical=False)
+            .sign(keys[issuer], hashes.SHA256())
+        )
+        (folder / name).write_bytes(certificate.public_bytes(Encoding.PEM))
+    key = keys["leaf"].private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+    chain = (folder / "leaf").read_bytes() + (folder / "middle").read_bytes()
+    (folder / "server").write_bytes(key + chain)
+
+
+class ApiServer:
+    def __init__(self, folder):
+        self.folder, self.port = folder, 0
+        self.lease = {"metadata": {"resourceVersion": "1"}, "spec": {}}
+        self.is_hanging = False
+        self.set_token("first")
+
+    def set_token(self, token):
+        (self.folder / "token").write_text(token)
+
+    def kubeconfig(self, ca="root", **user):
+        cluster = {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": ca}
+        document = {
+            "current-context": "a",
+            "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+            "clusters": [{"name": "a", "cluster": cluster}],
+            "users": [{"name": "a", "user": user or {"tokenFile": "token"}}],
+        }
+        (self.folder / "config").write_text(json.dumps(document))
+        return self.folder / "config"
+
+    async def handle(self, request):
+        if self.is_hanging:
+            await asyncio.Event().wait()
+        if "watch" in request.query:
+            return web.Response(text='{"type": "ADDED", "obj')
+        if request.method == "PUT":
+            self.lease = await request.json()
+        seen = request.headers["Authorization"].removeprefix("Bearer ")
+        return web.json_response(self.lease | {"items": [], "token": seen})
+
+
+@pytest.fixture
+async def server(aiohttp_server, tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    monkeypatch.delenv("KUBECONFIG", raising=False)
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+    monkeypatch.setattr(client.Configuration, "_default", None)
+    write_certificates(tmp_path)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "server")
+    fake, app = ApiServer(tmp_path), web.Application()
+    app.router.add_route("*", "/{path:.*}", fake.handle)
+    fake.port = (await aiohttp_server(app, ssl=context)).port
+    return fake
+
+
+async def token_sent(api):
+    return (await ClusterEvictions(client.CustomObjectsApi(api), "db").get("db", "a"))["token"]
+
+
+@pytest.mark.parametrize("ca", ["root", "middle"])
+async def test_accepts_the_cas_that_client_go_accepts(server, ca):
+    async with connect(server.kubeconfig(ca)) as api:
+        assert await token_sent(api) == "first"
+
+
+async def test_rejects_another_ca(server):
+    async with connect(server.kubeconfig("other")) as api:
+        with pytest.raises(ClusterError, match="CERTIFICATE_VERIFY_FAILED"):
+            await token_sent(api)
+
+
+async def test_uses_and_reloads_the_service_account(server, monkeypatch):
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+    monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(server.port))
+    monkeypatch.setattr(incluster_config, "SERVICE_TOKEN_FILENAME", str(server.folder / "token"))
+    monkeypatch.setattr(incluster_config, "SERVICE_CERT_FILENAME", str(server.folder / "root"))
+    monkeypatch.setattr(incluster_config, "TOKEN_REFRESH_PERIOD", timedelta())
+    async with connect() as api, client.ApiClient() as handlers_own:
+        assert await token_sent(api) == "first"
+        server.set_token("second")
+        assert await token_sent(api) == await token_sent(handlers_own) == "second"
+
+
+@pytest.mark.parametrize("source", ["tokenFile", "exec"])
+async def test_reloads_kubeconfig_tokens_and_survives_a_failed_reload(server, monkeypatch, source):
+    monkeypatch.setattr(connection, "_TOKEN_RELOAD_SECONDS", 0)
+    version, file = "client.authentication.k8s.io/v1", server.folder / "token"
+    script = (
+        f"import json; print(json.dumps(dict(apiVersion='{version}', kind='ExecCredential', "
+        f"status=dict(token=open('{file}').read()))))"
+    )
+    plugin = {"apiVersion": version, "command": sys.executable, "args": ["-c", script]}
+    async with connect(server.kubeconfig(**({"exec": plugin} if source == "exec" else {}))) as api:
+        server.set_token("second\n")
+        assert await token_sent(api) == "second"
+        file.unlink()
+        assert await token_sent(api) == "second"
+
+
+async def test_missing_configuration_is_explained(server):
+    with pytest.raises(config.ConfigException, match="no kubeconfig, and not running in a pod"):
+        await connect().__aenter__()
+
+
+async def test_truncated_watch_event_is_a_retryable_error(server):
+    async with (
+        connect(server.kubeconfig()) as api,
+        ClusterEvictions(client.CustomObjectsApi(api), "db").follow("a.io/b") as (_, events),
+    ):
+        with pytest.raises(ClusterError, match="truncated"):
+            await anext(events)
+
+
+@pytest.mark.parametrize("cause", ["taken over", "API server hangs"])
+async def test_takes_an_expired_lease_and_stops_when_it_is_lost(server, monkeypatch, cause):
+    monkeypatch.setattr(election, "_RETRY_SECONDS", 0.05)
+    monkeypatch.setattr(election, "_RENEW_DEADLINE_SECONDS", 600 if cause == "taken over" else 0.5)
+    server.lease["spec"] = {"holderIdentity": "crashed", "leaseDurationSeconds": 1}
+    stopped = asyncio.Event()
+
+    async def lead():
+        server.lease["spec"]["holderIdentity"] = "another replica"
+        server.is_hanging = cause != "taken over"
+        try:
+            await asyncio.Event().wait()
+        finally:
+            stopped.set()
+
+    async with connect(server.kubeconfig()) as api:
+        with pytest.raises(LeaseLostError, match="db/failover"):
+            await LeaseElection(client.CustomObjectsApi(api), "failover", "db").run(lead)
+    assert stopped.is_set()
+
+
+@pytest.mark.parametrize("lease", ["no-namespace", "db.acme.io/failover", "a/b/c", "db/"])
+def test_malformed_lease_is_rejected(lease):
+    with pytest.raises(ValueError, match="NAMESPACE/NAME"):
+        LeaseElection(None, lease, None)

@@ -1,0 +1,302 @@
+"""Retries, heartbeats, handler threads and undo hooks, against in-memory Evictions."""
+
+import asyncio
+import threading
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime, timedelta
+from itertools import repeat
+
+import pytest
+from usher_responder import PodDetails, Responder, follower, respond
+from usher_responder import turn as turn_module
+from usher_responder.evictions import ForbiddenError
+from usher_responder.metrics import REGISTRY
+from usher_responder.protocol import format_time, pod_of
+from usher_responder.testing import FakeEvictions
+
+NAME = "db.acme.io/failover"
+
+
+@pytest.fixture(autouse=True)
+def no_delays(monkeypatch):
+    for module in (turn_module, follower):
+        monkeypatch.setattr(module, "pauses", lambda: repeat(0))
+    for name in ("FIRST_REPORT", "REPORT_SPACING"):
+        monkeypatch.setattr(turn_module, name, 0)
+
+
+@asynccontextmanager
+async def running(responder, evictions):
+    task = asyncio.create_task(respond(responder, evictions=evictions))
+    try:
+        await settle()
+        yield
+        await settle()
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
+    assert task.cancelled()
+
+
+async def settle():
+    """Let all tasks run until they wait for something other than the event loop."""
+    for _ in range(200):
+        await asyncio.sleep(0)
+
+
+async def until(condition):
+    async with asyncio.timeout(120):
+        while not condition():  # noqa: ASYNC110
+            await asyncio.sleep(0.001)
+
+
+def entry(eviction):
+    return eviction.document["status"]["responders"][0]
+
+
+async def returns(turn): ...
+
+
+async def waits(turn):
+    await asyncio.Event().wait()
+
+
+def with_hooks(work):
+    responder, calls = Responder(NAME, work), []
+
+    @responder.on_cancel
+    async def on_cancel(turn):
+        calls.append("on_cancel")
+
+    @responder.on_pod_stays
+    async def on_pod_stays(turn):
+        calls.append("on_pod_stays")
+
+    return responder, calls
+
+
+def set_condition(evictions, eviction, kind, reason):
+    condition = {"type": kind, "status": "True", "reason": reason}
+    eviction.document["status"]["conditions"] = [
+        condition | {"lastTransitionTime": format_time(evictions.now())}
+    ]
+    evictions.end(eviction, "Completed")
+
+
+async def test_failing_handler_is_retried():
+    errors = [ConnectionResetError(), OSError("no route")]
+
+    async def work(turn):
+        if errors:
+            raise errors.pop()
+        await turn.report(60)
+
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        await until(lambda: "completionTime" in entry(eviction))
+    assert eviction.messages == ["Failed: no route", "Failed: ConnectionResetError", "60"]
+
+
+async def test_crash_loop_sends_no_heartbeats():
+    times = [datetime.now(UTC)]
+
+    async def work(turn):
+        times.append(times[-1] + timedelta(seconds=30))
+        await turn.report("trying", expected=timedelta(hours=1))
+        await settle()
+        raise OSError
+
+    responder, evictions = Responder(NAME, work), FakeEvictions(lambda: times[-1])
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        await until(lambda: len(times) > 10)
+    assert entry(eviction)["heartbeatTime"] == format_time(times[1])
+
+
+async def test_heartbeats_continue_until_the_estimate(monkeypatch):
+    monkeypatch.setattr(turn_module, "_HEARTBEAT_SECONDS", 0)
+    start = now = datetime.now(UTC)
+
+    async def work(turn):
+        await turn.report("copying", expected=timedelta(minutes=30))
+        await waits(turn)
+
+    responder, evictions = Responder(NAME, work), FakeEvictions(lambda: now)
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        now = start + timedelta(minutes=25)
+        await until(lambda: entry(eviction).get("heartbeatTime") == format_time(now))
+        now = start + timedelta(minutes=31)
+        await settle()
+        written = len(eviction.reports)
+        now = start + timedelta(minutes=45)
+    assert len(eviction.reports) == written
+
+
+async def test_plain_functions_run_concurrently_and_can_read_their_pod():
+    together = threading.Barrier(40, timeout=120)  # more than the default executor has
+
+    def work(turn):
+        together.wait()
+        turn.report_sync(turn.get_pod_sync())
+
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    pod = {"ip": "192.0.2.1", "labels": {"app": "db"}, "node": "n1"}
+    added = [evictions.add(responder, **pod) for _ in range(40)]
+    await asyncio.gather(*(evictions.take_turn(responder, each) for each in added))
+    assert {each.messages[-1] for each in added} == {str(PodDetails(**pod))}
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        lambda turn: turn.report("done"),
+        lambda turn: asyncio.get_running_loop().create_task(turn.report("done")),
+    ],
+    ids=["coroutine", "task"],
+)
+async def test_plain_function_may_return_an_awaitable(work):
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    await evictions.take_turn(responder, eviction)
+    assert (eviction.outcome, eviction.messages[-1]) == ("completed", "done")
+
+
+async def test_report_sync_on_the_event_loop_fails_instead_of_deadlocking():
+    async def work(turn):
+        turn.report_sync("stuck")
+
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    await evictions.take_turn(responder, eviction)
+    assert "await turn.report()" in eviction.messages[-1]
+
+
+async def test_undo_waits_for_the_thread_which_stops_at_its_next_report():
+    release = threading.Event()
+
+    def work(turn):
+        release.wait(120)
+        calls.append("step 1")
+        turn.report_sync("halfway")
+        calls.append("step 2")
+
+    (responder, calls), evictions = with_hooks(work), FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        evictions.withdraw(eviction)
+        await settle()
+        evictions.delete(eviction)
+        await settle()
+        release.set()
+        await until(lambda: "on_cancel" in calls)
+    assert calls == ["step 1", "on_cancel"]
+
+
+async def test_handler_whose_cleanup_fails_is_not_retried_after_its_turn():
+    async def work(turn):
+        calls.append("work")
+        try:
+            await waits(turn)
+        finally:
+            raise OSError
+
+    (responder, calls), evictions = with_hooks(work), FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        evictions.end(eviction, "Interrupted")
+    assert calls == ["work"]
+
+
+@pytest.mark.parametrize(
+    ("work", "events", "expected"),
+    [
+        (waits, "withdraw", ["on_cancel"]),
+        (waits, "delete", ["on_cancel"]),
+        (waits, "withdraw delete", ["on_cancel"]),
+        (waits, "interrupt delete", []),
+        (waits, "remove-pod delete", []),
+        (waits, "forbid withdraw", ["on_cancel"]),
+        (waits, "forbid delete", []),
+        (returns, "withdraw withdraw delete", ["on_pod_stays"]),
+        (returns, "delete", ["on_pod_stays"]),
+        (returns, "deadline", []),
+        (returns, "deadline delete", ["on_pod_stays"]),
+        (returns, "evict delete", []),
+        (returns, "terminate withdraw", []),
+    ],
+)
+async def test_which_undo_hook_runs(work, events, expected):
+    (responder, calls), evictions = with_hooks(work), FakeEvictions()
+    eviction = evictions.add(responder)
+    terminating = {pod_of(eviction.document): PodDetails(None, {}, None, is_terminating=True)}
+
+    async def forbidden(pod):
+        raise ForbiddenError
+
+    actions = {
+        "withdraw": lambda: evictions.withdraw(eviction),
+        "delete": lambda: evictions.delete(eviction),
+        "interrupt": lambda: evictions.end(eviction, "Interrupted"),
+        "deadline": lambda: set_condition(evictions, eviction, "Failed", "DeadlineExceeded"),
+        "evict": lambda: set_condition(evictions, eviction, "TargetEvicted", "PodTerminal"),
+        "remove-pod": evictions.pods.clear,
+        "terminate": lambda: evictions.pods.update(terminating),
+        "forbid": lambda: setattr(evictions, "get_pod", forbidden),
+    }
+    async with running(responder, evictions):
+        for event in events.split():
+            actions[event]()
+    assert calls == expected
+
+
+async def test_on_cancel_alone_does_not_undo_a_completed_turn():
+    (responder, calls), evictions = with_hooks(returns), FakeEvictions()
+    responder.undo_completed = None
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        evictions.withdraw(eviction)
+    assert calls == []
+
+
+@pytest.mark.parametrize(("has_later_turn", "expected"), [(False, ["on_pod_stays"]), (True, [])])
+async def test_restart_undoes_only_the_latest_turn(has_later_turn, expected):
+    (responder, calls), evictions = with_hooks(returns), FakeEvictions()
+    first = evictions.add(responder)
+    await evictions.take_turn(responder, first)
+    evictions.withdraw(first)
+    if has_later_turn:
+        second = evictions.add(responder, uid=pod_of(first.document).uid)
+        await evictions.take_turn(responder, second)
+    async with running(responder, evictions):
+        evictions.delete(first)
+    assert calls == expected
+
+
+async def test_failing_undo_hook_is_retried():
+    responder, evictions, calls = Responder(NAME, returns), FakeEvictions(), []
+
+    @responder.on_pod_stays
+    async def undo(turn):
+        calls.append(turn.pod.name)
+        if len(calls) == 1:
+            raise OSError
+
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        evictions.withdraw(eviction)
+    assert calls == ["db-0", "db-0"]
+
+
+async def test_turn_counts_as_completed_when_the_watch_beats_the_response():
+    class SlowResponses(FakeEvictions):
+        async def report(self, eviction, report):
+            await super().report(eviction, report)
+            await asyncio.Event().wait()
+
+    responder, evictions = Responder("db.acme.io/counted", returns), SlowResponses()
+    async with running(responder, evictions):
+        evictions.add(responder)
+    labels = {"responder": responder.name, "outcome": "completed"}
+    assert REGISTRY.get_sample_value("usher_responder_turns_total", labels) == 1
