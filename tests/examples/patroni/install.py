@@ -1,0 +1,34 @@
+"""Installs PostgreSQL and Python 3.13 from conda-forge, and Patroni from PyPI."""
+
+import asyncio
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import rattler
+from rattler.exceptions import GatewayError, InstallerError
+
+from tests.controlplane.availability import skip_or_fail
+from tools.binaries.packages import CHANNEL
+
+
+def install(prefix: Path) -> None:
+    """Python is included because PostgreSQL refuses root, whose Python others may not read."""
+    try:
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(asyncio.run, _create(prefix)).result()
+    except (GatewayError, InstallerError) as error:
+        skip_or_fail(f"PostgreSQL cannot be installed from conda-forge: {error}")
+    requirements = Path(__file__).with_name("requirements.txt")
+    pip = [sys.executable, "-m", "pip", "--python", prefix / "bin/python"]
+    subprocess.run([*pip, "install", "--quiet", "--no-deps", "-r", requirements], check=True)
+
+
+async def _create(prefix: Path) -> None:
+    records = await rattler.solve(
+        [CHANNEL],
+        ["postgresql 17.*", "python 3.13.* *_cp313"],
+        virtual_packages=rattler.VirtualPackage.detect(),
+    )
+    await rattler.install(records, prefix, show_progress=False)

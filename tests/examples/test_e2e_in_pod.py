@@ -1,0 +1,131 @@
+"""The SDK with only a pod's environment and the Role of examples/responder.yaml."""
+
+import os
+import shutil
+import subprocess
+import sys
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPConnection
+
+import pytest
+
+from tests.controller.program import prepared, states
+from tests.controlplane import Mode
+from tests.controlplane.ports import free_port
+from tests.e2e.waiting import eventually
+from tests.examples.in_pod import in_pod
+from tests.examples.responding import EXAMPLES, NAME, responding
+from tests.patience import PATIENCE
+
+pytestmark = pytest.mark.e2e
+
+EVICTION = "pod-1-db-0"
+WITH_HOOK = """
+import os
+from usher_responder import responder, run
+
+@responder("db.acme.io/failover")
+def prepare(turn):
+    turn.report_sync(turn.get_pod_sync().labels["app"])
+
+@prepare.on_pod_stays
+def undo(turn):
+    print(f"restored {turn.pod.name}", flush=True)
+
+run(prepare, namespace=os.environ["NAMESPACE"])
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with prepared(Mode.CRD_1_30) as cluster:
+        yield cluster
+
+
+@pytest.fixture(params=["current", "3.13"])
+def python(request, tmp_path):
+    """The tests' Python, or that of the example's Dockerfile with nothing but the SDK."""
+    if request.param == "current":
+        return sys.executable
+    create = ["python3.13", "-m", "venv", "--without-pip", tmp_path / "venv"]
+    pyenv = os.environ | {"PYENV_VERSION": "3.13"}
+    if not shutil.which(create[0]) or subprocess.run(create, env=pyenv, check=False).returncode:
+        pytest.skip("python3.13 is not installed")
+    python = tmp_path / "venv/bin/python"
+    pip = [sys.executable, "-m", "pip", "--python", python]
+    subprocess.run(
+        [*pip, "install", "--quiet", "--no-compile", EXAMPLES.parent / "sdk"], check=True
+    )
+    return python
+
+
+def readiness(port):
+    with suppress(OSError), closing(HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
+        connection.request("GET", "/readyz")
+        response = connection.getresponse()
+        return f"{response.status} {response.read().decode()}"
+    return ""
+
+
+@contextmanager
+def ready_replica(database, *flags, **options):
+    port = free_port()
+    health = ("--health-host=127.0.0.1", f"--health-port={port}")
+    with in_pod(database, "responder.yaml", *health, *flags, **options) as process:
+        eventually(lambda: readiness(port) == "200 ok\n", "the replica is ready")
+        yield process
+
+
+def test_example_runs_on_its_service_account(database, python):
+    with ready_replica(database, python=python):
+        database.request(database.create_pod("db-0", NAME), "drain")
+        database.wait_for_reason("evictions", EVICTION, "PodDeleted")
+    assert database.entry(EVICTION)["message"] == f"Drained: preparing {database.namespace}/db-0"
+
+
+def test_only_the_lease_holder_acts(database):
+    steps = database.folder / "steps"
+    script = "trap 'sleep 3; echo stop >> steps; exit 1' TERM; echo start >> steps"
+    drain = f"--drain={database.script_that_waits(script)}"
+    with ready_replica(database, drain) as leader:
+        eventually(lambda: "acquired Lease" in leader.tail(), "the first replica leads")
+        with ready_replica(database, drain):
+            database.request(database.create_pod("db-0", NAME), "drain")
+            eventually(steps.exists, "the leader starts")
+            leader.stop(patience=PATIENCE)
+            database.go_on()
+            database.wait_for_reason("evictions", EVICTION, "PodDeleted")
+    assert steps.read_text().split() == ["start", "stop", "start"]
+    assert "Traceback" not in leader.tail()
+
+
+def test_unready_until_the_missing_permission_is_granted(database):
+    port = free_port()
+    health = ("--health-host=127.0.0.1", f"--health-port={port}")
+    with responding(database, "true", *health, rights="acme.io/other") as responder:
+        missing = f"missing RBAC permission: respond on evictionresponders named {NAME}"
+        eventually(lambda: readiness(port).startswith(f"503 {missing}"), "it names the permission")
+        assert responder.says(missing)
+        roles = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{database.namespace}/roles"
+        path = f"{roles}/acme-io-other"
+        role = database.call("GET", path).body
+        role["rules"][2]["resourceNames"] = ["db.acme.io/*"]
+        database.call("PUT", path, role)
+        eventually(lambda: readiness(port) == "200 ok\n", "it becomes ready")
+
+
+@pytest.mark.parametrize("ending", ["withdrawn", "deleted"])
+def test_completed_responder_learns_that_its_pod_stays(database, ending):
+    program = database.folder / "with_hook.py"
+    program.write_text(WITH_HOOK)
+    pod = database.create_pod("db-0", NAME, "acme.io/slow", labels={"app": "postgres"})
+    database.request(pod, "drain")
+    with in_pod(database, "responder.yaml", program=program, NAMESPACE=database.namespace) as sdk:
+        database.wait_for("evictions", EVICTION, lambda e: states(e).get(NAME) == "Completed")
+        assert database.entry(EVICTION)["message"] == "postgres"
+        assert "restored" not in sdk.tail()
+        if ending == "withdrawn":
+            database.withdraw("drain")
+        else:
+            database.delete("evictionrequests", "drain")
+        eventually(lambda: "restored db-0" in sdk.tail(), "the hook runs")
