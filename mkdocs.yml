@@ -18,7 +18,8 @@ nav:
   - For pods that must go gracefully:
       - Who may write what: identity.md
       - Write a responder: responders.md
-      - Ask for evictions: requesters.md
+      - Responder protocol: responder-protocol.md
+      - Request evictions: requesters.md
       - What Usher changes: mutations.md
       - Manifests in CI: ci.md
   - Operations:

@@ -1,3 +1,3 @@
-"""Certificates: issuing is pure, storing and watching are not."""
+"""Issues and rotates the webhook's TLS certificates, and keeps each caBundle up to date."""
 
 from certs import _compat  # noqa: F401

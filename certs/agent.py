@@ -1,4 +1,7 @@
-"""The loop that keeps store, bundles and servers' files as they should be. Any number may run."""
+"""Reconciles the certificate store, the caBundles and the webhook's key pair files.
+
+Any number of agents can run at once, without leader election.
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -31,37 +34,36 @@ from rules.states import CLOCK_SKEW
 _log = structlog.get_logger()
 
 LOOK_SECONDS: Final = 5.0
-"""Between two looks: an emptied bundle fails calls, so that it must be filled within seconds."""
+"""Polling interval. An emptied caBundle fails webhook calls, so it must be restored quickly."""
 RETRY_SECONDS: Final = 1.0
-"""After a failure, doubled with every further one …"""
+"""Initial backoff. It doubles after each consecutive failure."""
 LONGEST_PAUSE_SECONDS: Final = 60.0
-"""… up to this: operations ask for a check every minute."""
+"""Maximum backoff, so that certificates are checked at least once a minute."""
 STUCK_SECONDS: Final = 300.0
-"""No look takes so long, nor the pause before it: a handful of requests of at most 30 s each, two
-handshakes, and the longest pause. Our own choice."""
-_DONE: Final = {
+"""Liveness limit for one pass: a few 30-second requests, two handshakes and the maximum backoff."""
+_STEP_MESSAGES: Final = {
     Step.ADD_AUTHORITY: "CA issued",
     Step.ISSUE_LEAF: "certificate issued",
     Step.DROP_AUTHORITIES: "older CAs dropped",
 }
-_IN_THE_WAY: Final = ("failure", "flaws", "output")
-"""Topics of warnings that say why there is no pair."""
-_ISSUES: Final = {Step.ADD_AUTHORITY: CA, Step.ISSUE_LEAF: LEAF}
+_READINESS_TOPICS: Final = ("failure", "flaws", "output")
+"""Log topics whose last message explains why the agent is not ready."""
+_ISSUED_LABELS: Final = {Step.ADD_AUTHORITY: CA, Step.ISSUE_LEAF: LEAF}
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """What an agent is to achieve."""
+    """The certificates that an agent maintains."""
 
     names: tuple[str, ...]
-    """For the serving certificate: DNS names and IP addresses."""
+    """DNS names and IP addresses of the serving certificate."""
     lives: Lives = DEFAULT_LIVES
     served: Address | None = None
-    """Where the pair is served; None: nobody looks."""
+    """The server to verify with a TLS handshake, or None to skip that check."""
 
 
-class _View:
-    """One look at everything."""
+class _ObservedState:
+    """The webhook configurations and the store, as read in one pass."""
 
     def __init__(self, injected: list[Injected], stored: Stored) -> None:
         self.injected = injected
@@ -69,7 +71,7 @@ class _View:
         self.holdings = decode(stored.files)
 
     def after(self, step: Step, now: datetime, settings: Settings) -> Holdings:
-        """What the store is to hold after ``step``."""
+        """Return the store's contents after ``step``."""
         trusted = [ca for each in self.injected for cas in each.bundles.values() for ca in cas]
         return after(
             step,
@@ -82,12 +84,12 @@ class _View:
 
     @property
     def out_of_step(self) -> list[Injected]:
-        """Configurations whose bundles are to be written."""
+        """The configurations whose caBundles differ from the store's CAs."""
         return [each for each in self.injected if not each.agrees(self.holdings.authorities)]
 
 
 class Agent:
-    """Looks, and takes one step at a time."""
+    """Renews certificates and caBundles, one write at a time."""
 
     def __init__(
         self,
@@ -99,161 +101,156 @@ class Agent:
         output: DirectoryStore | None = None,
         steady: Callable[[], float] = monotonic,
     ) -> None:
-        """``wall`` tells the time that those who verify go by, ``steady`` measures spans (s).
+        """Create an agent.
 
-        ``output`` is where a server reads its pair, if that is not the store itself.
+        ``wall`` is the clock that TLS clients verify against, and ``steady`` is a monotonic clock
+        in seconds. ``output`` is where the server reads its key pair, if not from the store.
         """
         self._store = store
         self._bundles = bundles
         self._settings = settings
         self._output = output
         self._wall = wall
-        self._steady = steady
+        self._monotonic = steady
         self._offset: timedelta | None = None
-        self._agreed: tuple[object, float] = (None, 0.0)
+        self._in_sync_since: tuple[object, float] = (None, 0.0)
         self._seen_served: object = None
-        self._said: dict[str, str] = {}
+        self._last_logged: dict[str, str] = {}
         self._delivered: Serving | None = None
-        self._beat = steady()
+        self._last_pass = steady()
         self.metrics = Metrics(has_server=settings.served is not None)
 
-    # --- running --------------------------------------------------------------------------------
-
     async def run(self) -> None:
-        """Go on until cancelled; failures are said once, and tried again."""
-        _log.info("looking after certificates", store=str(self._store), names=self._settings.names)
+        """Reconcile until cancelled. Failures are logged once and retried with backoff."""
+        _log.info("managing certificates", store=str(self._store), names=self._settings.names)
         failures = 0
         while True:
-            self._beat = self._steady()
+            self._last_pass = self._monotonic()
             try:
-                moved = await self._moved()
+                progressed = await self._try_tick()
             except (ClusterFailure, OSError) as failure:
                 failures += 1
                 self.metrics.failures.labels("look", kind_of(failure)).inc()
-                self._say("failure", words(failure))
+                self._log_once("failure", words(failure))
                 doubled = RETRY_SECONDS * 2.0 ** min(failures - 1, 10)
                 await asyncio.sleep(min(doubled, LONGEST_PAUSE_SECONDS))
                 continue
             failures = 0
-            self._say("failure", "")
-            await asyncio.sleep(0 if moved else LOOK_SECONDS)
+            self._log_once("failure", "")
+            await asyncio.sleep(0 if progressed else LOOK_SECONDS)
 
-    async def _moved(self) -> bool:
-        """One tick; whether there may be more to do at once."""
+    async def _try_tick(self) -> bool:
+        """Reconcile once, and return whether another step may be due immediately."""
         try:
             return (await self.tick()).step is not Step.NONE
         except Conflict as conflict:
-            # Another one was faster: what it has written is what counts.
-            _log.debug("somebody else has written", error=str(conflict))
+            # Another agent wrote first. Continue from its result.
+            _log.debug("write conflict; retrying", error=str(conflict))
             await asyncio.sleep(RETRY_SECONDS)
             return True
 
     async def settle(self) -> None:
-        """Go on until all is as it should be. Raises ClusterFailure or OSError."""
+        """Reconcile until no step is due or pending. Raises ClusterFailure or OSError."""
         while True:
             try:
                 decision = await self.tick()
             except Conflict:
-                decision = Decision(Step.NONE, "somebody else has written")
+                decision = Decision(Step.NONE, "write conflict; retrying")
             if decision.is_settled:
                 return
             await asyncio.sleep(0 if decision.step is not Step.NONE else RETRY_SECONDS)
 
-    # --- steps ----------------------------------------------------------------------------------
-
     async def tick(self) -> Decision:
-        """Look, and take at most one step: write bundles, or the store.
+        """Read the current state and take at most one step: write the caBundles or the store.
 
-        Raises ClusterFailure or OSError; Conflict if somebody else was faster.
+        Raises ClusterFailure or OSError, and Conflict after a concurrent write.
         """
-        view = await self._look()
+        view = await self._observe()
         self.metrics.show(view.holdings)
         self.metrics.show_bundles(view.injected, view.out_of_step)
         now = self._wall()
-        if self._has_jumped(now):
-            return Decision(Step.NONE, "the clock has jumped; looking again")
-        self._deliver(view.holdings, now)
+        if self._clock_jumped(now):
+            return Decision(Step.NONE, "the clock has jumped; retrying")
+        self._write_output(view.holdings, now)
         decision = decide(
             view.holdings,
             now,
             names=self._settings.names,
-            agreed_for=self._agreed_for(view),
+            agreed_for=self._in_sync_for(view),
             lives=self._settings.lives,
         )
-        # What mends calls comes first; a server that is silent keeps us waiting.
+        # Repair caBundles before the handshake, which can block on an unresponsive server.
         if decision.step is Step.WRITE_BUNDLES:
             await self._inject(view)
             return decision
         if decision.step in (Step.NONE, Step.DROP_AUTHORITIES):
             is_served = await self._is_served(view.holdings)
             if decision.step is Step.DROP_AUTHORITIES and not is_served:
-                decision = Decision(Step.NONE, "the server still shows another certificate")
-        self._say("waiting", decision.reason if decision.step is Step.NONE else "")
+                decision = Decision(Step.NONE, "the server still presents another certificate")
+        self._log_once("waiting", decision.reason if decision.step is Step.NONE else "")
         if decision.step is not Step.NONE:
-            await self._take(decision, view, now)
+            await self._apply_step(decision, view, now)
         return decision
 
     async def force(self, step: Step) -> None:
-        """Take ``step`` now, whether or not it is due.
+        """Take ``step`` even if it is not due.
 
-        Raises ClusterFailure or OSError; Conflict if somebody else has written meanwhile, or if a
-        new leaf would come too early: API servers must know its CA first.
+        Raises ClusterFailure or OSError. Raises Conflict after a concurrent write, or if API
+        servers might not yet trust the CA that would sign a new serving certificate.
         """
-        view = await self._look()
+        view = await self._observe()
         held = view.holdings
         is_in_rotation = bool(view.injected) and held.issuer != held.newest
         if step is Step.ISSUE_LEAF and (held.signer is None or view.out_of_step or is_in_rotation):
-            raise Conflict("a rotation of the CA must be finished first: 'usher certs issue' does")
-        await self._take(Decision(step, "asked for"), view, self._wall())
+            raise Conflict("a CA rotation must be finished first: run 'usher certs issue'")
+        await self._apply_step(Decision(step, "requested"), view, self._wall())
 
-    async def _look(self) -> _View:
+    async def _observe(self) -> _ObservedState:
         # In this order: see certs.injection.
         injected = await self._bundles.read()
-        return _View(injected, await self._store.read())
+        return _ObservedState(injected, await self._store.read())
 
-    async def _take(self, decision: Decision, view: _View, now: datetime) -> None:
+    async def _apply_step(self, decision: Decision, view: _ObservedState, now: datetime) -> None:
         holdings = view.after(decision.step, now, self._settings)
         await self._store.write(view.stored, encode(holdings))
-        if decision.step in _ISSUES:
-            self.metrics.issued.labels(_ISSUES[decision.step]).inc()
+        if decision.step in _ISSUED_LABELS:
+            self.metrics.issued.labels(_ISSUED_LABELS[decision.step]).inc()
         _log.info(
-            _DONE[decision.step],
+            _STEP_MESSAGES[decision.step],
             reason=decision.reason,
             store=str(self._store),
             authorities=len(holdings.authorities),
             expires=_expiry(holdings, decision.step),
         )
 
-    async def _inject(self, view: _View) -> None:
+    async def _inject(self, view: _ObservedState) -> None:
         authorities = view.holdings.authorities
         for each in view.out_of_step:
             await self._bundles.write(each, authorities)
             self.metrics.bundle_writes.inc()
             _log.info("caBundle written", configuration=str(each.target), cas=len(authorities))
 
-    def _agreed_for(self, view: _View) -> timedelta | None:
-        """For how long this agent has seen every bundle as it should be."""
+    def _in_sync_for(self, view: _ObservedState) -> timedelta | None:
+        """Return how long this agent has seen all caBundles in sync, or None if they are not."""
         newest = None if view.out_of_step else view.holdings.newest
-        present = self._steady()
-        if newest is None or newest != self._agreed[0]:
-            self._agreed = (newest, present)
-        return timedelta(seconds=present - self._agreed[1]) if newest is not None else None
+        present = self._monotonic()
+        if newest is None or newest != self._in_sync_since[0]:
+            self._in_sync_since = (newest, present)
+        return timedelta(seconds=present - self._in_sync_since[1]) if newest is not None else None
 
-    def _has_jumped(self, now: datetime) -> bool:
-        """Whether the wall clock was set since the last look; what it shows may be corrected."""
-        offset = now - datetime.fromtimestamp(0, now.tzinfo) - timedelta(seconds=self._steady())
+    def _clock_jumped(self, now: datetime) -> bool:
+        """Return whether the wall clock jumped since the last pass. It may yet be corrected."""
+        offset = now - datetime.fromtimestamp(0, now.tzinfo) - timedelta(seconds=self._monotonic())
         last, self._offset = self._offset, offset
         if last is None or abs(offset - last) < CLOCK_SKEW:
             return False
         _log.warning("the clock has jumped", seconds=round((offset - last).total_seconds()))
         return True
 
-    # --- the server -----------------------------------------------------------------------------
-
-    def _deliver(self, holdings: Holdings, now: datetime) -> None:
-        """Give the server the pair if it is good and new; else it keeps the last one."""
+    def _write_output(self, holdings: Holdings, now: datetime) -> None:
+        """Write a new, valid key pair for the server. Otherwise the server keeps its last one."""
         flaws = "; ".join(holdings.flaws)
-        self._say("flaws", f"unusable, will be replaced: {flaws}" if flaws else "")
+        self._log_once("flaws", f"unusable, will be replaced: {flaws}" if flaws else "")
         serving = holdings.serving
         if serving is None or not holdings.serves(now):
             return
@@ -269,16 +266,16 @@ class Agent:
             if not self._output.holds(files):
                 self._output.put(files)
                 expires = serving.leaf.not_valid_after_utc.isoformat()
-                _log.info("pair written", to=str(self._output), expires=expires)
+                _log.info("key pair written", to=str(self._output), expires=expires)
         except OSError as error:  # the bundles don't depend on it
             self.metrics.failures.labels("output", kind_of(error)).inc()
-            self._say("output", f"the pair can't be written: {error}")
+            self._log_once("output", f"cannot write the key pair: {error}")
         else:
             self._delivered = serving
-            self._say("output", "")
+            self._log_once("output", "")
 
     async def _is_served(self, holdings: Holdings) -> bool:
-        """Whether the server shows the leaf of the store; True if nobody is to look."""
+        """Return whether the server presents the stored certificate, or True if not checked."""
         address, serving = self._settings.served, holdings.serving
         if address is None or serving is None or self._seen_served == serving.leaf:
             return True
@@ -287,51 +284,49 @@ class Agent:
             shown = await look(address, bundle(holdings.authorities), serving.names[0])
         except OSError as error:
             self.metrics.failures.labels("handshake", kind_of(error)).inc()
-            self._say("served", f"no handshake with {address}: {error}")
+            self._log_once("served", f"TLS handshake with {address} failed: {error}")
             return False
         if shown.leaf != serving.leaf or shown.problem:
-            what = shown.problem or "it shows another certificate"
-            self._say("served", f"{address} does not serve the certificate yet: {what}")
+            what = shown.problem or "it presents another certificate"
+            self._log_once("served", f"{address} does not serve the certificate yet: {what}")
             return False
         self._seen_served = serving.leaf
         self.metrics.served.set(1)
-        self._say("served", "")
+        self._log_once("served", "")
         _log.info("certificate served", address=str(address))
         return True
 
-    # --- what others want to know ---------------------------------------------------------------
-
     def not_live(self) -> list[str]:
-        """Why the process should be restarted; empty if it should not."""
-        silent = self._steady() - self._beat
-        return [f"the agent hangs: silent for {silent:.0f} s"] if silent > STUCK_SECONDS else []
+        """List the reasons for failing the liveness probe."""
+        idle = self._monotonic() - self._last_pass
+        return [f"the agent has made no progress for {idle:.0f} s"] if idle > STUCK_SECONDS else []
 
     def not_ready(self) -> list[str]:
-        """Why no server should start yet; empty if it finds a pair that clients accept."""
+        """List the reasons why the server has no valid key pair to start with."""
         serving = self._delivered
         if serving is None:
-            return list(filter(None, map(self._said.get, _IN_THE_WAY))) or ["there is no pair yet"]
+            return list(filter(None, map(self._last_logged.get, _READINESS_TOPICS))) or [
+                "no key pair yet"
+            ]
         if not is_valid(serving.leaf, self._wall()):
-            return ["the pair is not valid at present"]
+            return ["the serving certificate has expired or is not valid yet"]
         return []
 
-    # --- words ----------------------------------------------------------------------------------
-
-    def _say(self, topic: str, text: str) -> None:
-        if text and self._said.get(topic) != text:
+    def _log_once(self, topic: str, text: str) -> None:
+        if text and self._last_logged.get(topic) != text:
             (_log.info if topic == "waiting" else _log.warning)(text)
-        self._said[topic] = text
+        self._last_logged[topic] = text
 
 
 def words(failure: ClusterFailure | OSError) -> str:
-    """What has failed; a missing permission in the words of a Role."""
+    """Describe a failure, naming the missing RBAC permission if there is one."""
     if isinstance(failure, Denied) and not failure.is_terminating:
         return f"{failure.explanation}: {failure}"
     return str(failure)
 
 
 def kind_of(failure: ClusterFailure | OSError) -> str:
-    """The kind of a failure, as metrics name it: OSErrors are one kind, whatever their number."""
+    """Return a failure's ``kind`` metric label. All OSErrors share one value."""
     return type(failure).__name__ if isinstance(failure, ClusterFailure) else OSError.__name__
 
 

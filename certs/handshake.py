@@ -1,4 +1,4 @@
-"""What a server really shows, and whether a client would accept it."""
+"""Fetches the certificate that a TLS server presents, and verifies it as a client would."""
 
 import asyncio
 import ssl
@@ -7,12 +7,12 @@ from typing import Final, NamedTuple
 
 from cryptography import x509
 
-_PATIENCE_SECONDS: Final = 5.0
-"""For one handshake; our own choice. Whoever takes longer would fail API servers' calls as well."""
+_TIMEOUT_SECONDS: Final = 5.0
+"""Per handshake. A slower server would also fail the API server's webhook calls."""
 
 
 class Address(NamedTuple):
-    """Where a server listens."""
+    """A server's host and port."""
 
     host: str
     port: int
@@ -23,7 +23,7 @@ class Address(NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> "Address":
-        """The address ``host:port`` or ``[host]:port``. Raises ValueError."""
+        """Parse ``host:port`` or ``[host]:port``. Raises ValueError."""
         host, colon, port = text.rpartition(":")
         host = host[1:-1] if host.startswith("[") and host.endswith("]") else host
         if not (colon and host and port.isdecimal() and 0 < int(port) < 2**16):
@@ -33,30 +33,30 @@ class Address(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """The outcome of a handshake."""
+    """The certificate that a server presented."""
 
     leaf: x509.Certificate
     problem: str = ""
-    """Why a client would not accept it; "" if it would, or was not asked."""
+    """Why verification failed. Empty if it succeeded or was not requested."""
 
 
 async def look(address: Address, trusted: bytes = b"", name: str = "") -> Shown:
-    """The certificate that ``address`` shows.
+    """Fetch the certificate that ``address`` presents. Raises OSError.
 
-    With ``trusted``, CAs in PEM, a second handshake tells whether a client that trusts these and
-    calls the server ``name`` (default: the address's host) accepts it. Raises OSError.
+    If ``trusted`` holds PEM CAs, a second handshake verifies the certificate against them and
+    against ``name``, which defaults to the address's host.
     """
-    # The first one is to see the certificate whatever it is; nothing is sent over it.
-    careless = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    careless.check_hostname, careless.verify_mode = False, ssl.CERT_NONE
-    leaf = await _handshake(address, careless, name or address.host)
+    # Skip verification so that invalid certificates can be inspected too. No data is sent.
+    unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
+    leaf = await _handshake(address, unverified, name or address.host)
     if not trusted:
         return Shown(leaf)
-    careful = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    careful.verify_flags |= ssl.VERIFY_X509_STRICT
+    verifying = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    verifying.verify_flags |= ssl.VERIFY_X509_STRICT
     try:
-        careful.load_verify_locations(cadata=trusted.decode("ascii", errors="replace"))
-        leaf = await _handshake(address, careful, name or address.host)
+        verifying.load_verify_locations(cadata=trusted.decode("ascii", errors="replace"))
+        leaf = await _handshake(address, verifying, name or address.host)
     except ssl.SSLCertVerificationError as error:
         return Shown(leaf, error.verify_message)
     except ssl.SSLError:
@@ -65,7 +65,7 @@ async def look(address: Address, trusted: bytes = b"", name: str = "") -> Shown:
 
 
 async def _handshake(address: Address, context: ssl.SSLContext, name: str) -> x509.Certificate:
-    async with asyncio.timeout(_PATIENCE_SECONDS):
+    async with asyncio.timeout(_TIMEOUT_SECONDS):
         _, writer = await asyncio.open_connection(
             address.host, address.port, ssl=context, server_hostname=name
         )

@@ -1,10 +1,10 @@
-"""What a store holds, read and judged: CAs, the key of the newest, and the serving pair.
+"""Parses and validates the contents of a certificate store, without I/O.
 
-Pure. A store is four files, whether in a Secret (type ``kubernetes.io/tls``) or in a directory:
+A store is a ``kubernetes.io/tls`` Secret or a directory, with four files:
 
-* ``ca.crt``: every CA that clients must trust, the newest first. Only that one signs.
-* ``ca.key``: the key of the newest. Older ones have none: they are trusted, not used.
-* ``tls.crt``, ``tls.key``: the serving certificate and its key, by the names that servers expect.
+- ``ca.crt``: all CAs that clients must trust, newest first.
+- ``ca.key``: the newest CA's key. Older CAs stay trusted but no longer sign.
+- ``tls.crt`` and ``tls.key``: the serving certificate and its key.
 """
 
 from collections.abc import Iterable, Mapping
@@ -29,50 +29,50 @@ Files = Mapping[str, bytes]
 
 @dataclass(frozen=True, slots=True)
 class Serving:
-    """A serving certificate that has its key."""
+    """A serving certificate with its matching key."""
 
     pair: Pair
     leaf: x509.Certificate
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The DNS names and addresses that it is for."""
+        """The certificate's DNS names and IP addresses."""
         return names_of(self.leaf)
 
 
 @dataclass(frozen=True, slots=True)
 class Holdings:
-    """What is usable of the files of a store, and what is wrong with the rest."""
+    """The usable certificates and keys in a store, and errors for the rest."""
 
     authorities: tuple[x509.Certificate, ...] = ()
-    """The newest first."""
+    """The trusted CAs, newest first."""
     key: ec.EllipticCurvePrivateKey | None = None
-    """That of the newest CA."""
+    """The newest CA's private key."""
     serving: Serving | None = None
     flaws: tuple[str, ...] = ()
-    """What can't be used, and why; files that are absent or empty are no flaw."""
+    """One error per unusable file. Missing and empty files are not errors."""
 
     @property
     def newest(self) -> x509.Certificate | None:
-        """The CA that signs."""
+        """The most recent CA, which signs new certificates."""
         return self.authorities[0] if self.authorities else None
 
     @property
     def signer(self) -> Authority | None:
-        """The newest CA, if there is its key."""
+        """The newest CA with its key, or None if either is missing."""
         if self.newest is None or self.key is None:
             return None
         return Authority(self.newest, self.key)
 
     @property
     def issuer(self) -> x509.Certificate | None:
-        """The CA among them that has signed the serving certificate."""
+        """The stored CA that signed the serving certificate."""
         leaf = self.serving.leaf if self.serving else None
         signers = (ca for ca in self.authorities if leaf is not None and has_signed(ca, leaf))
         return next(signers, None)
 
     def serves(self, now: datetime) -> bool:
-        """Whether a client that trusts these CAs, and whose clock shows ``now``, is content."""
+        """Return whether a client that trusts these CAs accepts the certificate at ``now``."""
         issuer, serving = self.issuer, self.serving
         if issuer is None or serving is None:
             return False
@@ -80,22 +80,22 @@ class Holdings:
 
 
 def decode(files: Files) -> Holdings:
-    """Read the files of a store. Never raises: what is broken becomes a flaw."""
+    """Parse a store's files. Errors are recorded in ``flaws`` instead of raised."""
     flaws: list[str] = []
     authorities: tuple[x509.Certificate, ...] = ()
     try:
         authorities = bundle_certificates(files.get(CA_CERTIFICATES, b""))
     except ValueError:
         flaws.append(f"{CA_CERTIFICATES}: must be certificates in PEM")
-    key = _key(files, CA_KEY, flaws)
-    if key is not None and authorities and not _fits(key, authorities[0]):
+    key = _parse_key(files, CA_KEY, flaws)
+    if key is not None and authorities and not _key_matches(key, authorities[0]):
         flaws.append(f"{CA_KEY}: is not the key of the first certificate in {CA_CERTIFICATES}")
         key = None
-    return Holdings(authorities, key, _serving(files, flaws), tuple(flaws))
+    return Holdings(authorities, key, _parse_serving(files, flaws), tuple(flaws))
 
 
 def encode(holdings: Holdings) -> dict[str, bytes]:
-    """The files of a store that holds ``holdings``; empty where there is nothing."""
+    """Serialize ``holdings`` to a store's files. Missing parts become empty files."""
     signer, serving = holdings.signer, holdings.serving
     return {
         CA_CERTIFICATES: bundle(holdings.authorities),
@@ -106,27 +106,27 @@ def encode(holdings: Holdings) -> dict[str, bytes]:
 
 
 def bundle(authorities: Iterable[x509.Certificate]) -> bytes:
-    """Certificates in PEM, one after the other, as ``caBundle`` and trust stores have them."""
+    """Concatenate certificates as PEM, the format of ``caBundle``."""
     return b"".join(ca.public_bytes(serialization.Encoding.PEM) for ca in authorities)
 
 
 def bundle_certificates(content: bytes) -> tuple[x509.Certificate, ...]:
-    """The certificates of a bundle, none if it is empty. Raises ValueError for anything else."""
+    """Parse a PEM bundle, which may be empty. Raises ValueError."""
     return tuple(x509.load_pem_x509_certificates(content)) if content.strip() else ()
 
 
 def issued_at(certificate: x509.Certificate) -> datetime:
-    """When a certificate of ours was made: its validity begins earlier, for slow clocks."""
+    """Return when Usher issued a certificate. Its validity is backdated for clock skew."""
     return certificate.not_valid_before_utc + CLOCK_SLACK
 
 
 def is_valid(certificate: x509.Certificate, now: datetime) -> bool:
-    """Whether ``now`` lies within the validity."""
+    """Return whether ``now`` is within the certificate's validity period."""
     return certificate.not_valid_before_utc <= now < certificate.not_valid_after_utc
 
 
 def has_signed(authority: x509.Certificate, certificate: x509.Certificate) -> bool:
-    """Whether ``authority`` has signed ``certificate``; all of our CAs have the same name."""
+    """Check the signature. Comparing issuer names is not enough: Usher's CAs all share one."""
     try:
         certificate.verify_directly_issued_by(authority)
     except (ValueError, TypeError, InvalidSignature):
@@ -144,9 +144,9 @@ def names_of(certificate: x509.Certificate) -> tuple[str, ...]:
     return (*found.get_values_for_type(x509.DNSName), *map(str, addresses))
 
 
-def _serving(files: Files, flaws: list[str]) -> Serving | None:
+def _parse_serving(files: Files, flaws: list[str]) -> Serving | None:
     content = files.get(CERTIFICATE, b"")
-    key = _key(files, KEY, flaws)
+    key = _parse_key(files, KEY, flaws)
     if not content.strip():
         return None
     try:
@@ -154,13 +154,13 @@ def _serving(files: Files, flaws: list[str]) -> Serving | None:
     except ValueError:
         flaws.append(f"{CERTIFICATE}: must be a certificate in PEM")
         return None
-    if key is None or not _fits(key, leaf):
+    if key is None or not _key_matches(key, leaf):
         flaws.append(f"{KEY}: is not the key of the certificate in {CERTIFICATE}")
         return None
     return Serving(Pair(content, files[KEY]), leaf)
 
 
-def _key(files: Files, name: str, flaws: list[str]) -> ec.EllipticCurvePrivateKey | None:
+def _parse_key(files: Files, name: str, flaws: list[str]) -> ec.EllipticCurvePrivateKey | None:
     content = files.get(name, b"")
     if not content.strip():
         return None
@@ -174,5 +174,5 @@ def _key(files: Files, name: str, flaws: list[str]) -> ec.EllipticCurvePrivateKe
     return None
 
 
-def _fits(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> bool:
+def _key_matches(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> bool:
     return key.public_key() == certificate.public_key()

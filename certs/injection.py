@@ -1,9 +1,8 @@
-"""``caBundle``: which CAs API servers trust when they call the webhook.
+"""Reads and writes the ``caBundle`` of webhook configurations.
 
-A bundle is always written as the whole of what the store holds, and only in the version of the
-configuration that was read *before* the store. Whoever has seen an older store than another has
-therefore seen an older configuration as well, and its late write is refused: a CA that is in
-use never leaves a bundle by accident.
+A write sets all of the store's CAs, and is conditional on the resourceVersion of a configuration
+that was read *before* the store. An agent with a stale store therefore also has a stale
+configuration, and its write conflicts. A CA that is in use is never removed by accident.
 """
 
 import base64
@@ -24,7 +23,7 @@ from cluster.resources import (
 )
 
 _MANAGER: Final = "usher-certs"
-"""The field manager: it owns the bundles and nothing else, so that installers keep the rest."""
+"""The field manager. It owns only the caBundles, so installers keep all other fields."""
 _API_VERSION: Final = "admissionregistration.k8s.io/v1"
 _KINDS: Final = {
     VALIDATING_CONFIGURATIONS: "ValidatingWebhookConfiguration",
@@ -33,7 +32,7 @@ _KINDS: Final = {
 
 
 class Target(NamedTuple):
-    """A configuration whose bundles are ours."""
+    """The kind and name of a webhook configuration whose caBundles Usher manages."""
 
     resource: Resource
     name: str
@@ -43,24 +42,24 @@ class Target(NamedTuple):
 
 
 class Injected(NamedTuple):
-    """A configuration as it was read."""
+    """A webhook configuration as read from the API server."""
 
     target: Target
     document: Document
 
     @property
     def bundles(self) -> dict[str, tuple[x509.Certificate, ...]]:
-        """Webhook → the CAs in its bundle; none if it is empty or unreadable."""
+        """The CAs of each webhook, by name. An unreadable caBundle counts as empty."""
         webhooks = self.document.get("webhooks") or ()
         return {webhook["name"]: _certificates(webhook) for webhook in webhooks}
 
     def agrees(self, authorities: Sequence[x509.Certificate]) -> bool:
-        """Whether every webhook's bundle has these CAs and no others, in whatever order."""
+        """Return whether every caBundle has exactly these CAs, in any order."""
         return all(set(found) == set(authorities) for found in self.bundles.values())
 
 
 class Bundles:
-    """The bundles of some configurations. Needs ``get`` and ``patch`` on each of them, by name."""
+    """Access to the caBundles of named configurations. Needs ``get`` and ``patch`` on each."""
 
     def __init__(self, cluster: Cluster | None, targets: Iterable[Target]) -> None:
         """``cluster`` may be None where there are no targets."""
@@ -68,7 +67,7 @@ class Bundles:
         self._targets = tuple(targets)
 
     async def read(self) -> list[Injected]:
-        """Every configuration that exists. Raises ClusterFailure."""
+        """Fetch the configurations that exist. Raises ClusterFailure."""
         found: list[Injected] = []
         if self._cluster is None:
             return found
@@ -76,14 +75,14 @@ class Bundles:
             try:
                 document = await self._cluster.get(target.resource, Key("", target.name))
             except Missing:
-                continue  # nothing calls the webhook by it
+                continue  # it may be installed later
             found.append(Injected(target, document))
         return found
 
     async def write(self, read: Injected, authorities: Sequence[x509.Certificate]) -> None:
-        """Replace the bundles of a configuration, nothing else.
+        """Replace a configuration's caBundles.
 
-        Raises ClusterFailure; Conflict if somebody has written to it since it was read.
+        Raises ClusterFailure, and Conflict if the configuration changed after it was read.
         """
         target, metadata = read.target, read.document["metadata"]
         content = base64.b64encode(bundle(authorities)).decode()

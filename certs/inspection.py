@@ -1,4 +1,4 @@
-"""What people and scripts get to know of certificates: facts, and what is wrong with them. Pure."""
+"""Builds the report of ``usher certs inspect``, without I/O."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
@@ -15,15 +15,15 @@ from rules.texts import counted
 from rules.times import format_time
 
 ALARM: Final = Fraction(1, 4)
-"""The part of a life that must be left. A third is left at the time of renewal: whoever comes down
-to a quarter has not been renewed. The alerts of operations are the same."""
+"""Less remaining lifetime than this means that renewal, due at one third, is failing. The chart's
+alerts use the same threshold."""
 
-_OLDER: Final = "older CA"
-"""The role of a CA that signs no more."""
+_OLDER_CA: Final = "older CA"
+"""The role of a CA that is trusted but no longer signs."""
 
 
 class Report:
-    """Facts and problems, in the order in which they were found."""
+    """Certificates, caBundles and their problems, in the order they were added."""
 
     def __init__(self, now: datetime) -> None:
         self._now = now
@@ -32,30 +32,30 @@ class Report:
         self.problems: list[str] = []
 
     def add_holdings(self, holdings: Holdings, names: Sequence[str] = ()) -> None:
-        """Judge a store; ``names`` are those that its certificate must have."""
+        """Check a store's contents. Its serving certificate must cover ``names``."""
         self.problems += holdings.flaws
-        self.problems += _lacks(holdings)
+        self.problems += _missing_parts(holdings)
         for position, authority in enumerate(holdings.authorities):
-            # An older CA is on its way out: it may run down.
-            self._add(authority, "CA" if position == 0 else _OLDER, may_end=position > 0)
+            # Older CAs are not renewed.
+            self._add(authority, "CA" if position == 0 else _OLDER_CA, may_expire=position > 0)
         if holdings.serving is not None:
             self._add(holdings.serving.leaf, "serving certificate")
-            self._require(holdings.serving.leaf, names)
+            self._require_names(holdings.serving.leaf, names)
 
     def add_shown(self, shown: Shown, names: Sequence[str] = ()) -> None:
-        """Judge what a server shows."""
+        """Check the certificate that a server presents."""
         self._add(shown.leaf, "served certificate")
-        self._require(shown.leaf, names)
+        self._require_names(shown.leaf, names)
         if shown.problem:
             self.problems.append(f"served certificate: is not accepted: {shown.problem}")
 
     def compare(self, holdings: Holdings, shown: Shown) -> None:
-        """Judge whether what a server shows is what a store holds."""
+        """Check that the server presents the stored certificate."""
         if holdings.serving is not None and holdings.serving.leaf != shown.leaf:
-            self.problems.append("served certificate: is not that of the store")
+            self.problems.append("served certificate: differs from the stored certificate")
 
     def add_bundles(self, injected: Iterable[Injected], holdings: Holdings | None) -> None:
-        """Judge configurations, against a store if there is one."""
+        """Check caBundles, and compare them with the store if there is one."""
         for each in injected:
             for webhook, authorities in each.bundles.items():
                 agrees = holdings is None or set(authorities) == set(holdings.authorities)
@@ -63,7 +63,7 @@ class Report:
                 if not authorities:
                     self.problems.append(f"{place}: caBundle is empty or unreadable")
                 elif not agrees:
-                    self.problems.append(f"{place}: caBundle does not hold the CAs of the store")
+                    self.problems.append(f"{place}: caBundle does not match the stored CAs")
                 self._bundles.append(
                     {
                         "configuration": str(each.target),
@@ -74,12 +74,12 @@ class Report:
                 )
 
     def add_missing(self, targets: Iterable[Target], injected: Iterable[Injected]) -> None:
-        """Judge whether every configuration that was asked for exists."""
+        """Report each requested configuration that does not exist."""
         found = {each.target for each in injected}
         self.problems += [f"{target}: does not exist" for target in targets if target not in found]
 
     def json(self) -> dict[str, Any]:
-        """As JSON: ``now``, ``certificates``, ``caBundles`` and ``problems``."""
+        """Return the report for JSON output."""
         return {
             "now": format_time(self._now),
             "certificates": self._certificates,
@@ -88,7 +88,7 @@ class Report:
         }
 
     def lines(self) -> Iterator[str]:
-        """As text, for people."""
+        """Yield the report as lines of text."""
         for each in self._certificates:
             left = f"{each['daysLeft']:.1f} days ({each['lifeLeft']:.0%}) left"
             yield f"{each['role']}: valid until {each['notAfter']}, {left}"
@@ -96,22 +96,22 @@ class Report:
                 yield f"  names: {', '.join(each['names'])}"
             yield f"  sha256: {each['fingerprint']}"
         for each in self._bundles:
-            verdict = "agrees" if each["agrees"] else "does not agree"
+            verdict = "in sync" if each["agrees"] else "out of sync"
             count = len(each["fingerprints"])
             yield f"caBundle of {each['configuration']}, webhook {each['webhook']}: {verdict}"
             yield f"  {counted(count, 'CA')}"
-        if older := sum(each["role"] == _OLDER for each in self._certificates):
+        if older := sum(each["role"] == _OLDER_CA for each in self._certificates):
             yield (
-                f"{counted(older, 'older CA')} still trusted: whoever has its key, "
-                "or that of a certificate that it has signed, passes for the webhook. "
+                f"{counted(older, 'older CA')} still trusted: anyone with its key, "
+                "or the key of a certificate it signed, can impersonate the webhook. "
                 "After a leak: 'usher certs rotate --distrust-old'"
             )
         for problem in self.problems:
             yield f"problem: {problem}"
         if not self.problems:
-            yield "all is well"
+            yield "all checks passed"
 
-    def _add(self, certificate: x509.Certificate, role: str, *, may_end: bool = False) -> None:
+    def _add(self, certificate: x509.Certificate, role: str, *, may_expire: bool = False) -> None:
         begin, end = certificate.not_valid_before_utc, certificate.not_valid_after_utc
         left = max((end - self._now) / (end - begin), 0.0)
         self._certificates.append(
@@ -125,7 +125,7 @@ class Report:
                 "fingerprint": fingerprint(certificate),
             }
         )
-        if may_end:
+        if may_expire:
             return
         if self._now >= end:
             self.problems.append(f"{role}: has expired")
@@ -133,20 +133,20 @@ class Report:
             self.problems.append(f"{role}: is not valid yet")
         elif left < ALARM:
             self.problems.append(
-                f"{role}: is about to expire: less than a quarter of its life left"
+                f"{role}: is about to expire: less than a quarter of its lifetime left"
             )
 
-    def _require(self, leaf: x509.Certificate, names: Sequence[str]) -> None:
+    def _require_names(self, leaf: x509.Certificate, names: Sequence[str]) -> None:
         for name in sorted(set(names) - set(names_of(leaf))):
             self.problems.append(f"the certificate lacks the name {name}")
 
 
 def fingerprint(certificate: x509.Certificate) -> str:
-    """SHA-256 in hexadecimal, as ``openssl x509 -fingerprint`` has it but for the colons."""
+    """Return the SHA-256 fingerprint in hexadecimal, without colons."""
     return certificate.fingerprint(hashes.SHA256()).hex()
 
 
-def _lacks(holdings: Holdings) -> Iterator[str]:
+def _missing_parts(holdings: Holdings) -> Iterator[str]:
     if holdings.newest is None:
         yield "there is no CA"
     if holdings.serving is None:

@@ -1,8 +1,8 @@
-"""Issuing: names and an instant in, a CA and a serving certificate out. No files, no clock.
+"""Issues CAs and serving certificates, without I/O or a clock.
 
-Requirements: ECDSA P-256, random serials, a short constant common name (a Service's name can exceed
-the 64 characters that X.509 allows there), names as subjectAltName, and every extension that strict
-verifiers (Go, OpenSSL with ``X509_V_FLAG_X509_STRICT``) ask for.
+Certificates use ECDSA P-256, random serial numbers, and every extension that strict verifiers
+require (Go, and OpenSSL with ``X509_V_FLAG_X509_STRICT``). Names go in subjectAltName. The common
+name is constant because a Service's DNS name can exceed its limit of 64 characters.
 """
 
 from collections.abc import Sequence
@@ -19,9 +19,9 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 AUTHORITY_LIFETIME: Final = timedelta(days=365)
 LEAF_LIFETIME: Final = timedelta(days=90)
 CLOCK_SLACK: Final = timedelta(hours=1)
-"""Validity begins so long before the issuing: the clocks of a cluster differ."""
+"""How far validity is backdated, to allow for clock skew."""
 AUTHORITY_SUBJECT: Final = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "usher-ca")])
-"""The name of every CA; key identifiers tell them apart."""
+"""The subject of every CA. Key identifiers distinguish them."""
 _LEAF_SUBJECT: Final = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "usher-webhook")])
 
 
@@ -35,7 +35,7 @@ class Pair:
 
 @dataclass(frozen=True, slots=True)
 class Authority:
-    """A CA that can sign; ``pair`` is what to store and, without the key, to trust."""
+    """A CA certificate and its signing key."""
 
     certificate: x509.Certificate
     key: ec.EllipticCurvePrivateKey
@@ -47,14 +47,14 @@ class Authority:
 
 
 def issue_authority(now: datetime, lifetime: timedelta = AUTHORITY_LIFETIME) -> Authority:
-    """A new CA, valid for ``lifetime`` from ``now``."""
+    """Create a self-signed CA that is valid for ``lifetime`` from ``now``."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = AUTHORITY_SUBJECT
     builder = _builder(name, name, key, now, now + lifetime)
     identifier = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
     certificate = (
         builder.add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(_usage(signs_certificates=True), critical=True)
+        .add_extension(_key_usage(signs_certificates=True), critical=True)
         .add_extension(identifier, critical=False)
         .add_extension(_signed_by(identifier), critical=False)
         .sign(key, hashes.SHA256())
@@ -68,10 +68,10 @@ def issue_serving(
     now: datetime,
     lifetime: timedelta = LEAF_LIFETIME,
 ) -> Pair:
-    """A serving certificate for ``names`` (DNS names and IP addresses), signed by ``authority``.
+    """Issue a serving certificate for ``names``, which are DNS names or IP addresses.
 
-    Valid for ``lifetime`` from ``now``, but no longer than the authority itself. Raises
-    ValueError without names, or for a name that no certificate can hold.
+    It is valid for ``lifetime`` from ``now``, but never outlives its CA. Raises ValueError if
+    ``names`` is empty or has an invalid name.
     """
     if not names:
         raise ValueError("a serving certificate needs at least one name")
@@ -81,9 +81,9 @@ def issue_serving(
     issuer = authority.certificate.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     certificate = (
         builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-        .add_extension(_usage(signs_certificates=False), critical=True)
+        .add_extension(_key_usage(signs_certificates=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
-        .add_extension(x509.SubjectAlternativeName(list(map(_general, names))), critical=False)
+        .add_extension(x509.SubjectAlternativeName(list(map(_general_name, names))), critical=False)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .add_extension(_signed_by(issuer.value), critical=False)
         .sign(authority.key, hashes.SHA256())
@@ -92,14 +92,14 @@ def issue_serving(
 
 
 def check_name(name: str) -> None:
-    """Raises ValueError if no certificate can hold ``name``."""
+    """Raise ValueError if ``name`` cannot be a subjectAltName."""
     try:
-        _general(name)
+        _general_name(name)
     except ValueError:
         raise ValueError("must be a DNS name in ASCII, or an IP address") from None
 
 
-def _general(name: str) -> x509.GeneralName:
+def _general_name(name: str) -> x509.GeneralName:
     try:
         return x509.IPAddress(ip_address(name))
     except ValueError:
@@ -123,7 +123,7 @@ def _builder(
     )
 
 
-def _usage(*, signs_certificates: bool) -> x509.KeyUsage:
+def _key_usage(*, signs_certificates: bool) -> x509.KeyUsage:
     return x509.KeyUsage(
         digital_signature=not signs_certificates,
         key_cert_sign=signs_certificates,

@@ -1,15 +1,14 @@
-"""Renewal: what a store holds and an instant in, the next step out. Pure.
+"""Plans the next renewal step from the store's contents and the time, without I/O.
 
-The order of a rotation, of which each step is one write:
+A CA rotation has five steps, each at most one write:
 
-1. A new CA joins the old ones in the store.
-2. Every caBundle gets all CAs of the store (:mod:`certs.injection`), and is read back.
-3. The API servers have time to hear of it (:attr:`Lives.wait`).
-4. A new leaf, signed by the new CA, takes the place of the old one.
-5. The old CA goes when the last leaf that it can have signed has expired.
+1. Add a new CA to the store, beside the old ones.
+2. Write all CAs to every caBundle (:mod:`certs.injection`), and read them back.
+3. Wait for the API servers to see the change (:attr:`Lives.wait`).
+4. Replace the serving certificate with one signed by the new CA.
+5. Drop the old CA once every certificate that it could have signed has expired.
 
-Nothing but the store is remembered: whoever looks, at whatever instant, sees where a rotation
-stands. So a crash between two steps costs nothing, and any replica may go on where another stopped.
+The store is the only state, so any replica can resume a rotation after a crash.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -31,15 +30,15 @@ from certs.issue import (
 )
 
 RENEW_AT: Final = Fraction(2, 3)
-"""The part of a life after which its successor is made: what is left is time for repairs."""
+"""The fraction of a lifetime after which to renew. The rest leaves time to fix failures."""
 WAIT: Final = timedelta(minutes=2)
-"""From a CA's arrival in every caBundle to the first leaf of it. API servers hear of a changed
-configuration by a watch, within seconds; one whose watch hangs reconnects within this time."""
+"""Delay between a CA reaching every caBundle and its first use. API servers normally see the change
+within seconds, and a stalled watch reconnects within this time."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lives:
-    """Spans of a rotation."""
+    """Certificate lifetimes, and the propagation delay for a new CA."""
 
     authority: timedelta = AUTHORITY_LIFETIME
     leaf: timedelta = LEAF_LIFETIME
@@ -50,7 +49,7 @@ DEFAULT_LIVES: Final = Lives()
 
 
 class Step(Enum):
-    """What to write: the bundles, or else the store."""
+    """One write to the caBundles or to the store."""
 
     NONE = auto()
     WRITE_BUNDLES = auto()
@@ -61,14 +60,14 @@ class Step(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """The next step, and why; or why nothing can be done yet."""
+    """The next step and its reason, or the reason for waiting."""
 
     step: Step
     reason: str = ""
 
     @property
     def is_settled(self) -> bool:
-        """Whether all is as it should be: no step is due, and none is being waited for."""
+        """Whether no step is due or pending."""
         return self.step is Step.NONE and not self.reason
 
 
@@ -80,20 +79,20 @@ def decide(
     agreed_for: timedelta | None,
     lives: Lives = DEFAULT_LIVES,
 ) -> Decision:
-    """The next step of a store that holds ``holdings``.
+    """Choose the next renewal step.
 
-    ``now`` is wall-clock time; ``agreed_for`` is for how long, by a steady clock, every caBundle
-    has been seen to hold the CAs of the store with this newest one, and None if one does not.
+    ``now`` is wall-clock time. ``agreed_for`` is the monotonic time for which every caBundle has
+    matched the store with its current newest CA, or None if one does not match.
     """
     if holdings.authorities and agreed_for is None:
-        return Decision(Step.WRITE_BUNDLES, "a caBundle does not hold the CAs of the store")
-    if reason := _authority_lacks(holdings, now):
+        return Decision(Step.WRITE_BUNDLES, "a caBundle does not match the stored CAs")
+    if reason := _ca_renewal_reason(holdings, now):
         return Decision(Step.ADD_AUTHORITY, reason)
-    if reason := _leaf_lacks(holdings, now, names):
-        if _may_wait(holdings, now) and (agreed_for or timedelta()) < lives.wait:
-            return Decision(Step.NONE, f"{reason}; API servers get to know the newest CA")
+    if reason := _leaf_renewal_reason(holdings, now, names):
+        if _should_wait(holdings, now) and (agreed_for or timedelta()) < lives.wait:
+            return Decision(Step.NONE, f"{reason}; waiting for API servers to trust the newest CA")
         return Decision(Step.ISSUE_LEAF, reason)
-    if any(_retired(holdings, now, lives)):
+    if any(_retired_cas(holdings, now, lives)):
         return Decision(Step.DROP_AUTHORITIES, "the last certificate of an older CA has expired")
     return Decision(Step.NONE)
 
@@ -107,14 +106,14 @@ def after(
     lives: Lives = DEFAULT_LIVES,
     trusted: Iterable[x509.Certificate] = (),
 ) -> Holdings:
-    """What the store is to hold after ``step``. Keys are random; everything else is given.
+    """Return the store's contents after ``step``, generating keys as needed.
 
-    ``trusted`` are the CAs in caBundles: where the store has lost its own, these stay trusted,
-    since servers may still show what they signed.
+    ``trusted`` holds the CAs found in caBundles. If the store has lost its CAs, these stay trusted,
+    because servers may still present certificates that they signed.
     """
     if step is Step.ADD_AUTHORITY:
         new = issue_authority(now, lives.authority)
-        old = dict.fromkeys(holdings.authorities or filter(_is_ours, trusted))
+        old = dict.fromkeys(holdings.authorities or filter(_is_usher_ca, trusted))
         kept = (ca for ca in old if now < ca.not_valid_after_utc)
         return replace(holdings, authorities=(new.certificate, *kept), key=new.key)
     if step is Step.ISSUE_LEAF and (signer := holdings.signer) is not None:
@@ -122,20 +121,20 @@ def after(
         leaf = x509.load_pem_x509_certificate(pair.certificate)
         return replace(holdings, serving=Serving(pair, leaf))
     if step is Step.DROP_AUTHORITIES:
-        retired = set(_retired(holdings, now, lives))
+        retired = set(_retired_cas(holdings, now, lives))
         kept = (ca for ca in holdings.authorities if ca not in retired)
         return replace(holdings, authorities=tuple(kept))
     return holdings
 
 
 def renewal_time(certificate: x509.Certificate) -> datetime:
-    """When the successor of a certificate is to be made."""
+    """Return when a certificate is due for renewal."""
     issued = issued_at(certificate)
     return issued + (certificate.not_valid_after_utc - issued) * float(RENEW_AT)
 
 
-def _authority_lacks(holdings: Holdings, now: datetime) -> str:
-    """Why a new CA is needed; "" if none is."""
+def _ca_renewal_reason(holdings: Holdings, now: datetime) -> str:
+    """Return why a new CA is needed, or an empty string."""
     newest = holdings.newest
     if newest is None:
         return "there is no CA"
@@ -146,12 +145,12 @@ def _authority_lacks(holdings: Holdings, now: datetime) -> str:
     if now < newest.not_valid_before_utc:
         return "the CA is not valid yet: it was issued by a clock that is ahead"
     if now >= renewal_time(newest):
-        return "two thirds of the CA's life are over"
+        return "two thirds of the CA's lifetime have passed"
     return ""
 
 
-def _leaf_lacks(holdings: Holdings, now: datetime, names: Sequence[str]) -> str:
-    """Why a new leaf is needed; "" if none is."""
+def _leaf_renewal_reason(holdings: Holdings, now: datetime, names: Sequence[str]) -> str:
+    """Return why a new serving certificate is needed, or an empty string."""
     serving, newest = holdings.serving, holdings.newest
     if serving is None:
         return "there is no usable serving certificate"
@@ -162,23 +161,23 @@ def _leaf_lacks(holdings: Holdings, now: datetime, names: Sequence[str]) -> str:
     if missing := sorted(set(names) - set(serving.names)):
         return f"the serving certificate lacks the names {', '.join(missing)}"
     if now >= renewal_time(serving.leaf):
-        return "two thirds of the serving certificate's life are over"
+        return "two thirds of the serving certificate's lifetime have passed"
     return ""
 
 
-def _may_wait(holdings: Holdings, now: datetime) -> bool:
-    """Whether servers may show a leaf that clients accept, so that a new one had better wait.
+def _should_wait(holdings: Holdings, now: datetime) -> bool:
+    """Return whether a new serving certificate should wait for its CA to propagate.
 
-    That of the store may be broken while servers still have the last good one. It is either of the
-    newest CA, which may sign again at once where it is the only one, or of an older one.
+    Servers may still present a good certificate even if the stored one is broken. Waiting is
+    pointless if there is only one CA, or if the certificate is outside its validity period.
     """
     serving = holdings.serving
-    is_dead = serving is not None and not is_valid(serving.leaf, now)
-    return len(holdings.authorities) > 1 and not is_dead
+    is_invalid = serving is not None and not is_valid(serving.leaf, now)
+    return len(holdings.authorities) > 1 and not is_invalid
 
 
-def _retired(holdings: Holdings, now: datetime, lives: Lives) -> Iterator[x509.Certificate]:
-    """CAs of which no valid leaf is left: they signed nothing after their successor was made."""
+def _retired_cas(holdings: Holdings, now: datetime, lives: Lives) -> Iterator[x509.Certificate]:
+    """Yield old CAs whose certificates have all expired. A CA stops signing once replaced."""
     for newer, older in zip(holdings.authorities, holdings.authorities[1:], strict=False):
         if older == holdings.issuer and now < older.not_valid_after_utc:
             continue
@@ -186,5 +185,5 @@ def _retired(holdings: Holdings, now: datetime, lives: Lives) -> Iterator[x509.C
             yield older
 
 
-def _is_ours(authority: x509.Certificate) -> bool:
+def _is_usher_ca(authority: x509.Certificate) -> bool:
     return authority.subject == authority.issuer == AUTHORITY_SUBJECT

@@ -1,4 +1,4 @@
-"""Rotations that somebody asks for, while agents look after the same store."""
+"""Manual rotation of a store that running agents manage."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -13,43 +13,47 @@ from certs.store import Store
 from cluster.failures import Conflict
 
 AGENTS_SECONDS: Final = 2 * LONGEST_PAUSE_SECONDS
-"""So soon an agent that runs has done what is due: after a failure it looks again after half."""
+"""How long to wait for an agent to act: twice its maximum backoff."""
 
 
 async def replace_authority(store: Store, wait: timedelta) -> None:
-    """Have the store's agents make a new CA, and a certificate of it in the usual order.
+    """Make the agents rotate the CA and then the serving certificate.
 
-    They are asked by destroying the CA's key. So it is their lives and their configurations that
-    count. ``wait`` is theirs, too. Raises TimeoutError if no agent is at work.
+    Deleting the CA's key triggers the rotation, so the agents' own lifetimes and webhook
+    configurations apply. ``wait`` must match theirs. Raises TimeoutError if no agent acts.
     """
-    held = await _ask(store, lambda held: replace(held, key=None))
-    await _follow(store, lambda now: now.key is not None and now.newest != held.newest)
-    patience = AGENTS_SECONDS + wait.total_seconds()
-    await _follow(store, lambda now: now.issuer is not None and now.issuer == now.newest, patience)
+    held = await _update_store(store, lambda held: replace(held, key=None))
+    await _wait_for_store(store, lambda now: now.key is not None and now.newest != held.newest)
+    seconds = AGENTS_SECONDS + wait.total_seconds()
+    await _wait_for_store(
+        store, lambda now: now.issuer is not None and now.issuer == now.newest, seconds
+    )
 
 
 async def replace_leaf(store: Store, wait: timedelta) -> None:
-    """Have the store's agents make a new serving certificate, as :func:`replace_authority`."""
-    await _ask(store, lambda held: replace(held, serving=None))
-    await _follow(store, lambda now: now.serving is not None, AGENTS_SECONDS + wait.total_seconds())
+    """Delete the serving certificate, and wait for an agent to issue a new one."""
+    await _update_store(store, lambda held: replace(held, serving=None))
+    await _wait_for_store(
+        store, lambda now: now.serving is not None, AGENTS_SECONDS + wait.total_seconds()
+    )
 
 
 async def distrust(store: Store, served: Address, wait: timedelta) -> None:
-    """Drop every CA but the newest, once ``served`` shows what that one has signed.
+    """Drop all older CAs once ``served`` presents a certificate from the newest.
 
-    Other replicas have ``wait`` to come so far. Raises Conflict if another rotation has begun
-    meanwhile, TimeoutError if the server does not take the certificate.
+    Other replicas get ``wait`` to load it too. Raises Conflict if another rotation has started, and
+    TimeoutError if the server does not load the certificate.
     """
     held = decode((await store.read()).files)
 
     async def is_shown() -> bool:
-        return await _shows(served, held)
+        return await _serves_newest(served, held)
 
-    await _until(
+    await _poll(
         is_shown,
-        # Where the server reads a Secret volume, the kubelet takes its time as well.
+        # Also allows for the kubelet's delay in updating a Secret volume.
         AGENTS_SECONDS + wait.total_seconds(),
-        f"{served} does not show the new certificate, so that the old CA stays trusted",
+        f"{served} does not present the new certificate, so the old CA stays trusted",
     )
     await asyncio.sleep(wait.total_seconds())
     stored = await store.read()
@@ -59,42 +63,42 @@ async def distrust(store: Store, served: Address, wait: timedelta) -> None:
     await store.write(stored, encode(replace(held, authorities=held.authorities[:1])))
 
 
-async def _ask(store: Store, change: Callable[[Holdings], Holdings]) -> Holdings:
-    """Take away what agents are to replace; what there was."""
+async def _update_store(store: Store, change: Callable[[Holdings], Holdings]) -> Holdings:
+    """Apply ``change`` to the store, and return the previous contents."""
     stored = await store.read()
     held = decode(stored.files)
     await store.write(stored, encode(change(held)))
     return held
 
 
-async def _follow(
-    store: Store, is_done: Callable[[Holdings], bool], patience: float = AGENTS_SECONDS
+async def _wait_for_store(
+    store: Store, is_done: Callable[[Holdings], bool], seconds: float = AGENTS_SECONDS
 ) -> None:
     async def is_stored() -> bool:
         return is_done(decode((await store.read()).files))
 
-    await _until(
+    await _poll(
         is_stored,
-        patience,
-        f"{store}: no agent has replaced it in {patience:.0f} s. Look at the agents' logs; "
-        "where none runs, name the configurations with --validating and --mutating",
+        seconds,
+        f"{store}: no agent has replaced it in {seconds:.0f} s. Check the agents' logs; "
+        "if none is running, name the configurations with --validating and --mutating",
     )
 
 
-async def _until(is_so: Callable[[], Awaitable[bool]], patience: float, otherwise: str) -> None:
-    """Ask again and again. Raises TimeoutError with the text ``otherwise``."""
+async def _poll(condition: Callable[[], Awaitable[bool]], seconds: float, message: str) -> None:
+    """Poll ``condition``. Raises TimeoutError with ``message``."""
     try:
-        async with asyncio.timeout(patience):
+        async with asyncio.timeout(seconds):
             while True:
-                if await is_so():
+                if await condition():
                     return
                 await asyncio.sleep(RETRY_SECONDS)
     except TimeoutError:
-        raise TimeoutError(otherwise) from None
+        raise TimeoutError(message) from None
 
 
-async def _shows(served: Address, held: Holdings) -> bool:
-    """Whether a client that trusts the newest CA alone accepts what is served."""
+async def _serves_newest(served: Address, held: Holdings) -> bool:
+    """Return whether a client that trusts only the newest CA accepts the server."""
     if held.newest is None or held.serving is None:
         return False
     try:

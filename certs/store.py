@@ -1,8 +1,7 @@
-"""Where CA and serving pair are kept: a Secret that replicas share, or a directory.
+"""Stores the CAs and the serving key pair in a Secret or a directory.
 
-Both know one kind of write, compare and set: it succeeds only if nobody has written since the read
-that it builds on. So of several replicas that start at once one creates the CA and the others read
-it; there is no leader to elect, and nobody to wait for when a replica dies.
+Writes are compare-and-set. If several replicas start at once, one creates the CA and the others
+read it, so there is no leader election and no failover delay.
 """
 
 import base64
@@ -22,32 +21,32 @@ from cluster.key import Key
 from cluster.resources import SECRETS
 
 _FILES: Final = (CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY)
-_TYPE: Final = "kubernetes.io/tls"
-_DATA: Final = "..data"
-"""The symbolic link by which a directory changes as a whole, as kubelets do it for Secrets."""
-_LOCK: Final = "..lock"
+_TLS_TYPE: Final = "kubernetes.io/tls"
+_DATA_LINK: Final = "..data"
+"""The symlink that switches all files atomically, as in a kubelet's Secret volume."""
+_LOCK_FILE: Final = "..lock"
 
 
 class Stored(NamedTuple):
-    """What was read, and what a write must refer to."""
+    """A store's files, and the version on which the next write is conditional."""
 
     files: Files
     version: Any
-    """Of the store's own making; None if there is nothing yet."""
+    """Opaque to callers. None if the store does not exist yet."""
 
 
 class Store(Protocol):
-    """Raises ClusterFailure or OSError, whichever it is made of."""
+    """Compare-and-set storage for certificate files. Raises ClusterFailure or OSError."""
 
     async def read(self) -> Stored:
-        """What is kept now."""
+        """Read the current files."""
 
     async def write(self, read: Stored, files: Files) -> None:
-        """Replace it. Raises Conflict if it is not, or no longer, what ``read`` says."""
+        """Replace the files. Raises Conflict if they changed after ``read``."""
 
 
 class SecretStore:
-    """A Secret. Needs ``get`` and ``update`` on it, and ``create`` on Secrets of its namespace."""
+    """A store in a Secret. Needs ``get`` and ``update`` on it, and ``create`` on Secrets."""
 
     def __init__(self, cluster: Cluster, key: Key) -> None:
         self._cluster = cluster
@@ -57,7 +56,7 @@ class SecretStore:
         return f"secret {self._key.namespace}/{self._key.name}"
 
     async def read(self) -> Stored:
-        """What the Secret holds; values that are no base64 count as empty."""
+        """Read the Secret. Values that are not base64 count as empty."""
         try:
             secret = await self._cluster.get(SECRETS, self._key)
         except Missing:
@@ -66,10 +65,10 @@ class SecretStore:
         return Stored({name: _decoded(data.get(name)) for name in _FILES}, secret)
 
     async def write(self, read: Stored, files: Files) -> None:
-        """Create the Secret, or update it; what else stands in it stays."""
+        """Create or update the Secret, preserving its other keys and fields."""
         data = {name: base64.b64encode(content).decode() for name, content in files.items()}
         if read.version is None:
-            await self._cluster.create(SECRETS, self._key.namespace, self._fresh(data))
+            await self._cluster.create(SECRETS, self._key.namespace, self._new_secret(data))
             return
         secret: Document = read.version
         changed = {**secret, "data": {**(secret.get("data") or {}), **data}}
@@ -78,18 +77,18 @@ class SecretStore:
         except Missing as failure:
             raise Conflict(str(failure)) from None  # deleted since the read
 
-    def _fresh(self, data: Mapping[str, str]) -> Document:
+    def _new_secret(self, data: Mapping[str, str]) -> Document:
         return {
             "apiVersion": "v1",
             "kind": "Secret",
             "metadata": {"namespace": self._key.namespace, "name": self._key.name},
-            "type": _TYPE,
+            "type": _TLS_TYPE,
             "data": dict(data),
         }
 
 
 class DirectoryStore:
-    """A directory, for programs that run outside of a cluster and for what servers read."""
+    """A store in a directory, for use outside a cluster and as the agent's output."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -98,24 +97,24 @@ class DirectoryStore:
         return f"directory {self._path}"
 
     async def read(self) -> Stored:
-        """What the directory holds; a file that is not there counts as empty."""
+        """Read the directory. Missing files count as empty."""
         files = {name: self._content(name) for name in _FILES}
         return Stored(files, _digest(files) if any(files.values()) else None)
 
     async def write(self, read: Stored, files: Files) -> None:
-        """Replace the files, all at once."""
+        """Replace the files atomically. Raises Conflict if they changed after ``read``."""
         self._path.mkdir(parents=True, exist_ok=True)
         with self._locked():
             if (await self.read()).version != read.version:
-                raise Conflict(f"{self._path}: was changed by somebody else")
+                raise Conflict(f"{self._path}: was changed by another process")
             self._swap(files)
 
     def holds(self, files: Files) -> bool:
-        """Whether ``files`` are what the directory holds."""
+        """Return whether the directory already contains ``files``."""
         return all(self._content(name) == content for name, content in files.items())
 
     def put(self, files: Files) -> None:
-        """Replace the files, whatever they are."""
+        """Replace the files unconditionally."""
         self._path.mkdir(parents=True, exist_ok=True)
         with self._locked():
             self._swap(files)
@@ -128,29 +127,29 @@ class DirectoryStore:
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
-        """Alone on this machine; the lock ends with the process."""
-        import fcntl  # noqa: PLC0415 - Windows has none, and reads without it
+        """Hold an exclusive file lock, which is released if the process dies."""
+        import fcntl  # noqa: PLC0415 - unavailable on Windows, where reading must still work
 
-        with (self._path / _LOCK).open("ab") as lock:
+        with (self._path / _LOCK_FILE).open("ab") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
 
     def _swap(self, files: Files) -> None:
-        """Write a new generation beside the last one, and let one link lead to it.
+        """Write the files to a new subdirectory, and switch one symlink to it.
 
-        A reader sees the certificate of one generation and the key of another at worst for the
-        moment between its two reads, as with a Secret volume.
+        As with a Secret volume, a reader gets a mismatched certificate and key only if the switch
+        falls between its two reads.
         """
         generation = Path(tempfile.mkdtemp(prefix="..generation-", dir=self._path))
         for name, content in files.items():
             file = generation / name
             file.touch(mode=0o600 if name in (CA_KEY, KEY) else 0o644)
             file.write_bytes(content)
-        data = self._path / _DATA
+        data = self._path / _DATA_LINK
         last = self._path / data.readlink() if data.is_symlink() else None
-        self._link(_DATA, generation.name)
+        self._link(_DATA_LINK, generation.name)
         for name in files:
-            target = f"{_DATA}/{name}"
+            target = f"{_DATA_LINK}/{name}"
             path = self._path / name
             if not (path.is_symlink() and str(path.readlink()) == target):
                 self._link(name, target)
@@ -159,7 +158,7 @@ class DirectoryStore:
                 shutil.rmtree(old, ignore_errors=True)
 
     def _link(self, name: str, target: str) -> None:
-        """Make ``name`` a link to ``target``, in one step if it is something else by now."""
+        """Atomically create or replace ``name`` as a symlink to ``target``."""
         temporary = self._path / f"..new-{name}"
         temporary.unlink(missing_ok=True)
         temporary.symlink_to(target)

@@ -1,1 +1,1 @@
-"""Drives a running responder through the protocol, and says which sentence it has broken."""
+"""Tests a running responder against the responder protocol."""

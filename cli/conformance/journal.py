@@ -1,4 +1,4 @@
-"""Remembers every version of the Evictions of a responder, and which of them we have written."""
+"""Records every version of a responder's Evictions, and which of them the test wrote."""
 
 import asyncio
 from collections import defaultdict
@@ -21,18 +21,18 @@ from controller.metrics import Metrics
 from rules.api import Eviction, ResponderStatus
 from rules.decode import Encoded, decode
 
-_LOOK_SECONDS: Final = 0.05
-"""Between two looks whether the watch stands."""
-_NOTHING: Final = ResponderStatus()
+_POLL_SECONDS: Final = 0.05
+"""Polling interval while the watch starts."""
+_EMPTY_ENTRY: Final = ResponderStatus()
 
 
 class Journal:
-    """What has become of each Eviction, write by write."""
+    """The write history of each Eviction."""
 
     def __init__(self, cluster: Cluster, namespace: str, responder: str) -> None:
         self._responder = responder
         self._versions: defaultdict[Key, dict[int, Version]] = defaultdict(dict)
-        self._own: set[int] = set()
+        self._own_versions: set[int] = set()
         self._changed = asyncio.Event()
         self._watching: asyncio.Task[None] | None = None
         self._informer = Informer(
@@ -42,55 +42,55 @@ class Journal:
             Store(),
             lambda _: None,
             Metrics().reading_failures,
-            self._keep,
+            self._record,
             selector=responder,
             namespace=namespace,
         )
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """Nothing escapes as long as the block runs. Raises ClusterFailure."""
+        """Watch Evictions for the duration of the block. Raises ClusterFailure."""
         await self._informer.look()
-        self._check()
+        self._check_watch()
         self._watching = asyncio.create_task(self._informer.run())
         try:
             while not self._informer.is_watching:
-                await asyncio.sleep(_LOOK_SECONDS)
-                self._check()
+                await asyncio.sleep(_POLL_SECONDS)
+                self._check_watch()
             yield
         finally:
             self._watching.cancel()
             await asyncio.wait([self._watching])
 
-    def _check(self) -> None:
-        """Raise why nothing is seen at present, if there is a reason."""
+    def _check_watch(self) -> None:
+        """Raise the watch's error, if it has failed."""
         if self._informer.failure is not None:
             raise self._informer.failure
         if self._watching is not None and self._watching.done():
-            self._watching.result()  # a bug must not pass for silence
+            self._watching.result()  # do not blame the responder for a crashed watch
 
     def learn(self, document: Encoded) -> None:
-        """Take over the answer to a write of ours."""
+        """Record the response to one of the test's own writes."""
         _, _, number = metadata_of(document).identity
-        self._own.add(number)
+        self._own_versions.add(number)
         self._informer.learn(document)
-        self._keep(document)
+        self._record(document)
 
-    def _keep(self, document: Encoded) -> None:
+    def _record(self, document: Encoded) -> None:
         key, _, number = metadata_of(document).identity
         self._versions[key][number] = Version.read(document)
         self._changed.set()
 
     def report(self, eviction: Key) -> ResponderStatus:
-        """What the responder has reported last; nothing set where it has no entry."""
+        """Return the responder's latest status entry, or an empty one."""
         versions = self._versions[eviction]
         reports = versions[max(versions)].eviction.status.responders if versions else ()
-        return next((each for each in reports if each.name == self._responder), _NOTHING)
+        return next((each for each in reports if each.name == self._responder), _EMPTY_ENTRY)
 
     async def until(self, condition: Callable[[], bool], within: timedelta) -> bool:
-        """Return as soon as ``condition`` holds, or after that time whether it does.
+        """Wait up to ``within`` for ``condition``, and return whether it holds.
 
-        Raises ClusterFailure if nobody can know, because the Evictions can't be read.
+        Raises ClusterFailure if the result is unknown because the watch has failed.
         """
         with suppress(TimeoutError):
             async with asyncio.timeout(within.total_seconds()):
@@ -99,12 +99,12 @@ class Journal:
                     await self._changed.wait()
         if condition():
             return True
-        self._check()
+        self._check_watch()
         return False
 
     def faults(self, eviction: Key) -> Iterator[Fault]:
-        """What is wrong with what others than us have written."""
+        """Yield the protocol violations in writes that the test did not make."""
         versions = self._versions[eviction]
         for before, after in pairwise(sorted(versions)):
-            if after not in self._own:
+            if after not in self._own_versions:
                 yield from faults(self._responder, versions[before], versions[after], MANAGER)

@@ -1,4 +1,4 @@
-"""Judges what a responder has written: by the rules, and by who owns which field. Pure."""
+"""Validates a responder's writes against the admission rules and field ownership."""
 
 from collections.abc import Iterator, Mapping
 from datetime import datetime
@@ -20,12 +20,11 @@ SENTENCES: Final[Mapping[str, Sentence]] = {
     "expected-completion-times": Sentence.ESTIMATE,
     "completion-times": Sentence.COMPLETION,
 }
-"""Rule → the sentence that tells responders of it. A write that breaks another rule than these is
-no report."""
+"""The documented requirement for each rule id. Other rules map to ``OWN_ENTRY``."""
 _APPLY: Final = "Apply"
 
 
-class _Manager(ApiType):
+class _ManagedFieldsEntry(ApiType):
     """``metav1.ManagedFieldsEntry``."""
 
     manager: str = ""
@@ -35,10 +34,10 @@ class _Manager(ApiType):
 
 
 class _Metadata(ApiType):
-    managed_fields: tuple[_Manager, ...] = ()
+    managed_fields: tuple[_ManagedFieldsEntry, ...] = ()
 
 
-class _Managed(ApiType):
+class _ManagedObject(ApiType):
     metadata: _Metadata = _Metadata()
 
 
@@ -46,34 +45,36 @@ class Version(NamedTuple):
     """An Eviction as it was after one write."""
 
     eviction: Eviction
-    managers: tuple[_Manager, ...]
+    managers: tuple[_ManagedFieldsEntry, ...]
 
     @classmethod
     def read(cls, document: Encoded) -> "Version":
-        """What ``document`` tells. Raises DecodeError."""
-        return cls(decode(Eviction, document), decode(_Managed, document).metadata.managed_fields)
+        """Decode an Eviction and its managedFields. Raises DecodeError."""
+        return cls(
+            decode(Eviction, document), decode(_ManagedObject, document).metadata.managed_fields
+        )
 
     @property
     def time(self) -> datetime | None:
-        """When it was written, by the API server's clock; None if somebody has removed the trace.
+        """The API server's timestamp of the write, or None if managedFields were cleared.
 
-        A watch may tell it much later.
+        The time of arrival is no substitute: a watch event can be delayed.
         """
         return max(filter(None, [manager.time for manager in self.managers]), default=None)
 
 
 def faults(responder: str, before: Version, after: Version, controller: str) -> Iterator[Fault]:
-    """What is wrong with the write that has led from ``before`` to ``after``.
+    """Yield the protocol violations in the write from ``before`` to ``after``.
 
-    ``controller`` is the field manager to which every ``startTime`` belongs.
+    ``controller`` is the field manager that must own every ``startTime``.
     """
     stored = {report.name: report for report in before.eviction.status.responders}
     for report in after.eviction.status.responders:
         if report.name != responder and report != stored.get(report.name):
-            yield Fault(Sentence.OWN_ENTRY, f"somebody has written the entry of {report.name}")
+            yield Fault(Sentence.OWN_ENTRY, f"a write changed the entry of {report.name}")
     for manager in after.managers:
-        if manager.manager != controller and _states_start(manager, responder):
-            found = f"the field manager '{manager.manager}' states startTime"
+        if manager.manager != controller and _applies_start_time(manager, responder):
+            found = f"the field manager '{manager.manager}' applies startTime"
             yield Fault(Sentence.START_TIME, found)
     if after.time is None:
         return
@@ -90,7 +91,7 @@ def faults(responder: str, before: Version, after: Version, controller: str) -> 
         yield Fault(sentence, f"{violation.error.field}: {violation.error.message}")
 
 
-def _states_start(manager: _Manager, responder: str) -> bool:
+def _applies_start_time(manager: _ManagedFieldsEntry, responder: str) -> bool:
     reports = manager.fields.get("f:status", {}).get("f:responders", {})
     entry = reports.get(f'k:{{"name":"{responder}"}}', {})
     return manager.operation == _APPLY and "f:startTime" in entry

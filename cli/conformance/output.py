@@ -1,4 +1,4 @@
-"""Results for people, for JUnit and for programs."""
+"""Formats conformance results as text, JSON or JUnit XML."""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -11,27 +11,29 @@ from cli.output.junit import attribute, text
 
 
 def lines(result: Result) -> Iterator[str]:
-    """One scenario for people, with each sentence that was broken."""
+    """Format one scenario's result, quoting each violated requirement."""
     if result.skipped:
         yield f"{click.style('skipped', fg='yellow')}  {result.name}: {result.skipped}"
         return
-    verdict = click.style("wrong", fg="red") if result.faults else click.style("right", fg="green")
-    yield f"{verdict}    {result.name}: {result.title} ({result.seconds:.0f} s)"
+    verdict = (
+        click.style("failed", fg="red") if result.faults else click.style("passed", fg="green")
+    )
+    yield f"{verdict}   {result.name}: {result.title} ({result.seconds:.0f} s)"
     for fault in result.faults:
         yield f"         {fault.found}"
         yield f'         {PAGE}: "{fault.sentence}"'
 
 
 def summary(results: Sequence[Result]) -> str:
-    """All of them in a line."""
-    wrong = sum(bool(result.faults) for result in results)
+    """Count the passed, failed and skipped scenarios in one line."""
+    failed = sum(bool(result.faults) for result in results)
     skipped = sum(bool(result.skipped) for result in results)
-    right = len(results) - wrong - skipped
-    return f"{len(results)} scenarios: {right} right, {wrong} wrong, {skipped} skipped"
+    passed = len(results) - failed - skipped
+    return f"{len(results)} scenarios: {passed} passed, {failed} failed, {skipped} skipped"
 
 
 def as_json(responder: str, results: Sequence[Result]) -> str:
-    """One JSON object."""
+    """Format all results as one JSON object."""
     scenarios = [
         {
             "name": result.name,
@@ -48,10 +50,10 @@ def as_json(responder: str, results: Sequence[Result]) -> str:
 
 
 def as_junit(responder: str, results: Sequence[Result]) -> Iterator[str]:
-    """The lines of a document with a case for each scenario."""
-    wrong = sum(bool(result.faults) for result in results)
+    """Yield the lines of a JUnit report with one test case per scenario."""
+    failed = sum(bool(result.faults) for result in results)
     skipped = sum(bool(result.skipped) for result in results)
-    counts = f'tests="{len(results)}" failures="{wrong}" errors="0"'
+    counts = f'tests="{len(results)}" failures="{failed}" errors="0"'
     yield '<?xml version="1.0" encoding="UTF-8"?>'
     yield f'<testsuites name="usher conformance" {counts}>'
     yield f'  <testsuite name={attribute(responder)} {counts} skipped="{skipped}">'

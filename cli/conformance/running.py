@@ -1,4 +1,4 @@
-"""Plays the scenarios, one after the other, and removes what they have made."""
+"""Runs the conformance scenarios in order, and deletes their Evictions afterwards."""
 
 from collections.abc import Callable, Sequence
 from time import monotonic
@@ -19,36 +19,36 @@ from controller.other_controller import OtherController
 
 
 class Result(NamedTuple):
-    """What has become of one scenario."""
+    """The result of one scenario."""
 
     name: str
     title: str
-    """What a responder does that is right."""
+    """The expected behavior, in one line."""
     faults: tuple[Fault, ...] = ()
     skipped: str = ""
-    """Why it was not played; "" if it was."""
+    """Why the scenario was skipped. Empty if it ran."""
     seconds: float = 0.0
 
 
 async def play(
     cluster: Cluster, subject: Subject, leases: Sequence[Key], show: Callable[[Result], None]
 ) -> list[Result]:
-    """All results; each is shown as it comes. Raises InputError and ClusterFailure."""
+    """Run all scenarios, passing each result to ``show``. Raises InputError or ClusterFailure."""
     journal = Journal(cluster, subject.namespace, subject.responder)
     stand_in = StandIn(cluster, subject.responder, journal.learn)
     results: list[Result] = []
-    silence = ""
+    skip_reason = ""
     async with journal.running():
         try:
             for scenario in SCENARIOS:
-                await _check_alone(cluster, leases)
+                await _check_no_controller(cluster, leases)
                 trial = Trial(cluster, subject, journal, stand_in)
                 if not results:
                     await _check_pods(trial)
                 with spinner(_title(scenario)):
-                    result = await _played(scenario, trial, silence)
+                    result = await _run_scenario(scenario, trial, skip_reason)
                 if any(isinstance(fault, Silence) for fault in result.faults):
-                    silence = f"it has shown no life before, see '{result.name}'"
+                    skip_reason = f"the responder sent no heartbeat in scenario '{result.name}'"
                 results.append(result)
                 show(result)
         finally:
@@ -56,8 +56,8 @@ async def play(
     return results
 
 
-async def _played(scenario: Scenario, trial: Trial, skipped: str) -> Result:
-    """``skipped``: why it is not to be played; "" if it is."""
+async def _run_scenario(scenario: Scenario, trial: Trial, skipped: str) -> Result:
+    """Run one scenario, unless ``skipped`` gives a reason not to."""
     faults: list[Fault] = []
     began = monotonic()
     try:
@@ -79,20 +79,20 @@ def _title(scenario: Scenario) -> str:
 
 
 async def _check_pods(trial: Trial) -> None:
-    """Raise InputError if there is no pod to begin with."""
+    """Raise InputError if there is no pod to test with."""
     try:
         await trial.pods(1)
     except Skipped as reason:
-        raise InputError(f"nothing to begin with: {reason}") from None
+        raise InputError(f"cannot start: {reason}") from None
 
 
-async def _check_alone(cluster: Cluster, leases: Sequence[Key]) -> None:
-    """Raise InputError if a controller would move the Evictions on as well."""
+async def _check_no_controller(cluster: Cluster, leases: Sequence[Key]) -> None:
+    """Raise InputError if an active controller would also reconcile the test's Evictions."""
     other = OtherController(cluster, cluster.time.now)
     await other.look()
     if other.reason() is not None:
         raise InputError(
-            "the cluster's own controller is at work, and would evict the pods; take a test "
+            "the cluster's own controller is active and would evict the pods; use a test "
             "cluster in which it is turned off"
         )
     try:
@@ -102,6 +102,6 @@ async def _check_alone(cluster: Cluster, leases: Sequence[Key]) -> None:
     leadership = leadership_of(key, lease, cluster.time.now())
     if leadership.leader and not leadership.pause:
         raise InputError(
-            f"the controller {leadership.leader} is at work, and would evict the pods: pause it by "
-            "'usher pause', and let it go on by 'usher resume' afterwards"
+            f"the controller {leadership.leader} is active and would evict the pods: run "
+            "'usher pause' first, and 'usher resume' afterwards"
         )

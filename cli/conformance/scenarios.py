@@ -1,4 +1,4 @@
-"""The scenarios, in the order in which they are played. Each says what it is about and why."""
+"""The conformance scenarios. The first line of each docstring is its title in the output."""
 
 from collections.abc import Awaitable, Callable
 from typing import Final, TypeAlias
@@ -11,9 +11,9 @@ Scenario: TypeAlias = Callable[[Trial], Awaitable[None]]
 
 
 async def turn(trial: Trial) -> None:
-    """It waits while others come first, shows life in its turn, and completes.
+    """Waits for its turn, sends a heartbeat and completes.
 
-    Whoever begins too early works on a pod that somebody else has not let go yet.
+    A responder that starts early would overlap the previous responder's work on the pod.
     """
     (pod,) = await trial.pods(1)
     eviction = await trial.begin(pod, waits=True)
@@ -24,40 +24,39 @@ async def turn(trial: Trial) -> None:
 
 
 async def canceled(trial: Trial) -> None:
-    """It stops when nobody wants the eviction any more, and is ready when the pod is asked again.
+    """Stops when the eviction is withdrawn, and handles the next one.
 
-    Drains are taken back, and begun again. Whoever is still at work for the old one lets the new
-    one wait, or takes away what the pod that stays needs.
+    Work left over from a withdrawn drain delays the next drain, or harms a pod that stays.
     """
-    await _stopped(trial, trial.controller.cancel, Sentence.CANCELED)
+    await _stop_and_repeat(trial, trial.controller.cancel, Sentence.CANCELED)
 
 
 async def interrupted(trial: Trial) -> None:
-    """It stops when the deadline of the eviction has passed, and is ready for the next one."""
-    await _stopped(trial, trial.controller.interrupt, Sentence.INTERRUPTED)
+    """Stops when the deadline passes, and handles the next eviction."""
+    await _stop_and_repeat(trial, trial.controller.interrupt, Sentence.INTERRUPTED)
 
 
-async def _stopped(
+async def _stop_and_repeat(
     trial: Trial, stop: Callable[[Key], Awaitable[object]], sentence: Sentence
 ) -> None:
     (pod,) = await trial.pods(1)
     first = await trial.begin(pod)
     await trial.wait_for_life(first)
     await stop(first)
-    # Only now: until it has been stopped it may complete, and the pod may go.
+    # Check after stopping: until then, the responder may complete or delete the pod.
     if trial.is_over(first) or not await trial.is_there(pod):
         raise Skipped(NOTHING_TO_STOP)
     await trial.be_quiet()
     second = await trial.begin(pod)
     if not await trial.shows_life(second):
-        found = f"it does not begin {second.name}: is it still at work for {first.name}?"
+        found = f"no heartbeat in {second.name}; the responder may still be busy with {first.name}"
         raise Fault(sentence, found)
 
 
 async def restarted(trial: Trial) -> None:
-    """It goes on after a restart in mid-turn, in the turn that has begun before.
+    """Resumes its turn after a restart.
 
-    Drains take longer than programs live: nodes with responders are drained, too.
+    Responders restart during drains, because their own nodes are drained too.
     """
     trial.need_restart()
     (pod,) = await trial.pods(1)
@@ -70,14 +69,14 @@ async def restarted(trial: Trial) -> None:
 
 
 async def several(trial: Trial) -> None:
-    """It works on two pods at once.
+    """Handles two pods concurrently.
 
-    A drain asks for all pods of a node in the same moment.
+    A drain requests the eviction of all of a node's pods at once.
     """
     evictions = [await trial.begin(pod) for pod in await trial.pods(2)]
     for eviction in evictions:
         if not await trial.shows_life(eviction):
-            raise Fault(Sentence.SEVERAL, f"no heartbeat in {eviction.name} beside another one")
+            raise Fault(Sentence.SEVERAL, f"no heartbeat in {eviction.name} with two pods active")
     for eviction in evictions:
         await trial.wait_for_end(eviction)
 

@@ -1,38 +1,32 @@
-"""What responders are told to do: the sentences of docs/responders.md that can be seen broken."""
+"""The protocol requirements that the conformance test checks."""
 
 from enum import StrEnum
 from typing import Final
 
-PAGE: Final = "docs/responders.md"
+PAGE: Final = "docs/responder-protocol.md"
 
 
 class Sentence(StrEnum):
-    """A sentence, or the cell of a table, as it stands in the page."""
+    """A requirement from the protocol reference, as printed for a failed scenario."""
 
-    OWN_ENTRY = (
-        "Only your own entry, only through the subresource `status`, and only while you are "
-        "`Active`."
-    )
-    START_TIME = "**Not `startTime`**: it belongs to the controller."
-    HEARTBEAT = "not before `startTime`, never backwards, at least 20 s after the last one"
-    ESTIMATE = "any time ahead, up to 10 years"
-    COMPLETION = "the present, once"
-    LIFE = (
-        "20 minutes without a heartbeat, or without a first one since `startTime`, and the next "
-        "responder gets its turn."
-    )
-    END = "Nobody is helped by a responder that tries for ever."
-    CANCELED = "stop, and undo what should not stay: the pod does"
-    INTERRUPTED = "End what is under way: cancel the call, stop the command."
-    RESTART = "Your program will be restarted in the middle of a drain."
-    SEVERAL = "A drain asks for all pods of a node at once: work on them side by side."
+    OWN_ENTRY = "Write only your own entry, through `status`, while you are `Active`."
+    START_TIME = "Do not apply `startTime`: the controller owns it."
+    HEARTBEAT = "A heartbeat is the current time, at least 20 s after the previous one."
+    ESTIMATE = "An estimate is in the future, by at most 10 years."
+    COMPLETION = "Set `completionTime` once, to the current time."
+    LIFE = "Send a heartbeat when your turn starts, and at least every 20 minutes."
+    END = "Complete or give up within a bounded time."
+    CANCELED = "When `Canceled`, stop and undo your work."
+    INTERRUPTED = "When `Interrupted`, stop and leave the pod alone."
+    RESTART = "Resume `Active` turns after a restart."
+    SEVERAL = "Handle several pods concurrently."
 
 
-class Fault(Exception):  # noqa: N818 - the responder's, not ours
-    """What a responder did wrong."""
+class Fault(Exception):  # noqa: N818 - a test result, not an error
+    """A protocol violation by the responder under test."""
 
     def __init__(self, sentence: Sentence, found: str) -> None:
-        """``sentence`` is the one that was broken, ``found`` what was seen."""
+        """``sentence`` is the violated requirement, and ``found`` is the observed behavior."""
         super().__init__(found)
         self.sentence = sentence
         self.found = found

@@ -1,9 +1,8 @@
-"""Stands in for the controller: makes Evictions, and gives and ends the turns of their responders.
+"""Simulates the controller: creates Evictions, and starts and ends responders' turns.
 
-Every write is planned by the controller's own planning, and judged by the rules before it is sent.
-The EvictionRequests that it is planned from exist in memory only: should this process be killed,
-the controller finds Evictions that nobody asks for, and cancels them. The evictor never gets its
-turn, so that no pod is evicted.
+The real controller's planner produces every write, and the admission rules validate it. The
+EvictionRequests exist only in memory, so if this process is killed, the real controller finds
+Evictions without requesters and cancels them. The evictor never gets a turn, so no pod is evicted.
 """
 
 import asyncio
@@ -43,17 +42,17 @@ from rules.requests import DEADLINE_ANNOTATION
 from rules.times import format_time
 
 FIRST: Final = "conformance.usher.dev/first"
-"""A responder of ours, whose turn comes before that of the one under test."""
+"""A simulated responder that runs before the one under test."""
 _REQUESTER: Final = "conformance.usher.dev/test"
 _PRIORITIES: Final = {FIRST: 20_000}
 _PRIORITY: Final = 10_000
-"""That of the responder under test: what the controller that owns a pod has."""
-_PAUSE: Final = timedelta(seconds=1)
-"""Before another look where the plan names no time."""
+"""The priority of the responder under test: that of a pod's own controller."""
+_DEFAULT_REQUEUE: Final = timedelta(seconds=1)
+"""The requeue delay if the plan has none."""
 
 
 def declared(*responders: str) -> tuple[EvictionResponder, ...]:
-    """These responders, as a pod would list them."""
+    """Build a pod's ``evictionResponders`` list from responder names."""
     return tuple(
         EvictionResponder(name=name, priority=_PRIORITIES.get(name, _PRIORITY))
         for name in responders
@@ -61,37 +60,37 @@ def declared(*responders: str) -> tuple[EvictionResponder, ...]:
 
 
 class StandIn:
-    """Cares for the Evictions of one responder."""
+    """A simulated controller for the Evictions of one responder."""
 
     def __init__(self, cluster: Cluster, responder: str, learn: Callable[[Encoded], None]) -> None:
-        """``learn`` is told the answer to every write."""
+        """``learn`` receives the response to every write."""
         self._cluster = cluster
         self._responder = responder
         self._learn = learn
-        self._made: dict[Key, str] = {}
+        self._created: dict[Key, str] = {}
         self._terminal_times: dict[str, Any] = {}
 
     async def begin(self, pod: PodReference, namespace: str, *, waits: bool = False) -> Key:
-        """Ask for the pod: it is the responder's turn, or, if it ``waits``, :data:`FIRST`'s."""
+        """Create an Eviction and start the first turn, which is :data:`FIRST`'s if ``waits``."""
         pages = self._cluster.pages(EVICTIONS, namespace, is_metadata_enough=True)
         names = frozenset([each["metadata"]["name"] async for page in pages for each in page.items])
         key = Key(namespace, new_eviction_name(pod.name, names))
         responders = (FIRST, self._responder) if waits else (self._responder,)
-        making = asyncio.create_task(self._make(key, pod, responders))
+        creation = asyncio.create_task(self._create(key, pod, responders))
         try:
-            await asyncio.shield(making)
+            await asyncio.shield(creation)
         finally:
-            await making  # whoever is interrupted now has to know what there is to delete
-        await self._step(key)
+            await creation  # even after Ctrl-C, record the Eviction so that it is deleted
+        await self._reconcile(key)
         return key
 
-    async def _make(self, key: Key, pod: PodReference, responders: Sequence[str]) -> None:
+    async def _create(self, key: Key, pod: PodReference, responders: Sequence[str]) -> None:
         labels = dict.fromkeys(responders, Role.RESPONDER)
         await self._write(eviction_write(key, pod, labels, ()), Snapshot())
-        self._made[key] = (await self._get(key)).metadata.uid
+        self._created[key] = (await self._get(key)).metadata.uid
 
     async def hand_over(self, key: Key) -> None:
-        """Complete the turn of :data:`FIRST`: it is the responder's."""
+        """Complete the turn of :data:`FIRST`, and activate the responder under test."""
         eviction = await self._get(key)
         (first,) = [each for each in eviction.status.responders if each.name == FIRST]
         if first.completion_time is None:
@@ -103,38 +102,43 @@ class StandIn:
                 "status": {"responders": [{"name": FIRST, "completionTime": time}]},
             }
             await self._apply(key, document, STATUS, FIRST)
-        await self._step(key)
+        await self._reconcile(key)
 
     async def cancel(self, key: Key) -> bool:
-        """Nobody asks for the pod any more. Returns whether the eviction had not ended before."""
-        return await self._end(key, is_asked=False)
+        """Withdraw the eviction. Return whether it was still in progress."""
+        return await self._end(key, is_requested=False)
 
     async def interrupt(self, key: Key) -> bool:
-        """The same by a deadline. Who has reported the completion is Completed, not Interrupted."""
-        return await self._end(key, is_asked=True)
+        """Expire the eviction's deadline. Return whether it was still in progress.
+
+        A responder that has reported completion becomes Completed instead of Interrupted.
+        """
+        return await self._end(key, is_requested=True)
 
     async def clear(self) -> None:
-        """Delete all that was made."""
-        while self._made:
-            key, uid = self._made.popitem()
+        """Delete the Evictions that this object created."""
+        while self._created:
+            key, uid = self._created.popitem()
             with suppress(Missing, Conflict):
                 await self._cluster.delete(EVICTIONS, key, uid)
 
-    async def _end(self, key: Key, *, is_asked: bool) -> bool:
+    async def _end(self, key: Key, *, is_requested: bool) -> bool:
         is_changed = False
         with suppress(Missing):
             while not has_ended(await self._get(key)):
                 is_changed = True
-                plan = await self._step(key, is_asked=is_asked, is_late=True)
+                plan = await self._reconcile(key, is_requested=is_requested, is_overdue=True)
                 if not any(write.ends for write in plan.writes):
-                    # The pod has gone: there is a moment left to report the completion.
-                    await asyncio.sleep((plan.requeue_after or _PAUSE).total_seconds())
+                    # The pod is gone, and the responder has a grace period to report completion.
+                    await asyncio.sleep((plan.requeue_after or _DEFAULT_REQUEUE).total_seconds())
         return is_changed
 
-    async def _step(self, key: Key, *, is_asked: bool = True, is_late: bool = False) -> Plan:
-        """Write what a controller would at this moment."""
+    async def _reconcile(
+        self, key: Key, *, is_requested: bool = True, is_overdue: bool = False
+    ) -> Plan:
+        """Reconcile the Eviction once, retrying on conflicts."""
         while True:
-            snapshot = await self._snapshot(key, is_asked=is_asked, is_late=is_late)
+            snapshot = await self._snapshot(key, is_requested=is_requested, is_overdue=is_overdue)
             now = self._cluster.time.now()
             plan = plan_eviction(key, snapshot, now)
             plan = ended_in_time(plan, key, snapshot, now, timedelta())
@@ -146,18 +150,18 @@ class StandIn:
                 continue  # the responder has reported meanwhile
             return plan
 
-    async def _snapshot(self, key: Key, *, is_asked: bool, is_late: bool) -> Snapshot:
+    async def _snapshot(self, key: Key, *, is_requested: bool, is_overdue: bool) -> Snapshot:
         eviction = await self._get(key)
         reference = eviction.spec.target.pod or PodReference()
         pods: Sequence[Pod] = ()
         with suppress(Missing):
             found = await self._cluster.get(PODS, Key(key.namespace, reference.name))
-            pods = (self._declaring(decode_model(Pod, found), eviction),)
+            pods = (self._with_test_responders(decode_model(Pod, found), eviction),)
         deadline = format_time(self._cluster.time.now())
         request = EvictionRequest(
             metadata=ObjectMeta(
                 namespace=key.namespace,
-                annotations={DEADLINE_ANNOTATION: deadline} if is_late else {},
+                annotations={DEADLINE_ANNOTATION: deadline} if is_overdue else {},
             ),
             spec=EvictionRequestSpec(
                 requester=_REQUESTER, intent=Intent.EVICTION, target=eviction.spec.target
@@ -166,12 +170,12 @@ class StandIn:
         return Snapshot(
             pods=tuple(pods),
             evictions=(eviction,),
-            eviction_requests=(request,) if is_asked else (),
+            eviction_requests=(request,) if is_requested else (),
             terminal_times={uid: time for uid, time in self._terminal_times.items() if time},
         )
 
-    def _declaring(self, pod: Pod, eviction: Eviction) -> Pod:
-        """``pod`` as if it had the responders of this run, and no others."""
+    def _with_test_responders(self, pod: Pod, eviction: Eviction) -> Pod:
+        """Return a copy of ``pod`` that declares only the test's responders."""
         names = [name for name in (FIRST, self._responder) if name in eviction.metadata.labels]
         metadata: PodMeta = replace(pod.metadata, annotations={})
         spec = replace(pod.spec, eviction_responders=declared(*names))
@@ -181,12 +185,12 @@ class StandIn:
         return decode_model(Eviction, await self._cluster.get(EVICTIONS, key))
 
     async def _write(self, write: Write, snapshot: Snapshot) -> None:
-        judged = as_request(write, snapshot, self._cluster.time.now())
-        if refused := evaluate(judged).denied:
-            raise AssertionError(f"an unlawful write: {refused[0].error}")
+        request = as_request(write, snapshot, self._cluster.time.now())
+        if denied := evaluate(request).denied:
+            raise AssertionError(f"planned an invalid write: {denied[0].error}")
         document = dict(write.apply)
-        if judged.old_object is not None:
-            version = judged.old_object.metadata.resource_version
+        if request.old_object is not None:
+            version = request.old_object.metadata.resource_version
             document["metadata"] = document["metadata"] | {"resourceVersion": version}
         await self._apply(write.key, document, write.subresource, MANAGER)
 

@@ -1,4 +1,4 @@
-"""What a scenario can do with the responder under test, and what it can see of it."""
+"""The actions and observations available to a conformance scenario."""
 
 import asyncio
 import sys
@@ -23,32 +23,32 @@ from rules.times import format_duration
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """Who is tried, on which pods, and with how much patience."""
+    """The responder under test, its pods and the timeouts."""
 
     responder: str
     namespace: str
     selector: str
-    """Of the pods, as ``kubectl get -l`` has it."""
+    """The pods' label selector."""
     life: timedelta
-    """How long it may take to show life."""
+    """Timeout for the first heartbeat."""
     turn: timedelta
-    """How long a turn may take."""
+    """Timeout for completing a turn."""
     settle: timedelta
-    """How long to watch it when it has nothing to report."""
+    """How long to observe the responder while it should write nothing."""
     restart: str = ""
-    """A command line that restarts it, and returns when it runs again; "" if there is none."""
+    """An optional shell command that restarts the responder and waits until it runs."""
 
 
 class Skipped(Exception):  # noqa: N818 - nothing is wrong
-    """A scenario can't be played; the text says what it takes."""
+    """A scenario cannot run. The message says what it needs."""
 
 
 class Silence(Fault):
-    """The responder has not taken its turn: it makes no sense to go on."""
+    """The responder sent no heartbeat, so the remaining scenarios are skipped."""
 
 
 class Trial:
-    """One scenario: its Evictions, made and moved on by a stand-in for the controller."""
+    """One run of a scenario, and the Evictions that it creates."""
 
     def __init__(
         self, cluster: Cluster, subject: Subject, journal: Journal, stand_in: StandIn
@@ -60,7 +60,7 @@ class Trial:
         self._evictions: list[Key] = []
 
     async def pods(self, count: int) -> list[PodReference]:
-        """So many of the pods that fit and that nobody else evicts. Raises Skipped."""
+        """Pick ``count`` matching pods that are not being evicted. Raises Skipped."""
         namespace, selector = self._subject.namespace, self._subject.selector
         pages = self._cluster.pages(EVICTIONS, namespace)
         evictions = [decode_model(Eviction, item) async for page in pages for item in page.items]
@@ -75,19 +75,19 @@ class Trial:
         free = [pod for pod in found if pod not in taken]
         if len(free) < count:
             raise Skipped(
-                f"it takes {count} running pods that fit '{selector}' and that nobody evicts; "
-                f"there are {len(free)}"
+                f"needs {count} running pod(s) matching '{selector}' and not being evicted; "
+                f"found {len(free)}"
             )
         return free[:count]
 
     async def begin(self, pod: PodReference, *, waits: bool = False) -> Key:
-        """A new Eviction of ``pod``: it is the responder's turn, unless it ``waits`` for others."""
+        """Create an Eviction for ``pod``. With ``waits``, another responder goes first."""
         eviction = await self.controller.begin(pod, self._subject.namespace, waits=waits)
         self._evictions.append(eviction)
         return eviction
 
     async def shows_life(self, eviction: Key) -> bool:
-        """Whether it has reported a heartbeat, or its completion, in time."""
+        """Wait for a heartbeat or completion, and return whether one arrived in time."""
 
         def is_alive() -> bool:
             report = self._journal.report(eviction)
@@ -96,28 +96,28 @@ class Trial:
         return await self._journal.until(is_alive, self._subject.life)
 
     async def wait_for_life(self, eviction: Key) -> None:
-        """Raises Silence where there is none."""
+        """Wait for a heartbeat or completion. Raises Silence on timeout."""
         if not await self.shows_life(eviction):
             span = format_duration(self._subject.life)
             found = f"no heartbeat within {span} of its turn in {eviction.name}"
             raise Silence(Sentence.LIFE, found)
 
     async def wait_for_end(self, eviction: Key, sentence: Sentence = Sentence.END) -> None:
-        """Raises Fault, by ``sentence``, if it does not complete in time."""
+        """Wait for completion. On timeout, raise a Fault that cites ``sentence``."""
         if not await self._journal.until(lambda: self.is_over(eviction), self._subject.turn):
             span = format_duration(self._subject.turn)
             raise Fault(sentence, f"no completionTime within {span} in {eviction.name}")
 
     def is_over(self, eviction: Key) -> bool:
-        """Whether it has reported its completion."""
+        """Return whether the responder has reported completion."""
         return self._journal.report(eviction).completion_time is not None
 
     async def be_quiet(self) -> None:
-        """Give it time to do what it should, or should not do, without a word."""
+        """Sleep for the settle time, during which the responder should write nothing."""
         await asyncio.sleep(self._subject.settle.total_seconds())
 
     async def is_there(self, pod: PodReference) -> bool:
-        """Whether nobody has deleted the pod."""
+        """Return whether the pod exists and is not terminating."""
         try:
             found = await self._cluster.get(PODS, Key(self._subject.namespace, pod.name))
         except Missing:
@@ -126,9 +126,9 @@ class Trial:
         return known.metadata.uid == pod.uid and not known.is_deleted
 
     def need_restart(self) -> None:
-        """Raises Skipped if nobody has said how to restart it."""
+        """Raise Skipped if there is no restart command."""
         if not self._subject.restart:
-            raise Skipped("it takes a command that restarts the responder: --restart")
+            raise Skipped("needs --restart")
 
     async def restart(self) -> None:
         """Restart the responder. Raises InputError if the command fails."""
@@ -136,10 +136,10 @@ class Trial:
             self._subject.restart, stdin=asyncio.subprocess.DEVNULL, stdout=sys.stderr
         )
         if status := await process.wait():
-            raise InputError(f"--restart: the command has ended with status {status}")
+            raise InputError(f"--restart: the command exited with status {status}")
 
     async def close(self) -> None:
-        """End what has not ended, and give the responder time to put back what was canceled."""
+        """End the remaining Evictions, and give the responder time to undo canceled work."""
         is_canceled = False
         for eviction in self._evictions:
             if self.is_over(eviction):
@@ -150,12 +150,12 @@ class Trial:
             await self.be_quiet()
 
     def faults(self) -> list[Fault]:
-        """What is wrong with what was written, each sentence once."""
+        """Return the violations in the recorded writes, one per requirement."""
         found = (fault for eviction in self._evictions for fault in self._journal.faults(eviction))
         return list({fault.sentence: fault for fault in found}.values())
 
 
 NOTHING_TO_STOP: Final = (
-    "it had completed, or its pod had gone, before it could be stopped; take pods that keep it "
-    "busy for some seconds"
+    "the turn completed or the pod was deleted too quickly; use pods that keep the responder "
+    "busy for several seconds"
 )

@@ -82,11 +82,11 @@ def test_emptied_bundles_are_out_of_sync_until_they_are_written() -> None:
 def test_an_agent_is_ready_when_there_is_a_pair_that_clients_accept() -> None:
     world = World()
     replica = Replica(world, 0)
-    assert replica.agent.not_ready() == ["there is no pair yet"]
+    assert replica.agent.not_ready() == ["no key pair yet"]
     settle(world, replica)
     assert replica.agent.not_ready() == []
     world.advance(timedelta(days=400))  # everything was off
-    assert replica.agent.not_ready() == ["the pair is not valid at present"]
+    assert replica.agent.not_ready() == ["the serving certificate has expired or is not valid yet"]
     settle(world, replica)
     assert replica.agent.not_ready() == []
 
@@ -99,7 +99,7 @@ def test_a_pair_that_cannot_be_written_is_said(monkeypatch: pytest.MonkeyPatch) 
     world = World()
     replica = Replica(world, 0)
     settle(world, replica)
-    assert replica.agent.not_ready() == ["the pair can't be written: no room"]
+    assert replica.agent.not_ready() == ["cannot write the key pair: no room"]
     assert value(replica.agent, "failures_total", work="output", kind="OSError")
 
 
@@ -147,7 +147,7 @@ def test_an_agent_that_hangs_is_not_live(tmp_path: Path) -> None:
     agent = Agent(store, Bundles(None, ()), Settings(NAMES), lambda: START, steady=lambda: present)
     assert agent.not_live() == []
     present = STUCK_SECONDS + 1
-    assert agent.not_live() == ["the agent hangs: silent for 301 s"]
+    assert agent.not_live() == ["the agent has made no progress for 301 s"]
 
 
 @pytest.fixture

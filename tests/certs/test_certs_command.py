@@ -54,7 +54,7 @@ def test_issue_inspect_rotate(usher: Usher) -> None:
     assert _held().issuer == second.newest
     *_, older, verdict = usher("certs", "inspect", "--dir", "d").stdout.splitlines()
     assert older.startswith("1 older CA still trusted: ")
-    assert verdict == "all is well"
+    assert verdict == "all checks passed"
 
 
 @pytest.mark.parametrize(
@@ -171,13 +171,13 @@ def test_inspect_looks_at_what_is_served(usher: Usher) -> None:
     usher("certs", "issue", "--dir", "other", "--name", "localhost")
     with _serving("d") as address:
         run = usher("certs", "inspect", "--address", address, "--ca", "d/ca.crt")
-        assert (run.exit_code, run.stdout.splitlines()[-1]) == (0, "all is well")
+        assert (run.exit_code, run.stdout.splitlines()[-1]) == (0, "all checks passed")
         assert usher("certs", "inspect", "--dir", "d", "--address", address).exit_code == 0
         run = usher("certs", "inspect", "--address", address, "--ca", "other/ca.crt")
         assert run.exit_code == 1
         assert "served certificate: is not accepted: " in run.stdout
         run = usher("certs", "inspect", "--address", address, "--dir", "other")
-        assert "served certificate: is not that of the store" in run.stdout
+        assert "served certificate: differs from the stored certificate" in run.stdout
         run = usher("certs", "inspect", "--address", address, "--ca", "d/ca.crt", "--name", "b")
         assert "not accepted: Hostname mismatch" in run.stdout
 
@@ -194,7 +194,7 @@ def test_an_old_authority_goes_once_the_new_certificate_is_served(
         impatient.setattr("certs.rotation.AGENTS_SECONDS", 0.5)
         run = usher(*distrust, "--served", address)
     assert run.exit_code == 3
-    assert f"{address} does not show the new certificate" in run.stderr
+    assert f"{address} does not present the new certificate" in run.stderr
     assert _held().authorities == (new, old)
     with _serving("d", reloads=True) as address:
         run = usher(*distrust, "--served", address)

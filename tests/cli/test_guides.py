@@ -60,7 +60,7 @@ AUDIT: Final = [
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     """A folder with the files that the pages show, and those that they take for granted."""
-    for text in (page("responders.md"), IDENTITY):
+    for text in (page("responder-protocol.md"), IDENTITY):
         for block in blocks(text, "yaml"):
             if named := re.match(r"# (\S+\.yaml)\n", block):
                 path = tmp_path / named[1]

@@ -14,7 +14,7 @@ from cli.patching.patched import schema_of
 from cli.patching.server_side_apply import apply
 from tests.cli.conftest import Run, Usher
 
-PAGE = (Path(__file__).parents[2] / "docs" / "responders.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs" / "responder-protocol.md").read_text(encoding="utf-8")
 NOW = "2026-07-01T12:02:05Z"
 
 

@@ -16,7 +16,7 @@ from tests.examples.shell import blocks, page, run_shell
 
 pytestmark = pytest.mark.slow
 
-PAGE: Final = page("responders.md")
+PAGE: Final = page("responders.md") + page("responder-protocol.md")
 NOW: Final = "2026-07-01T12:02:00Z"
 
 Document = dict[str, Any]
@@ -119,7 +119,7 @@ def test_refusals(usher: Usher, text: str) -> None:
 
 
 def test_every_refusal_of_the_page_is_tried() -> None:
-    rows = re.findall(r"^\| `(.+?)` \|", PAGE.partition("| refusal |")[2], re.MULTILINE)
+    rows = re.findall(r"^\| `(.+?)` \|", PAGE.partition("| Error |")[2], re.MULTILINE)
     told = [row for row in rows if "may not respond as" not in row]  # in test_e2e_responder.py
     assert len(told) == len(REFUSALS)
 

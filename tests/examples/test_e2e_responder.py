@@ -196,4 +196,4 @@ def test_who_may_not_respond_is_refused(database: Database) -> None:
         refusal = f"may not respond as '{NAME}' in namespace '{database.namespace}'"
         eventually(lambda: responder.says(refusal), "the report is refused")
         assert set(database.entry(EVICTION)) == {"name", "startTime"}
-    assert refusal.replace(database.namespace, "db") in page("responders.md")
+    assert refusal.replace(database.namespace, "db") in page("responder-protocol.md")

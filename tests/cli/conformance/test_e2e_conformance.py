@@ -35,7 +35,7 @@ pytestmark = pytest.mark.e2e
 _WRONG: Final = Path(__file__).with_name("wrong.py")
 _ROOT: Final = Path(__file__).parents[3]
 _SELECTOR: Final = "app=db"
-_PAGE: Final = page("responders.md")
+_PAGE: Final = page("responder-protocol.md")
 _timeless: Final = partial(re.compile(r"\d+ s\)").sub, "")
 
 
@@ -126,7 +126,7 @@ def test_the_example_passes(database: Database) -> None:
             done.touch()
             run = ended(process)
     assert run.exit_code == 0, run.stdout + run.stderr
-    assert "5 scenarios: 5 right, 0 wrong, 0 skipped" in run.stdout
+    assert "5 scenarios: 5 passed, 0 failed, 0 skipped" in run.stdout
     (shown,) = [block for block in blocks(_PAGE, "text") if "scenarios" in block]
     printed, told = (set(_timeless(text).splitlines()) for text in (run.stdout, shown))
     without_restart = {line for line in told if "skipped" in line}
@@ -142,9 +142,9 @@ def test_reports_for_others(database: Database) -> None:
     with wrong(database, "helpful"):
         run = tried(database, "--life", "10s")
     assert run.exit_code == 1
-    assert "wrong    turn: It waits while others come first" in run.stdout
-    assert "somebody has written the entry of conformance.usher.dev/first" in run.stdout
-    assert f'docs/responders.md: "{Sentence.OWN_ENTRY}"' in run.stdout
+    assert "failed   turn: Waits for its turn" in run.stdout
+    assert "a write changed the entry of conformance.usher.dev/first" in run.stdout
+    assert f'docs/responder-protocol.md: "{Sentence.OWN_ENTRY}"' in run.stdout
 
 
 def test_never_cancels(database: Database) -> None:
@@ -179,10 +179,10 @@ def test_a_controller_at_work(database: Database, tmp_path: Path) -> None:
         controller.wait_for_lead()
         run = tried(database, "--lease", "kube-system/conformance")
     assert run.exit_code == 2
-    assert "is at work, and would evict the pods: pause it by 'usher pause'" in run.stderr
+    assert "is active and would evict the pods: run 'usher pause'" in run.stderr
 
 
 def test_no_pods(database: Database) -> None:
     run = tried(database, "-l", "app=none")
     assert run.exit_code == 2
-    assert "it takes 1 running pods that fit 'app=none'" in run.stderr
+    assert "needs 1 running pod(s) matching 'app=none'" in run.stderr
