@@ -34,7 +34,7 @@ COPY requirements/build.txt requirements/
 RUN python3.13 -m pip install --quiet --no-deps --require-hashes --only-binary :all: \
         --requirement requirements/build.txt
 
-COPY pyproject.toml README.md LICENSE ./
+COPY pyproject.toml README.md LICENSE kube_usher.py ./
 COPY rules rules
 COPY cluster cluster
 COPY webhook webhook

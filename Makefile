@@ -7,7 +7,7 @@ READY := $(VENV)/.ready
 INSTALL := pip install --quiet --disable-pip-version-check
 LOCK := uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 	--no-strip-extras --no-emit-index-url --no-header
-CODE := rules cluster webhook controller certs cli sdk tests examples tools
+CODE := kube_usher.py rules cluster webhook controller certs cli sdk tests examples tools
 
 # Tests start hundreds of Python processes, which need the bytecode cache.
 unexport PYTHONDONTWRITEBYTECODE
@@ -149,6 +149,7 @@ rule: setup ## Scaffold a rule: make rule NAME=my-rule
 docs: setup ## Generate the documents that come from code
 	$(BIN)/usher explain -o markdown > docs/rules.md
 	$(BIN)/python -m tools.generate.metrics > docs/metrics.md
+	$(BIN)/python -m tools.generate.schemas
 	$(BIN)/python -m tools.generate.pictures
 
 chart: setup ## Generate the chart's CRDs, README and schema descriptions

@@ -1,8 +1,7 @@
-"""Completes command lines: for shells by click, for ``kubectl usher`` as kubectl wants it.
+"""Shell completion for ``usher`` and ``kubectl usher``.
 
-kubectl runs ``kubectl_complete-usher`` with the words behind ``usher``, the last of which is being
-typed. It wants a value and its description a line, and a number at the end that says what shells
-may add (``ShellCompDirective`` of spf13/cobra).
+kubectl runs ``kubectl_complete-usher`` with the words after ``usher``; the last is incomplete. It
+expects one value and description per line, then a ``ShellCompDirective`` number of spf13/cobra.
 """
 
 import sys
@@ -17,11 +16,11 @@ from cli.main import COMPLETION_VARIABLE, usher
 SHELLS: Final = ("bash", "zsh", "fish")
 _PROGRAM: Final = "usher"
 _DIRECTIVES: Final = {"plain": 4, "file": 0, "dir": 16}
-"""What click completes → NoFileComp, Default, FilterDirs."""
+"""click's completion types as cobra's NoFileComp, Default and FilterDirs."""
 
 
 def script(shell: str) -> str:
-    """What ``shell`` has to run so that it completes ``usher``."""
+    """Return the completion script for ``shell``."""
     kind = get_completion_class(shell)
     if kind is None:
         raise InputError(f"no completion for {shell}")

@@ -1,4 +1,4 @@
-"""How a command ends: exit codes, and the errors that carry them."""
+"""Exit codes, and the exceptions that carry them."""
 
 from typing import Final
 
@@ -9,14 +9,13 @@ VIOLATIONS: Final = 1
 BAD_INPUT: Final = 2
 INTERNAL: Final = 3
 INTERRUPTED: Final = 128 + 2
-"""What a shell reports of a program that SIGINT (2) ended: somebody has pressed Ctrl-C."""
+"""The shell's code for SIGINT (Ctrl-C)."""
 OUTPUT_CLOSED: Final = 128 + 13
-"""What a shell reports of a program that SIGPIPE (13) ended. Neither clean nor violations: whoever
-stops reading half-way does not know the verdict."""
+"""The shell's code for SIGPIPE. It is neither 0 nor 1, because the result is unknown."""
 
 
 class InputError(click.ClickException):
-    """The usage or the input is wrong; the message says what is wanted. Exit code 2."""
+    """Invalid usage or input. Exit code 2."""
 
     exit_code = BAD_INPUT
 
@@ -28,4 +27,4 @@ class ClusterError(click.ClickException):
 
 
 class OutputClosed(Exception):  # noqa: N818 - an end, not an error
-    """Whoever read the output (head, less) has enough."""
+    """The reader of standard output, such as head, closed the pipe."""

@@ -1,4 +1,4 @@
-"""Log lines: one event a line, JSON or text, whatever a caller puts into a value."""
+"""Configure logging: one line per event, as JSON or text, with values escaped and truncated."""
 
 import json
 import logging
@@ -14,14 +14,13 @@ import msgspec
 import structlog
 
 _MAX_WHOLE: Final = 4096
-"""Bytes of a line of JSON in which no text is cut, as in nearly all lines. Our own choice."""
+"""JSON lines up to this many bytes are written without truncation."""
 _MAX_VALUE: Final = 2000
-"""Bytes of one text in JSON; a line should stay readable. Our own choice."""
+"""Bytes per string value, in JSON."""
 _MAX_TRACE: Final = 8192
-"""The same of the trace of a failure."""
+"""Bytes per traceback."""
 _MAX_LINE: Final = 32 * 1024
-"""Bytes that all texts of a line have together, wherever they stand: callers choose names, and much
-of what a cause says. Our own choice."""
+"""Bytes of all strings in a line. Clients control names and much of each message."""
 
 
 def configure(log_format: str, level: str, stream: TextIO | None = None) -> None:
@@ -43,18 +42,18 @@ def configure(log_format: str, level: str, stream: TextIO | None = None) -> None
             ),
         ],
         wrapper_class=structlog.make_filtering_bound_logger(level),
-        logger_factory=lambda *_: _Lines(out),
+        logger_factory=lambda *_: _LineWriter(out),
     )
-    logging.basicConfig(handlers=[_Forward()], level=logging.WARNING, force=True)
+    logging.basicConfig(handlers=[_StructlogHandler()], level=logging.WARNING, force=True)
 
 
 def configure_from(flags: dict[str, Any]) -> None:
-    """Write lines as the options of every command want it; takes these out of ``flags``."""
+    """Configure logging from the logging flags, and remove them from ``flags``."""
     configure(flags.pop("log_format"), flags.pop("log_level"))
 
 
 def configure_beside(flags: Mapping[str, Any]) -> None:
-    """Prepare for a command that shows itself what goes wrong: lines would tear a live table."""
+    """Log only errors unless debugging, so that log lines do not break a live table."""
     level = flags["log_level"]
     configure(flags["log_format"], level if level == "debug" else "error")
 
@@ -75,7 +74,7 @@ def _json() -> list[Any]:
 
 
 def _text(*, colors: bool) -> list[Any]:
-    # Without the values of variables, which may be anybody's.
+    # Plain tracebacks omit local variables, which may hold sensitive data.
     render = structlog.dev.ConsoleRenderer(
         colors=colors, pad_event_to=0, exception_formatter=structlog.dev.plain_traceback
     )
@@ -83,21 +82,21 @@ def _text(*, colors: bool) -> list[Any]:
 
 
 def _cut(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-    room = _Room()
+    room = _LineBudget()
     for key, value in event.items():
-        if key not in (*_OURS, "exc_info"):
+        if key not in (*_TRUSTED_KEYS, "exc_info"):
             event[key] = room.fitted(value, _MAX_TRACE if key == "exception" else _MAX_VALUE)
     return event
 
 
-class _Room:
-    """What is left of a line."""
+class _LineBudget:
+    """Tracks the bytes remaining in a log line."""
 
     def __init__(self) -> None:
         self._left = _MAX_LINE
 
     def fitted(self, value: Any, limit: int = _MAX_VALUE) -> Any:
-        """``value`` with its texts cut to ``limit`` bytes each, and to what is left."""
+        """Truncate each string in ``value`` to ``limit`` and to the remaining bytes."""
         match value:
             case str():
                 text = _cut_bytes(value, min(limit, self._left))
@@ -112,7 +111,7 @@ class _Room:
 
 
 def _cut_bytes(text: str, limit: int) -> str:
-    """``text``, or as much of it as JSON writes in ``limit`` bytes, and an ellipsis."""
+    """Truncate ``text`` to ``limit`` bytes of JSON, ending in an ellipsis."""
     start = text[:limit]  # a character has a byte at least
     if len(start) == len(text) and _size(text) <= limit:
         return text
@@ -128,15 +127,15 @@ def _size(text: str) -> int:
 
 
 def _quote(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-    """Put quotes around what could pass for another value, break a line or steer a terminal."""
+    """Quote values that could imitate another field, break the line or control a terminal."""
     for key, value in event.items():
-        if isinstance(value, str) and key not in _OURS and not _PLAIN(value):
+        if isinstance(value, str) and key not in _TRUSTED_KEYS and not _PLAIN(value):
             event[key] = _Quoted(value)
     return event
 
 
 class _Quoted:
-    """A text in quotes, for a renderer that takes the ``repr`` of everything but texts."""
+    """Makes the console renderer print a string's ``repr``."""
 
     def __init__(self, text: str) -> None:
         self._text = str(text)
@@ -145,19 +144,18 @@ class _Quoted:
         return repr(self._text)
 
 
-_OURS: Final = ("event", "level", "timestamp")
+_TRUSTED_KEYS: Final = ("event", "level", "timestamp")
 _ELLIPSIS: Final = "…"
 _PLAIN: Final = re.compile(r"[\w./:@+-]+", re.ASCII).fullmatch
 
 
-class _Lines:
-    """Writes lines. A full disk or a closed pipe loses lines, but no verdict."""
+class _LineWriter:
+    """Writes log lines, ignoring I/O errors so that a full disk never fails a request."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
 
     def msg(self, line: str) -> None:
-        """Write ``line``."""
         with suppress(OSError):
             self._stream.write(f"{line}\n")
             self._stream.flush()
@@ -165,13 +163,12 @@ class _Lines:
     debug = info = warning = error = critical = msg
 
 
-class _Forward(logging.Handler):
-    """Lines of the libraries (asyncio, for one) in the same form as our own."""
+class _StructlogHandler(logging.Handler):
+    """Forwards standard library logging, such as asyncio's, to structlog."""
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Write ``record``."""
         structlog.get_logger().log(
-            logging.DEBUG if _is_too_late(record) else record.levelno,
+            logging.DEBUG if _is_write_after_close(record) else record.levelno,
             "library",
             name=record.name,
             message=record.getMessage(),
@@ -179,10 +176,10 @@ class _Forward(logging.Handler):
         )
 
 
-def _is_too_late(record: logging.LogRecord) -> bool:
-    """More came on a connection that was closed already; nobody waits for it.
+def _is_write_after_close(record: logging.LogRecord) -> bool:
+    """Detect uvloop's harmless error about data that arrives on a closed connection.
 
-    uvloop tries to answer then, and reports that it can't: github.com/MagicStack/uvloop/issues/506.
+    See github.com/MagicStack/uvloop/issues/506.
     """
     error = record.exc_info[1] if record.exc_info else None
     return (

@@ -1,7 +1,7 @@
-"""The executable ``usher``: finds the command, reads the configuration, sets the exit code.
+"""The ``usher`` command: dispatch to a subcommand and set the exit code.
 
-Exit codes: 0 clean, 1 violations, 2 bad usage or input, 3 internal or cluster failure,
-130 interrupted by Ctrl-C. Programs that run until they are told to end take that as the end: 0.
+Exit codes: 0 success, 1 violations, 2 bad usage or input, 3 internal or cluster failure, 130
+interrupted by Ctrl-C. Servers treat Ctrl-C as a normal shutdown and exit with 0.
 """
 
 import importlib
@@ -18,60 +18,68 @@ from cli.exits import BAD_INPUT, CLEAN, INTERNAL, INTERRUPTED, OUTPUT_CLOSED, Ou
 from cli.suggestions import nearest
 from cluster.release import VERSION
 
-_SUMMARIES: Final = {
-    "audit": "Validate the objects stored in a cluster.",
-    "certs": "Issue, inspect and rotate the webhook's certificates.",
-    "completion": "Print a script by which a shell completes command lines.",
-    "conformance": "Try whether a responder keeps to the protocol.",
-    "controller": "Run the controller.",
-    "crds": "Print the CustomResourceDefinitions, generated from the model.",
-    "export": "Back up a cluster's EvictionRequests and Evictions.",
-    "drain": "Cordon nodes, evict their pods and wait.",
-    "evict": "Request the eviction of pods and wait for it.",
-    "explain": "Explain a rule, or list all of them.",
-    "nodes": "Show zone health, and when pods would be evicted.",
-    "pause": "Pause all evictions that Usher handles.",
-    "plan": "Print what the controller would write.",
-    "replay": "Replay recorded admission requests offline.",
-    "restore": "Recreate EvictionRequests from an export.",
-    "resume": "Resume evictions after 'usher pause'.",
-    "serve": "Run the admission webhook.",
-    "status": "Show what each eviction is waiting for.",
-    "supervise": "Keep a command running inside its container.",
-    "test": "Run test cases against the admission rules.",
-    "validate": "Validate manifests offline, as a cluster would.",
-    "version": "Print the version, and whose verdicts it gives.",
+_TASKS: Final = {
+    "Evict pods": {
+        "drain": "Cordon nodes, evict their pods and wait.",
+        "evict": "Request the eviction of pods and wait for it.",
+        "status": "Show what each eviction is waiting for.",
+        "pause": "Pause all evictions that Usher handles.",
+        "resume": "Resume evictions after 'usher pause'.",
+        "nodes": "Show zone health, and when pods would be evicted.",
+    },
+    "Validate and test": {
+        "validate": "Validate manifests offline, as a cluster would.",
+        "audit": "Validate the objects stored in a cluster.",
+        "test": "Run test cases against the admission rules.",
+        "explain": "Explain a rule, or list all of them.",
+        "replay": "Replay recorded admission requests offline.",
+        "plan": "Print what the controller would write.",
+        "conformance": "Try whether a responder keeps to the protocol.",
+    },
+    "Run in a cluster": {
+        "serve": "Run the admission webhook.",
+        "controller": "Run the controller.",
+        "certs": "Issue, inspect and rotate the webhook's certificates.",
+        "crds": "Print the CustomResourceDefinitions.",
+        "supervise": "Keep a command running inside its container.",
+    },
+    "Back up": {
+        "export": "Back up a cluster's EvictionRequests and Evictions.",
+        "restore": "Recreate EvictionRequests from an export.",
+    },
+    "Other": {
+        "completion": "Print a shell completion script.",
+        "version": "Print the versions of Usher and of its Kubernetes rules.",
+    },
 }
-"""Command → the first sentence of its help. Modules are imported only when their command runs, so
-that ``usher --help`` and the short-lived commands do not wait for the web server's libraries."""
-
+"""The first sentence of each command's help, repeated so that ``--help`` imports no command."""
+_SUMMARIES: Final = {name: text for task in _TASKS.values() for name, text in task.items()}
 
 COMPLETION_VARIABLE: Final = "_USHER_COMPLETE"
-"""By which the scripts of ``usher completion`` ask, whatever the program is called."""
+"""The environment variable of the completion scripts, independent of the program's name."""
 _NOT_ON_WINDOWS: Final = ("fcntl", "resource", "uvloop")
-"""What servers import when they start, and who writes certificates. All else runs anywhere."""
+"""Modules that only the servers and the certificate commands need."""
 _PLUGIN: Final = "kubectl usher"
-"""What the program is called that kubectl runs under the name ``kubectl-usher``."""
+"""The program's name in help texts when kubectl runs it as a plugin."""
 _OWN_NAME: Final = rf"\busher(?= ({'|'.join(_SUMMARIES)})\b)"
-"""The program in a command line."""
+"""Matches ``usher`` at the start of an example command."""
 
 
 class Commands(click.Group):
-    """The commands, each in the module ``cli.commands.<name>`` as ``command``."""
+    """Loads each subcommand on demand from ``cli.commands.<name>.command``."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002 - click's signature
-        """Every command's name."""
         return sorted(_SUMMARIES)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """Import and return the command; an unknown one is an error that names the nearest."""
+        """Import the command, or suggest a similar name if it is unknown."""
         if cmd_name not in _SUMMARIES:
             if cmd_name.startswith("-"):
-                return None  # an option of ours that does not exist: click's own error
+                return None  # click reports unknown options itself
             raise click.UsageError(f"no command '{cmd_name}'{nearest(cmd_name, _SUMMARIES)}", ctx)
         command: click.Command = importlib.import_module(f"cli.commands.{cmd_name}").command
         if ctx.find_root().info_name == _PLUGIN:
-            _rename(command)
+            _use_plugin_name(command)
         return command
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
@@ -85,9 +93,11 @@ class Commands(click.Group):
         ]
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        """List the commands without importing them."""
-        with formatter.section("Commands"):
-            formatter.write_dl(sorted(_SUMMARIES.items()))
+        """List the commands by task, without importing them."""
+        width = max(map(len, _SUMMARIES))
+        for task, commands in _TASKS.items():
+            with formatter.section(task):
+                formatter.write_dl([(name.ljust(width), text) for name, text in commands.items()])
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Read ``help COMMAND`` as ``COMMAND --help``, as kubectl and helm do."""
@@ -96,7 +106,7 @@ class Commands(click.Group):
         return super().parse_args(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Run the command; a closed pipe is told from an error."""
+        """Run the command, keeping click from turning a closed pipe into exit code 1."""
         try:
             return super().invoke(ctx)
         except BrokenPipeError:
@@ -106,16 +116,16 @@ class Commands(click.Group):
 @click.command(
     cls=Commands,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
-    epilog="Example: usher validate -f manifests/  ·  Exit codes: 0 clean, 1 violations, "
+    epilog="Example: usher validate -f manifests/\n\nExit codes: 0 success, 1 violations, "
     "2 bad usage or input, 3 internal or cluster failure, 130 interrupted.",
 )
 @click.version_option(VERSION, "-V", "--version", message="usher %(version)s")
 def usher() -> None:
-    """Graceful, coordinated pod eviction for Kubernetes, and its enforcement."""
+    """Graceful, coordinated pod eviction for Kubernetes."""
 
 
-def _rename(command: click.Command) -> None:
-    """Let the texts of ``command`` call the program as kubectl's users do."""
+def _use_plugin_name(command: click.Command) -> None:
+    """Replace ``usher`` with ``kubectl usher`` in the command's help."""
 
     def renamed(text: str | None) -> str | None:
         return text and re.sub(_OWN_NAME, _PLUGIN, text)
@@ -125,7 +135,7 @@ def _rename(command: click.Command) -> None:
         if isinstance(parameter, click.Option):
             parameter.help = renamed(parameter.help)
     for below in command.commands.values() if isinstance(command, click.Group) else ():
-        _rename(below)
+        _use_plugin_name(below)
 
 
 def main(args: Sequence[str] | None = None, **extra: Any) -> NoReturn:
@@ -140,10 +150,10 @@ def _run(args: Sequence[str] | None, **extra: Any) -> int:
     try:
         if sys.argv[0].endswith(_PLUGIN.replace(" ", "-")):
             extra.setdefault("prog_name", _PLUGIN)
-            _rename(usher)
+            _use_plugin_name(usher)
         extra.setdefault("complete_var", COMPLETION_VARIABLE)
-        # click takes colours out where the output is no terminal, but knows nothing of NO_COLOR.
-        # Logs of CI are none, either, and show colours where FORCE_COLOR asks for them.
+        # click disables color when the output is not a terminal, but ignores NO_COLOR and
+        # FORCE_COLOR, which CI systems set.
         forced = True if os.environ.get("FORCE_COLOR") else None
         extra.setdefault("color", False if os.environ.get("NO_COLOR") else forced)
         # Outside of standalone mode click returns the code of ctx.exit().
@@ -155,7 +165,7 @@ def _run(args: Sequence[str] | None, **extra: Any) -> int:
     except click.Abort:
         return INTERRUPTED
     except (OutputClosed, BrokenPipeError):
-        # What is left in the buffer has nowhere to go; without this Python would complain.
+        # Discard buffered output, or Python reports the broken pipe again at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return OUTPUT_CLOSED
     except Exception as error:  # noqa: BLE001 - the last line of defence: exit code 3, never 1

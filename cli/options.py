@@ -1,4 +1,4 @@
-"""Options that every command has, and some that several have.
+"""The click options and context settings that all commands share.
 
 Precedence: flag > environment (``USHER_PORT`` for ``--port``) > file > default.
 """
@@ -28,7 +28,7 @@ CONTEXT_SETTINGS: Final[dict[str, Any]] = {
 
 
 def combined(*options: Callable[[CommandT], CommandT]) -> Callable[[CommandT], CommandT]:
-    """All of these options as one decorator; help shows them in this order."""
+    """Combine option decorators into one. Help lists them in this order."""
 
     def add(command: CommandT) -> CommandT:
         for option in reversed(options):
@@ -45,19 +45,19 @@ common_options: Final = combined(
         is_eager=True,
         expose_value=False,
         callback=read_configuration,
-        help="YAML file; every long flag can stand there, without its dashes.",
+        help="YAML configuration file. Its keys are the long flags without dashes.",
     ),
     click.option(
         "--log-format",
         type=click.Choice(["json", "text"]),
         default="text",
-        help="How log lines are written.",
+        help="Log format.",
     ),
     click.option(
         "--log-level",
         type=click.Choice(["debug", "info", "warning", "error"]),
         default="info",
-        help="The least severe log lines to write.",
+        help="Minimum log level.",
     ),
 )
 """``--config``, ``--log-format`` and ``--log-level``, which every command has."""
@@ -85,12 +85,12 @@ def ignored_option(flag: str, advice: str) -> Callable[[CommandT], CommandT]:
 
 
 def output_option(text: str, *formats: str) -> Callable[[CommandT], CommandT]:
-    """``--output``, one of ``formats``, of which the first is the default; ``text`` is its help."""
+    """Declare ``--output`` with the help ``text``. The first format is the default."""
     return click.option("-o", "--output", type=click.Choice(formats), default=formats[0], help=text)
 
 
 PATH: Final = click.Path(allow_dash=True, readable=False)
-"""The name of a file or directory, which shells complete; whoever reads it says what is wrong."""
+"""A path that shells complete. The code that opens it reports any errors."""
 
 PORT: Final = click.IntRange(0, 65535)
 """A port to listen on; 0 takes a free one."""
@@ -113,8 +113,8 @@ now_option = click.option(
 
 
 def logger(flags: Mapping[str, Any]) -> Any:
-    """Where commands log that seldom do, as ``--log-format`` and ``--log-level`` want it."""
-    # Imported only when there is something to say: it takes longer than judging a file.
+    """Configure logging and return a logger, for commands that rarely log."""
+    # Importing structlog takes longer than validating a file.
     import structlog  # noqa: PLC0415
 
     from cli import logs  # noqa: PLC0415

@@ -1,4 +1,4 @@
-"""What a mistyped word was meant to be."""
+"""Suggest corrections for mistyped names."""
 
 from collections.abc import Iterable
 

@@ -1,4 +1,4 @@
-"""``usher completion``: a script by which a shell completes command lines."""
+"""``usher completion``: print a shell completion script."""
 
 from typing import Final
 
@@ -10,7 +10,7 @@ from cli.options import CONTEXT_SETTINGS
 _EPILOG: Final = """\b
 Examples:
   source <(usher completion bash)                                   # in ~/.bashrc
-  source <(usher completion zsh)                                    # in ~/.zshrc, behind compinit
+  source <(usher completion zsh)                                    # in ~/.zshrc, after compinit
   usher completion fish > ~/.config/fish/completions/usher.fish
 
 \b
@@ -22,8 +22,8 @@ in PATH: it is installed beside usher.
 @click.command(name="completion", context_settings=CONTEXT_SETTINGS, epilog=_EPILOG)
 @click.argument("shell", type=click.Choice(SHELLS))
 def command(shell: str) -> None:
-    """Print a script by which a shell completes command lines.
+    """Print a shell completion script.
 
-    It completes commands, options and their values, files, and the contexts of a kubeconfig.
+    It completes commands, options and their values, files and kubeconfig contexts.
     """
     click.echo(script(shell))

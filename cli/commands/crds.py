@@ -18,19 +18,19 @@ from rules.mutation import Mode
     "  usher crds -o json > crds.json\n"
     "  usher crds --mode native | kubectl apply --server-side -f -",
 )
-@output_option("YAML: one document a definition; JSON: one List.", "yaml", "json")
+@output_option("Print one YAML document per CRD, or one JSON List.", "yaml", "json")
 @click.option(
     "--mode",
     type=click.Choice([Mode.CRD.value, Mode.NATIVE.value]),
     default=Mode.CRD.value,
-    help="native: leave out what Kubernetes serves itself.",
+    help="native omits the CRDs that Kubernetes serves itself.",
 )
 @common_options
-def command(output: str, mode: str, **_: Any) -> None:
-    """Print the CustomResourceDefinitions, generated from the model.
+def command(output: str, mode: str, **_logging: str) -> None:
+    """Print the CustomResourceDefinitions.
 
-    Those of lifecycle.k8s.io, for clusters that do not serve it natively, and those of usher.dev,
-    the policies that register responders.
+    They define lifecycle.k8s.io for clusters that do not serve it natively, and the responder
+    policies of usher.dev.
     """
     found = policy_definitions() if mode == Mode.NATIVE else definitions()
     if output == "json":
@@ -41,7 +41,7 @@ def command(output: str, mode: str, **_: Any) -> None:
 
 
 class _Dumper(yaml.SafeDumper):
-    """Writes shared parts out instead of as aliases, for people to read."""
+    """Repeats shared values instead of writing YAML aliases."""
 
     def ignore_aliases(self, data: Any) -> bool:  # noqa: ARG002 - PyYAML's signature
         return True

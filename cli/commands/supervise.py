@@ -1,7 +1,7 @@
 """``usher supervise``: keep a command running inside its container."""
 
 import sys
-from typing import Any, Final
+from typing import Final
 
 import click
 
@@ -24,18 +24,20 @@ Examples:
 )
 @common_options
 @click.argument("command_line", metavar="COMMAND [ARGUMENT]...", nargs=-1, required=True)
-def command(*, command_line: tuple[str, ...], health_port: int, **flags: Any) -> int:
+def command(
+    *, command_line: tuple[str, ...], health_port: int, log_format: str, log_level: str
+) -> int:
     """Keep a command running inside its container.
 
-    It is started again if it crashes, hangs or runs out of memory. A pod is out of service while
-    one of its containers does not run. So the container goes on, and the program in it starts anew:
-    at first at once, then after pauses of 10 seconds to 5 minutes, as kubelets make them. SIGTERM
-    and SIGINT end both. Needs Linux.
+    Restarts the command if it crashes, hangs or runs out of memory. The container keeps running, so
+    a failing sidecar does not make the webhook's pod unready. Like the kubelet, it restarts at
+    once, then backs off from 10 seconds to 5 minutes. SIGTERM and SIGINT stop both processes.
+    Requires Linux.
     """
 
     def report(reason: str, lifetime: float, pause: int) -> None:
-        logger(flags).error(
-            "ended, and is started again",
+        logger({"log_format": log_format, "log_level": log_level}).error(
+            "process exited; restarting",
             command=command_line[0],
             reason=reason,
             after_seconds=round(lifetime),

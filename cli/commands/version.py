@@ -1,7 +1,6 @@
-"""``usher version``: which Usher this is, and whose verdicts it gives."""
+"""``usher version``: print version information."""
 
 import json
-from typing import Any
 
 import click
 
@@ -15,12 +14,12 @@ from rules.api import API_VERSION, UPSTREAM_VERSION
     context_settings=CONTEXT_SETTINGS,
     epilog="\b\nExamples:\n  usher version\n  usher version -o json | jq -r .kubernetes",
 )
-@output_option("How to print it.", "text", "json")
+@output_option("Output format.", "text", "json")
 @common_options
-def command(output: str, **_: Any) -> None:
-    """Print the version, and whose verdicts it gives.
+def command(output: str, **_logging: str) -> None:
+    """Print the versions of Usher and of its Kubernetes rules.
 
-    The built-in rules give the verdicts of one Kubernetes release.
+    The built-in rules make the same admission decisions as that Kubernetes release.
     """
     if output == "json":
         about = {"version": VERSION, "kubernetes": UPSTREAM_VERSION, "api": API_VERSION}

@@ -1,1 +1,1 @@
-"""One program in a container, ended and started again there as the kubelet does with containers."""
+"""Restart a process inside its container, as the kubelet restarts containers."""

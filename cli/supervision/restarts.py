@@ -1,41 +1,41 @@
-"""When a program has to be ended, and when it is started again. Pure."""
+"""Decide when to kill a supervised process and how long to back off. Pure."""
 
 from typing import Final
 
-_FIRST_PAUSE: Final = 10
-_LONGEST_PAUSE: Final = 300
-_GOOD_LIFE: Final = 600
-"""Seconds; the kubelet's: kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle, "Container
-restarts". There, too, the first restart comes at once."""
+_INITIAL_BACKOFF: Final = 10
+_MAX_BACKOFF: Final = 300
+_BACKOFF_RESET: Final = 600
+"""In seconds, as in the kubelet, whose first restart is also immediate. Source: "Container
+restarts" in kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle."""
 
 SILENCE: Final = 120
-"""Seconds without a good answer after which a program hangs: as long as kubelets wait for one that
-starts, by the chart's startup probes. Of several controllers another one leads after 15."""
+"""Seconds without a successful probe before a process counts as hung. The chart's startup probes
+allow as long. A standby controller takes over after 15."""
 
-_FULL: Final = 0.9
-"""The share of the memory that may be taken. The rest is for what the kernel counts beside it, and
-for what the program takes until somebody looks again. Our own choice."""
+_MEMORY_THRESHOLD: Final = 0.9
+"""Fraction of the memory limit at which to kill. The rest covers kernel memory and growth between
+two checks."""
 _MEBI: Final = 1024**2
 
 
 def crashes_after(lifetime: float, crashes: int) -> int:
-    """How often a program has ended in a row, with one more end after ``lifetime`` seconds."""
-    return 1 if lifetime >= _GOOD_LIFE else crashes + 1
+    """Return the number of consecutive crashes after a run of ``lifetime`` seconds."""
+    return 1 if lifetime >= _BACKOFF_RESET else crashes + 1
 
 
 def pause_after(crashes: int) -> int:
-    """Seconds until it is started again, when it has ended so often in a row."""
-    doublings = min(crashes - 2, _LONGEST_PAUSE)  # keeps the number small
-    return min(int(_FIRST_PAUSE * 2**doublings), _LONGEST_PAUSE) if crashes > 1 else 0
+    """Return the backoff in seconds after this many consecutive crashes."""
+    doublings = min(crashes - 2, _MAX_BACKOFF)  # keeps the number small
+    return min(int(_INITIAL_BACKOFF * 2**doublings), _MAX_BACKOFF) if crashes > 1 else 0
 
 
 def fault(silence: float, used: int, limit: float) -> str:
-    """Why to end a program that runs; "" if all is well.
+    """Return the reason to kill a running process, or an empty string.
 
-    ``silence`` are the seconds since its last good answer, ``used`` the bytes that are taken in its
-    container, ``limit`` those that may be.
+    ``silence`` is the seconds since its last successful probe. ``used`` and ``limit`` are the
+    container's memory in bytes.
     """
-    if used > limit * _FULL:
+    if used > limit * _MEMORY_THRESHOLD:
         return (
             f"out of memory: {used // _MEBI} MiB of {int(limit) // _MEBI} MiB are taken; raise the "
             "container's resources.limits.memory"

@@ -1,4 +1,4 @@
-"""Run a program, and start it again whenever it ends before it should."""
+"""Run a child process, probe it and restart it when it fails."""
 
 import math
 import os
@@ -13,60 +13,59 @@ from typing import Final
 from cli.supervision.restarts import crashes_after, fault, pause_after
 
 Report = Callable[[str, float, int], None]
-"""Told of every end: why, after how many seconds, and how many later the program starts again."""
+"""Called after each exit with the reason, the lifetime and the backoff in seconds."""
 
-_STOPS: Final = (signal.SIGTERM, signal.SIGINT)
+_STOP_SIGNALS: Final = (signal.SIGTERM, signal.SIGINT)
 _LOOK_SECONDS: Final = 0.1
-"""How often the memory is looked at. In a cgroup of 256 MiB that was soon enough for a program that
-took 160 MiB a second."""
+"""Interval between memory checks: fast enough for growth of 160 MiB/s in a 256 MiB cgroup."""
 _ASK_SECONDS: Final = 10
 _ANSWER_SECONDS: Final = 5
-"""As the chart's liveness probes."""
+"""The period and timeout of the chart's liveness probes."""
 _LIMITS: Final = (
     Path("/sys/fs/cgroup/memory.max"),
     Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"),
 )
-"""What a container may take, by cgroups v2 and v1; ``max`` is no limit."""
+"""The container's memory limit in cgroups v2 and v1. ``max`` means unlimited."""
 
 
 def supervise(command: tuple[str, ...], health_port: int, report: Report) -> int:
-    """Run ``command`` until SIGTERM or SIGINT, which are handed on; return its exit code then."""
-    # Signals wait until somebody asks for them, so that none comes between two steps.
-    signal.pthread_sigmask(signal.SIG_BLOCK, (*_STOPS, signal.SIGCHLD))
-    pulse = _Pulse(health_port)
-    pulse.start()
+    """Keep ``command`` running until SIGTERM or SIGINT. Forward that and return the exit code."""
+    # Block signals and receive them synchronously, so that none interrupts a step.
+    signal.pthread_sigmask(signal.SIG_BLOCK, (*_STOP_SIGNALS, signal.SIGCHLD))
+    probe = _LivenessProbe(health_port)
+    probe.start()
     crashes = 0
     while True:
         began = time.monotonic()
         child = _Child(command)
-        code = child.wait(pulse)
+        code = child.wait(probe)
         if child.is_stopped:
             return code if code >= 0 else 128 - code  # as shells and kubelets count signals
         lifetime = time.monotonic() - began
         crashes = crashes_after(lifetime, crashes)
         pause = pause_after(crashes)
-        report(child.fault or _words(code), lifetime, pause)
-        if signal.sigtimedwait(_STOPS, pause):
+        report(child.fault or _describe_exit(code), lifetime, pause)
+        if signal.sigtimedwait(_STOP_SIGNALS, pause):
             return 0
 
 
-class _Pulse(Thread):
-    """Asks a program again and again whether it is well."""
+class _LivenessProbe(Thread):
+    """Polls the child's /livez."""
 
     def __init__(self, port: int) -> None:
         super().__init__(daemon=True)
         self._port = port
-        self.felt = -math.inf
-        """When the last good answer came, by the monotonic clock."""
+        self.last_success = -math.inf
+        """Monotonic time of the last successful probe."""
 
     def run(self) -> None:
         while True:
             if self._is_live():
-                self.felt = time.monotonic()
+                self.last_success = time.monotonic()
             time.sleep(_ASK_SECONDS)
 
     def _is_live(self) -> bool:
-        # A client for HTTP takes 3 MB, which every container would have to spare.
+        # Importing an HTTP client would add 3 MB to every container.
         try:
             with socket.create_connection(("localhost", self._port), _ANSWER_SECONDS) as connection:
                 connection.sendall(b"GET /livez HTTP/1.0\r\n\r\n")
@@ -76,39 +75,41 @@ class _Pulse(Thread):
 
 
 class _Child:
-    """The program, from one start to its end."""
+    """One run of the child process."""
 
     def __init__(self, command: tuple[str, ...]) -> None:
         self._pid = os.posix_spawn(command[0], command, os.environ, setsigmask=())
         self._began = time.monotonic()
         self.is_stopped = False
-        """Whether somebody has asked for the end."""
+        """Whether a stop signal was forwarded."""
         self.fault = ""
-        """Why it had to be ended."""
+        """Why the supervisor killed it, if it did."""
 
-    def wait(self, pulse: _Pulse) -> int:
-        """Hand signals on, end it where it must be, return its exit code; negative: the signal."""
+    def wait(self, probe: _LivenessProbe) -> int:
+        """Forward signals and kill the child on a fault. Return its exit code, or -signal."""
         while True:
-            event = signal.sigtimedwait((*_STOPS, signal.SIGCHLD), _LOOK_SECONDS)
+            event = signal.sigtimedwait((*_STOP_SIGNALS, signal.SIGCHLD), _LOOK_SECONDS)
             pid, status = os.waitpid(self._pid, os.WNOHANG)
             if pid:
                 return os.waitstatus_to_exitcode(status)
-            if event and event.si_signo in _STOPS:
+            if event and event.si_signo in _STOP_SIGNALS:
                 self.is_stopped = True
                 os.kill(self._pid, event.si_signo)
             elif not self.fault and not self.is_stopped:
-                silence = time.monotonic() - max(self._began, pulse.felt)
-                self.fault = fault(silence, _taken(self._pid) + _taken(os.getpid()), _limit())
+                silence = time.monotonic() - max(self._began, probe.last_success)
+                self.fault = fault(
+                    silence, _anonymous_memory(self._pid) + _anonymous_memory(os.getpid()), _limit()
+                )
                 if self.fault:
                     os.kill(self._pid, signal.SIGKILL)
 
 
-def _taken(pid: int) -> int:
-    """Bytes of a process that have no copy on disk, which the kernel could drop them for."""
+def _anonymous_memory(pid: int) -> int:
+    """Return a process's anonymous resident bytes, which the kernel cannot reclaim."""
     for line in Path(f"/proc/{pid}/status").read_text(encoding="ascii").splitlines():
         if line.startswith("RssAnon:"):
             return int(line.split()[1]) * 1024
-    return 0  # has ended, and nobody has asked how
+    return 0  # a zombie
 
 
 def _limit() -> float:
@@ -119,5 +120,5 @@ def _limit() -> float:
     return math.inf
 
 
-def _words(code: int) -> str:
+def _describe_exit(code: int) -> str:
     return f"exit code {code}" if code >= 0 else signal.Signals(-code).name

@@ -31,7 +31,7 @@ def complete(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 
 
 def test_kubectl_is_told_commands_options_values_and_files(complete: Complete) -> None:
-    assert complete("resu") == ["resume\tLet a paused controller go on.", ":4"]
+    assert complete("resu") == ["resume\tResume evictions after 'usher pause'.", ":4"]
     assert complete("certs", "iss") == ["issue\tIssue a CA and a serving certificate.", ":4"]
     assert complete("explain", "silence-b") == ["silence-before-handover", ":4"]
     assert complete("status", "--output", "j") == ["json", ":4"]

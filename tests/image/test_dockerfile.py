@@ -93,7 +93,7 @@ def _imported() -> set[str]:
                     found |= {alias.name.partition(".")[0] for alias in node.names}
                 elif isinstance(node, ast.ImportFrom) and node.module and not node.level:
                     found.add(node.module.partition(".")[0])
-    return found - set(PACKAGES) - {KIT} - sys.stdlib_module_names
+    return found - set(PACKAGES) - {KIT, "kube_usher"} - sys.stdlib_module_names
 
 
 @pytest.mark.slow
