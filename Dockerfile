@@ -61,7 +61,7 @@ RUN /opt/usher/bin/python -m compileall -q -f --invalidation-mode unchecked-hash
 # No shell, no package manager, no pip, no compiler.
 FROM ${RUNTIME_IMAGE}
 
-ARG VERSION=0.1.0
+ARG VERSION=0.2.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="usher" \
       org.opencontainers.image.description="Graceful, coordinated pod eviction for any Kubernetes cluster, and its enforcement." \
