@@ -2,6 +2,21 @@
 
 from rules._aliases import install
 
-ALIASES: dict[str, str] = {}
+ALIASES: dict[str, str] = {
+    "certs.metrics:Metrics": "certs.metrics:AgentMetrics",
+    "certs.agent:words": "certs.agent:describe_failure",
+    "certs.agent:Settings": "certs.agent:AgentSettings",
+    "certs.holdings:Holdings": "certs.holdings:StoreContents",
+    "certs.handshake:look": "certs.handshake:fetch_certificate",
+    "certs.handshake:Shown": "certs.handshake:PresentedCertificate",
+    "certs.store:Stored": "certs.store:VersionedFiles",
+    "certs.store:Store": "certs.store:CertificateStore",
+    "certs.inspection:Report": "certs.inspection:InspectionReport",
+    "certs.renewal:Lives": "certs.renewal:Lifetimes",
+    "certs.renewal:Decision": "certs.renewal:RenewalDecision",
+    "certs.renewal:Step": "certs.renewal:RenewalStep",
+    "certs.injection:Injected": "certs.injection:WebhookConfiguration",
+    "certs.injection:Target": "certs.injection:ConfigurationRef",
+}
 
 install(ALIASES)

@@ -12,22 +12,22 @@ from typing import Final
 
 import structlog
 
-from certs.handshake import Address, look
+from certs.handshake import Address, fetch_certificate
 from certs.holdings import (
     CA_CERTIFICATES,
     CERTIFICATE,
     KEY,
-    Holdings,
     Serving,
+    StoreContents,
     bundle,
     decode,
     encode,
     is_valid,
 )
-from certs.injection import Bundles, Injected
-from certs.metrics import CA, LEAF, Metrics
-from certs.renewal import DEFAULT_LIVES, Decision, Lives, Step, after, decide
-from certs.store import DirectoryStore, Store, Stored
+from certs.injection import Bundles, WebhookConfiguration
+from certs.metrics import CA, LEAF, AgentMetrics
+from certs.renewal import DEFAULT_LIVES, Lifetimes, RenewalDecision, RenewalStep, after, decide
+from certs.store import CertificateStore, DirectoryStore, VersionedFiles
 from cluster.failures import ClusterFailure, Conflict, Denied
 from rules.states import CLOCK_SKEW
 
@@ -42,22 +42,22 @@ LONGEST_PAUSE_SECONDS: Final = 60.0
 STUCK_SECONDS: Final = 300.0
 """Liveness limit for one pass: a few 30-second requests, two handshakes and the maximum backoff."""
 _STEP_MESSAGES: Final = {
-    Step.ADD_AUTHORITY: "CA issued",
-    Step.ISSUE_LEAF: "certificate issued",
-    Step.DROP_AUTHORITIES: "older CAs dropped",
+    RenewalStep.ADD_AUTHORITY: "CA issued",
+    RenewalStep.ISSUE_LEAF: "certificate issued",
+    RenewalStep.DROP_AUTHORITIES: "older CAs dropped",
 }
 _READINESS_TOPICS: Final = ("failure", "flaws", "output")
 """Log topics whose last message explains why the agent is not ready."""
-_ISSUED_LABELS: Final = {Step.ADD_AUTHORITY: CA, Step.ISSUE_LEAF: LEAF}
+_ISSUED_LABELS: Final = {RenewalStep.ADD_AUTHORITY: CA, RenewalStep.ISSUE_LEAF: LEAF}
 
 
 @dataclass(frozen=True, slots=True)
-class Settings:
+class AgentSettings:
     """The certificates that an agent maintains."""
 
     names: tuple[str, ...]
     """DNS names and IP addresses of the serving certificate."""
-    lives: Lives = DEFAULT_LIVES
+    lives: Lifetimes = DEFAULT_LIVES
     served: Address | None = None
     """The server to verify with a TLS handshake, or None to skip that check."""
 
@@ -65,12 +65,12 @@ class Settings:
 class _ObservedState:
     """The webhook configurations and the store, as read in one pass."""
 
-    def __init__(self, injected: list[Injected], stored: Stored) -> None:
+    def __init__(self, injected: list[WebhookConfiguration], stored: VersionedFiles) -> None:
         self.injected = injected
         self.stored = stored
         self.holdings = decode(stored.files)
 
-    def after(self, step: Step, now: datetime, settings: Settings) -> Holdings:
+    def after(self, step: RenewalStep, now: datetime, settings: AgentSettings) -> StoreContents:
         """Return the store's contents after ``step``."""
         trusted = [ca for each in self.injected for cas in each.bundles.values() for ca in cas]
         return after(
@@ -83,7 +83,7 @@ class _ObservedState:
         )
 
     @property
-    def out_of_step(self) -> list[Injected]:
+    def out_of_step(self) -> list[WebhookConfiguration]:
         """The configurations whose caBundles differ from the store's CAs."""
         return [each for each in self.injected if not each.agrees(self.holdings.authorities)]
 
@@ -93,9 +93,9 @@ class Agent:
 
     def __init__(
         self,
-        store: Store,
+        store: CertificateStore,
         bundles: Bundles,
-        settings: Settings,
+        settings: AgentSettings,
         wall: Callable[[], datetime],
         *,
         output: DirectoryStore | None = None,
@@ -118,7 +118,7 @@ class Agent:
         self._last_logged: dict[str, str] = {}
         self._delivered: Serving | None = None
         self._last_pass = steady()
-        self.metrics = Metrics(has_server=settings.served is not None)
+        self.metrics = AgentMetrics(has_server=settings.served is not None)
 
     async def run(self) -> None:
         """Reconcile until cancelled. Failures are logged once and retried with backoff."""
@@ -131,7 +131,7 @@ class Agent:
             except (ClusterFailure, OSError) as failure:
                 failures += 1
                 self.metrics.failures.labels("look", kind_of(failure)).inc()
-                self._log_once("failure", words(failure))
+                self._log_once("failure", describe_failure(failure))
                 doubled = RETRY_SECONDS * 2.0 ** min(failures - 1, 10)
                 await asyncio.sleep(min(doubled, LONGEST_PAUSE_SECONDS))
                 continue
@@ -142,7 +142,7 @@ class Agent:
     async def _try_tick(self) -> bool:
         """Reconcile once, and return whether another step may be due immediately."""
         try:
-            return (await self.tick()).step is not Step.NONE
+            return (await self.tick()).step is not RenewalStep.NONE
         except Conflict as conflict:
             # Another agent wrote first. Continue from its result.
             _log.debug("write conflict; retrying", error=str(conflict))
@@ -155,12 +155,12 @@ class Agent:
             try:
                 decision = await self.tick()
             except Conflict:
-                decision = Decision(Step.NONE, "write conflict; retrying")
+                decision = RenewalDecision(RenewalStep.NONE, "write conflict; retrying")
             if decision.is_settled:
                 return
-            await asyncio.sleep(0 if decision.step is not Step.NONE else RETRY_SECONDS)
+            await asyncio.sleep(0 if decision.step is not RenewalStep.NONE else RETRY_SECONDS)
 
-    async def tick(self) -> Decision:
+    async def tick(self) -> RenewalDecision:
         """Read the current state and take at most one step: write the caBundles or the store.
 
         Raises ClusterFailure or OSError, and Conflict after a concurrent write.
@@ -170,7 +170,7 @@ class Agent:
         self.metrics.show_bundles(view.injected, view.out_of_step)
         now = self._wall()
         if self._clock_jumped(now):
-            return Decision(Step.NONE, "the clock has jumped; retrying")
+            return RenewalDecision(RenewalStep.NONE, "the clock has jumped; retrying")
         self._write_output(view.holdings, now)
         decision = decide(
             view.holdings,
@@ -180,19 +180,21 @@ class Agent:
             lives=self._settings.lives,
         )
         # Repair caBundles before the handshake, which can block on an unresponsive server.
-        if decision.step is Step.WRITE_BUNDLES:
+        if decision.step is RenewalStep.WRITE_BUNDLES:
             await self._inject(view)
             return decision
-        if decision.step in (Step.NONE, Step.DROP_AUTHORITIES):
+        if decision.step in (RenewalStep.NONE, RenewalStep.DROP_AUTHORITIES):
             is_served = await self._is_served(view.holdings)
-            if decision.step is Step.DROP_AUTHORITIES and not is_served:
-                decision = Decision(Step.NONE, "the server still presents another certificate")
-        self._log_once("waiting", decision.reason if decision.step is Step.NONE else "")
-        if decision.step is not Step.NONE:
+            if decision.step is RenewalStep.DROP_AUTHORITIES and not is_served:
+                decision = RenewalDecision(
+                    RenewalStep.NONE, "the server still presents another certificate"
+                )
+        self._log_once("waiting", decision.reason if decision.step is RenewalStep.NONE else "")
+        if decision.step is not RenewalStep.NONE:
             await self._apply_step(decision, view, now)
         return decision
 
-    async def force(self, step: Step) -> None:
+    async def force(self, step: RenewalStep) -> None:
         """Take ``step`` even if it is not due.
 
         Raises ClusterFailure or OSError. Raises Conflict after a concurrent write, or if API
@@ -201,16 +203,20 @@ class Agent:
         view = await self._observe()
         held = view.holdings
         is_in_rotation = bool(view.injected) and held.issuer != held.newest
-        if step is Step.ISSUE_LEAF and (held.signer is None or view.out_of_step or is_in_rotation):
+        if step is RenewalStep.ISSUE_LEAF and (
+            held.signer is None or view.out_of_step or is_in_rotation
+        ):
             raise Conflict("a CA rotation must be finished first: run 'usher certs issue'")
-        await self._apply_step(Decision(step, "requested"), view, self._wall())
+        await self._apply_step(RenewalDecision(step, "requested"), view, self._wall())
 
     async def _observe(self) -> _ObservedState:
         # In this order: see certs.injection.
         injected = await self._bundles.read()
         return _ObservedState(injected, await self._store.read())
 
-    async def _apply_step(self, decision: Decision, view: _ObservedState, now: datetime) -> None:
+    async def _apply_step(
+        self, decision: RenewalDecision, view: _ObservedState, now: datetime
+    ) -> None:
         holdings = view.after(decision.step, now, self._settings)
         await self._store.write(view.stored, encode(holdings))
         if decision.step in _ISSUED_LABELS:
@@ -247,7 +253,7 @@ class Agent:
         _log.warning("the clock has jumped", seconds=round((offset - last).total_seconds()))
         return True
 
-    def _write_output(self, holdings: Holdings, now: datetime) -> None:
+    def _write_output(self, holdings: StoreContents, now: datetime) -> None:
         """Write a new, valid key pair for the server. Otherwise the server keeps its last one."""
         flaws = "; ".join(holdings.flaws)
         self._log_once("flaws", f"unusable, will be replaced: {flaws}" if flaws else "")
@@ -274,14 +280,14 @@ class Agent:
             self._delivered = serving
             self._log_once("output", "")
 
-    async def _is_served(self, holdings: Holdings) -> bool:
+    async def _is_served(self, holdings: StoreContents) -> bool:
         """Return whether the server presents the stored certificate, or True if not checked."""
         address, serving = self._settings.served, holdings.serving
         if address is None or serving is None or self._seen_served == serving.leaf:
             return True
         self.metrics.served.set(0)
         try:
-            shown = await look(address, bundle(holdings.authorities), serving.names[0])
+            shown = await fetch_certificate(address, bundle(holdings.authorities), serving.names[0])
         except OSError as error:
             self.metrics.failures.labels("handshake", kind_of(error)).inc()
             self._log_once("served", f"TLS handshake with {address} failed: {error}")
@@ -318,7 +324,7 @@ class Agent:
         self._last_logged[topic] = text
 
 
-def words(failure: ClusterFailure | OSError) -> str:
+def describe_failure(failure: ClusterFailure | OSError) -> str:
     """Describe a failure, naming the missing RBAC permission if there is one."""
     if isinstance(failure, Denied) and not failure.is_terminating:
         return f"{failure.explanation}: {failure}"
@@ -330,8 +336,8 @@ def kind_of(failure: ClusterFailure | OSError) -> str:
     return type(failure).__name__ if isinstance(failure, ClusterFailure) else OSError.__name__
 
 
-def _expiry(holdings: Holdings, step: Step) -> str:
+def _expiry(holdings: StoreContents, step: RenewalStep) -> str:
     serving = holdings.serving
-    is_leaf = step is Step.ISSUE_LEAF and serving is not None
+    is_leaf = step is RenewalStep.ISSUE_LEAF and serving is not None
     certificate = serving.leaf if is_leaf and serving else holdings.authorities[0]
     return certificate.not_valid_after_utc.isoformat()

@@ -32,7 +32,7 @@ class Address(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Shown:
+class PresentedCertificate:
     """The certificate that a server presented."""
 
     leaf: x509.Certificate
@@ -40,7 +40,9 @@ class Shown:
     """Why verification failed. Empty if it succeeded or was not requested."""
 
 
-async def look(address: Address, trusted: bytes = b"", name: str = "") -> Shown:
+async def fetch_certificate(
+    address: Address, trusted: bytes = b"", name: str = ""
+) -> PresentedCertificate:
     """Fetch the certificate that ``address`` presents. Raises OSError.
 
     If ``trusted`` holds PEM CAs, a second handshake verifies the certificate against them and
@@ -51,17 +53,17 @@ async def look(address: Address, trusted: bytes = b"", name: str = "") -> Shown:
     unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
     leaf = await _handshake(address, unverified, name or address.host)
     if not trusted:
-        return Shown(leaf)
+        return PresentedCertificate(leaf)
     verifying = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     verifying.verify_flags |= ssl.VERIFY_X509_STRICT
     try:
         verifying.load_verify_locations(cadata=trusted.decode("ascii", errors="replace"))
         leaf = await _handshake(address, verifying, name or address.host)
     except ssl.SSLCertVerificationError as error:
-        return Shown(leaf, error.verify_message)
+        return PresentedCertificate(leaf, error.verify_message)
     except ssl.SSLError:
-        return Shown(leaf, "the CAs to trust must be certificates in PEM")
-    return Shown(leaf)
+        return PresentedCertificate(leaf, "the CAs to trust must be certificates in PEM")
+    return PresentedCertificate(leaf)
 
 
 async def _handshake(address: Address, context: ssl.SSLContext, name: str) -> x509.Certificate:

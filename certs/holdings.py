@@ -41,7 +41,7 @@ class Serving:
 
 
 @dataclass(frozen=True, slots=True)
-class Holdings:
+class StoreContents:
     """The usable certificates and keys in a store, and errors for the rest."""
 
     authorities: tuple[x509.Certificate, ...] = ()
@@ -79,7 +79,7 @@ class Holdings:
         return is_valid(issuer, now) and is_valid(serving.leaf, now)
 
 
-def decode(files: Files) -> Holdings:
+def decode(files: Files) -> StoreContents:
     """Parse a store's files. Errors are recorded in ``flaws`` instead of raised."""
     flaws: list[str] = []
     authorities: tuple[x509.Certificate, ...] = ()
@@ -91,10 +91,10 @@ def decode(files: Files) -> Holdings:
     if key is not None and authorities and not _key_matches(key, authorities[0]):
         flaws.append(f"{CA_KEY}: is not the key of the first certificate in {CA_CERTIFICATES}")
         key = None
-    return Holdings(authorities, key, _parse_serving(files, flaws), tuple(flaws))
+    return StoreContents(authorities, key, _parse_serving(files, flaws), tuple(flaws))
 
 
-def encode(holdings: Holdings) -> dict[str, bytes]:
+def encode(holdings: StoreContents) -> dict[str, bytes]:
     """Serialize ``holdings`` to a store's files. Missing parts become empty files."""
     signer, serving = holdings.signer, holdings.serving
     return {

@@ -31,7 +31,7 @@ _KINDS: Final = {
 }
 
 
-class Target(NamedTuple):
+class ConfigurationRef(NamedTuple):
     """The kind and name of a webhook configuration whose caBundles Usher manages."""
 
     resource: Resource
@@ -41,10 +41,10 @@ class Target(NamedTuple):
         return f"{_KINDS[self.resource]} {self.name}"
 
 
-class Injected(NamedTuple):
+class WebhookConfiguration(NamedTuple):
     """A webhook configuration as read from the API server."""
 
-    target: Target
+    target: ConfigurationRef
     document: Document
 
     @property
@@ -61,14 +61,14 @@ class Injected(NamedTuple):
 class Bundles:
     """Access to the caBundles of named configurations. Needs ``get`` and ``patch`` on each."""
 
-    def __init__(self, cluster: Cluster | None, targets: Iterable[Target]) -> None:
+    def __init__(self, cluster: Cluster | None, targets: Iterable[ConfigurationRef]) -> None:
         """``cluster`` may be None where there are no targets."""
         self._cluster = cluster
         self._targets = tuple(targets)
 
-    async def read(self) -> list[Injected]:
+    async def read(self) -> list[WebhookConfiguration]:
         """Fetch the configurations that exist. Raises ClusterFailure."""
-        found: list[Injected] = []
+        found: list[WebhookConfiguration] = []
         if self._cluster is None:
             return found
         for target in self._targets:
@@ -76,10 +76,12 @@ class Bundles:
                 document = await self._cluster.get(target.resource, Key("", target.name))
             except Missing:
                 continue  # it may be installed later
-            found.append(Injected(target, document))
+            found.append(WebhookConfiguration(target, document))
         return found
 
-    async def write(self, read: Injected, authorities: Sequence[x509.Certificate]) -> None:
+    async def write(
+        self, read: WebhookConfiguration, authorities: Sequence[x509.Certificate]
+    ) -> None:
         """Replace a configuration's caBundles.
 
         Raises ClusterFailure, and Conflict if the configuration changed after it was read.

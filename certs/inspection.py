@@ -8,9 +8,9 @@ from typing import Any, Final
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
-from certs.handshake import Shown
-from certs.holdings import Holdings, is_valid, names_of
-from certs.injection import Injected, Target
+from certs.handshake import PresentedCertificate
+from certs.holdings import StoreContents, is_valid, names_of
+from certs.injection import ConfigurationRef, WebhookConfiguration
 from rules.texts import counted
 from rules.times import format_time
 
@@ -22,7 +22,7 @@ _OLDER_CA: Final = "older CA"
 """The role of a CA that is trusted but no longer signs."""
 
 
-class Report:
+class InspectionReport:
     """Certificates, caBundles and their problems, in the order they were added."""
 
     def __init__(self, now: datetime) -> None:
@@ -31,7 +31,7 @@ class Report:
         self._bundles: list[dict[str, Any]] = []
         self.problems: list[str] = []
 
-    def add_holdings(self, holdings: Holdings, names: Sequence[str] = ()) -> None:
+    def add_holdings(self, holdings: StoreContents, names: Sequence[str] = ()) -> None:
         """Check a store's contents. Its serving certificate must cover ``names``."""
         self.problems += holdings.flaws
         self.problems += _missing_parts(holdings)
@@ -42,19 +42,21 @@ class Report:
             self._add(holdings.serving.leaf, "serving certificate")
             self._require_names(holdings.serving.leaf, names)
 
-    def add_shown(self, shown: Shown, names: Sequence[str] = ()) -> None:
+    def add_shown(self, shown: PresentedCertificate, names: Sequence[str] = ()) -> None:
         """Check the certificate that a server presents."""
         self._add(shown.leaf, "served certificate")
         self._require_names(shown.leaf, names)
         if shown.problem:
             self.problems.append(f"served certificate: is not accepted: {shown.problem}")
 
-    def compare(self, holdings: Holdings, shown: Shown) -> None:
+    def compare(self, holdings: StoreContents, shown: PresentedCertificate) -> None:
         """Check that the server presents the stored certificate."""
         if holdings.serving is not None and holdings.serving.leaf != shown.leaf:
             self.problems.append("served certificate: differs from the stored certificate")
 
-    def add_bundles(self, injected: Iterable[Injected], holdings: Holdings | None) -> None:
+    def add_bundles(
+        self, injected: Iterable[WebhookConfiguration], holdings: StoreContents | None
+    ) -> None:
         """Check caBundles, and compare them with the store if there is one."""
         for each in injected:
             for webhook, authorities in each.bundles.items():
@@ -73,7 +75,9 @@ class Report:
                     }
                 )
 
-    def add_missing(self, targets: Iterable[Target], injected: Iterable[Injected]) -> None:
+    def add_missing(
+        self, targets: Iterable[ConfigurationRef], injected: Iterable[WebhookConfiguration]
+    ) -> None:
         """Report each requested configuration that does not exist."""
         found = {each.target for each in injected}
         self.problems += [f"{target}: does not exist" for target in targets if target not in found]
@@ -146,7 +150,7 @@ def fingerprint(certificate: x509.Certificate) -> str:
     return certificate.fingerprint(hashes.SHA256()).hex()
 
 
-def _missing_parts(holdings: Holdings) -> Iterator[str]:
+def _missing_parts(holdings: StoreContents) -> Iterator[str]:
     if holdings.newest is None:
         yield "there is no CA"
     if holdings.serving is None:

@@ -6,15 +6,15 @@ from typing import Final
 from cryptography import x509
 from prometheus_client import CollectorRegistry, Counter, Gauge, disable_created_metrics
 
-from certs.holdings import Holdings
-from certs.injection import Injected, Target
+from certs.holdings import StoreContents
+from certs.injection import ConfigurationRef, WebhookConfiguration
 
 _PREFIX: Final = "usher_certs_"
 CA: Final = "ca"
 LEAF: Final = "leaf"
 
 
-class Metrics:
+class AgentMetrics:
     """One agent's metrics and their registry."""
 
     def __init__(self, *, has_server: bool) -> None:
@@ -68,16 +68,18 @@ class Metrics:
         for certificate in (CA, LEAF):
             self.issued.labels(certificate)
 
-    def show(self, holdings: Holdings) -> None:
+    def show(self, holdings: StoreContents) -> None:
         """Update the gauges for the stored certificates."""
         self._authorities.set(len(holdings.authorities))
         serving = holdings.serving
         self._set_validity(CA, holdings.newest)
         self._set_validity(LEAF, serving.leaf if serving else None)
 
-    def show_bundles(self, found: Iterable[Injected], out_of_step: Iterable[Injected]) -> None:
+    def show_bundles(
+        self, found: Iterable[WebhookConfiguration], out_of_step: Iterable[WebhookConfiguration]
+    ) -> None:
         """Record whether each existing configuration is in sync."""
-        behind: set[Target] = {each.target for each in out_of_step}
+        behind: set[ConfigurationRef] = {each.target for each in out_of_step}
         self._in_sync.clear()  # drops the series of deleted configurations
         for each in found:
             target = each.target

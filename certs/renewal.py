@@ -4,7 +4,7 @@ A CA rotation has five steps, each at most one write:
 
 1. Add a new CA to the store, beside the old ones.
 2. Write all CAs to every caBundle (:mod:`certs.injection`), and read them back.
-3. Wait for the API servers to see the change (:attr:`Lives.wait`).
+3. Wait for the API servers to see the change (:attr:`Lifetimes.wait`).
 4. Replace the serving certificate with one signed by the new CA.
 5. Drop the old CA once every certificate that it could have signed has expired.
 
@@ -20,7 +20,7 @@ from typing import Final
 
 from cryptography import x509
 
-from certs.holdings import Holdings, Serving, has_signed, is_valid, issued_at
+from certs.holdings import Serving, StoreContents, has_signed, is_valid, issued_at
 from certs.issue import (
     AUTHORITY_LIFETIME,
     AUTHORITY_SUBJECT,
@@ -37,7 +37,7 @@ within seconds, and a stalled watch reconnects within this time."""
 
 
 @dataclass(frozen=True, slots=True)
-class Lives:
+class Lifetimes:
     """Certificate lifetimes, and the propagation delay for a new CA."""
 
     authority: timedelta = AUTHORITY_LIFETIME
@@ -45,10 +45,10 @@ class Lives:
     wait: timedelta = WAIT
 
 
-DEFAULT_LIVES: Final = Lives()
+DEFAULT_LIVES: Final = Lifetimes()
 
 
-class Step(Enum):
+class RenewalStep(Enum):
     """One write to the caBundles or to the store."""
 
     NONE = auto()
@@ -59,68 +59,74 @@ class Step(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Decision:
+class RenewalDecision:
     """The next step and its reason, or the reason for waiting."""
 
-    step: Step
+    step: RenewalStep
     reason: str = ""
 
     @property
     def is_settled(self) -> bool:
         """Whether no step is due or pending."""
-        return self.step is Step.NONE and not self.reason
+        return self.step is RenewalStep.NONE and not self.reason
 
 
 def decide(
-    holdings: Holdings,
+    holdings: StoreContents,
     now: datetime,
     *,
     names: Sequence[str],
     agreed_for: timedelta | None,
-    lives: Lives = DEFAULT_LIVES,
-) -> Decision:
+    lives: Lifetimes = DEFAULT_LIVES,
+) -> RenewalDecision:
     """Choose the next renewal step.
 
     ``now`` is wall-clock time. ``agreed_for`` is the monotonic time for which every caBundle has
     matched the store with its current newest CA, or None if one does not match.
     """
     if holdings.authorities and agreed_for is None:
-        return Decision(Step.WRITE_BUNDLES, "a caBundle does not match the stored CAs")
+        return RenewalDecision(
+            RenewalStep.WRITE_BUNDLES, "a caBundle does not match the stored CAs"
+        )
     if reason := _ca_renewal_reason(holdings, now):
-        return Decision(Step.ADD_AUTHORITY, reason)
+        return RenewalDecision(RenewalStep.ADD_AUTHORITY, reason)
     if reason := _leaf_renewal_reason(holdings, now, names):
         if _should_wait(holdings, now) and (agreed_for or timedelta()) < lives.wait:
-            return Decision(Step.NONE, f"{reason}; waiting for API servers to trust the newest CA")
-        return Decision(Step.ISSUE_LEAF, reason)
+            return RenewalDecision(
+                RenewalStep.NONE, f"{reason}; waiting for API servers to trust the newest CA"
+            )
+        return RenewalDecision(RenewalStep.ISSUE_LEAF, reason)
     if any(_retired_cas(holdings, now, lives)):
-        return Decision(Step.DROP_AUTHORITIES, "the last certificate of an older CA has expired")
-    return Decision(Step.NONE)
+        return RenewalDecision(
+            RenewalStep.DROP_AUTHORITIES, "the last certificate of an older CA has expired"
+        )
+    return RenewalDecision(RenewalStep.NONE)
 
 
 def after(
-    step: Step,
-    holdings: Holdings,
+    step: RenewalStep,
+    holdings: StoreContents,
     now: datetime,
     *,
     names: Sequence[str],
-    lives: Lives = DEFAULT_LIVES,
+    lives: Lifetimes = DEFAULT_LIVES,
     trusted: Iterable[x509.Certificate] = (),
-) -> Holdings:
+) -> StoreContents:
     """Return the store's contents after ``step``, generating keys as needed.
 
     ``trusted`` holds the CAs found in caBundles. If the store has lost its CAs, these stay trusted,
     because servers may still present certificates that they signed.
     """
-    if step is Step.ADD_AUTHORITY:
+    if step is RenewalStep.ADD_AUTHORITY:
         new = issue_authority(now, lives.authority)
         old = dict.fromkeys(holdings.authorities or filter(_is_usher_ca, trusted))
         kept = (ca for ca in old if now < ca.not_valid_after_utc)
         return replace(holdings, authorities=(new.certificate, *kept), key=new.key)
-    if step is Step.ISSUE_LEAF and (signer := holdings.signer) is not None:
+    if step is RenewalStep.ISSUE_LEAF and (signer := holdings.signer) is not None:
         pair = issue_serving(signer, names, now, lives.leaf)
         leaf = x509.load_pem_x509_certificate(pair.certificate)
         return replace(holdings, serving=Serving(pair, leaf))
-    if step is Step.DROP_AUTHORITIES:
+    if step is RenewalStep.DROP_AUTHORITIES:
         retired = set(_retired_cas(holdings, now, lives))
         kept = (ca for ca in holdings.authorities if ca not in retired)
         return replace(holdings, authorities=tuple(kept))
@@ -133,7 +139,7 @@ def renewal_time(certificate: x509.Certificate) -> datetime:
     return issued + (certificate.not_valid_after_utc - issued) * float(RENEW_AT)
 
 
-def _ca_renewal_reason(holdings: Holdings, now: datetime) -> str:
+def _ca_renewal_reason(holdings: StoreContents, now: datetime) -> str:
     """Return why a new CA is needed, or an empty string."""
     newest = holdings.newest
     if newest is None:
@@ -149,7 +155,7 @@ def _ca_renewal_reason(holdings: Holdings, now: datetime) -> str:
     return ""
 
 
-def _leaf_renewal_reason(holdings: Holdings, now: datetime, names: Sequence[str]) -> str:
+def _leaf_renewal_reason(holdings: StoreContents, now: datetime, names: Sequence[str]) -> str:
     """Return why a new serving certificate is needed, or an empty string."""
     serving, newest = holdings.serving, holdings.newest
     if serving is None:
@@ -165,7 +171,7 @@ def _leaf_renewal_reason(holdings: Holdings, now: datetime, names: Sequence[str]
     return ""
 
 
-def _should_wait(holdings: Holdings, now: datetime) -> bool:
+def _should_wait(holdings: StoreContents, now: datetime) -> bool:
     """Return whether a new serving certificate should wait for its CA to propagate.
 
     Servers may still present a good certificate even if the stored one is broken. Waiting is
@@ -176,7 +182,9 @@ def _should_wait(holdings: Holdings, now: datetime) -> bool:
     return len(holdings.authorities) > 1 and not is_invalid
 
 
-def _retired_cas(holdings: Holdings, now: datetime, lives: Lives) -> Iterator[x509.Certificate]:
+def _retired_cas(
+    holdings: StoreContents, now: datetime, lives: Lifetimes
+) -> Iterator[x509.Certificate]:
     """Yield old CAs whose certificates have all expired. A CA stops signing once replaced."""
     for newer, older in zip(holdings.authorities, holdings.authorities[1:], strict=False):
         if older == holdings.issuer and now < older.not_valid_after_utc:

@@ -7,16 +7,16 @@ from datetime import timedelta
 from typing import Final
 
 from certs.agent import LONGEST_PAUSE_SECONDS, RETRY_SECONDS
-from certs.handshake import Address, look
-from certs.holdings import Holdings, bundle, decode, encode
-from certs.store import Store
+from certs.handshake import Address, fetch_certificate
+from certs.holdings import StoreContents, bundle, decode, encode
+from certs.store import CertificateStore
 from cluster.failures import Conflict
 
 AGENTS_SECONDS: Final = 2 * LONGEST_PAUSE_SECONDS
 """How long to wait for an agent to act: twice its maximum backoff."""
 
 
-async def replace_authority(store: Store, wait: timedelta) -> None:
+async def replace_authority(store: CertificateStore, wait: timedelta) -> None:
     """Make the agents rotate the CA and then the serving certificate.
 
     Deleting the CA's key triggers the rotation, so the agents' own lifetimes and webhook
@@ -30,7 +30,7 @@ async def replace_authority(store: Store, wait: timedelta) -> None:
     )
 
 
-async def replace_leaf(store: Store, wait: timedelta) -> None:
+async def replace_leaf(store: CertificateStore, wait: timedelta) -> None:
     """Delete the serving certificate, and wait for an agent to issue a new one."""
     await _update_store(store, lambda held: replace(held, serving=None))
     await _wait_for_store(
@@ -38,7 +38,7 @@ async def replace_leaf(store: Store, wait: timedelta) -> None:
     )
 
 
-async def distrust(store: Store, served: Address, wait: timedelta) -> None:
+async def distrust(store: CertificateStore, served: Address, wait: timedelta) -> None:
     """Drop all older CAs once ``served`` presents a certificate from the newest.
 
     Other replicas get ``wait`` to load it too. Raises Conflict if another rotation has started, and
@@ -63,7 +63,9 @@ async def distrust(store: Store, served: Address, wait: timedelta) -> None:
     await store.write(stored, encode(replace(held, authorities=held.authorities[:1])))
 
 
-async def _update_store(store: Store, change: Callable[[Holdings], Holdings]) -> Holdings:
+async def _update_store(
+    store: CertificateStore, change: Callable[[StoreContents], StoreContents]
+) -> StoreContents:
     """Apply ``change`` to the store, and return the previous contents."""
     stored = await store.read()
     held = decode(stored.files)
@@ -72,7 +74,9 @@ async def _update_store(store: Store, change: Callable[[Holdings], Holdings]) ->
 
 
 async def _wait_for_store(
-    store: Store, is_done: Callable[[Holdings], bool], seconds: float = AGENTS_SECONDS
+    store: CertificateStore,
+    is_done: Callable[[StoreContents], bool],
+    seconds: float = AGENTS_SECONDS,
 ) -> None:
     async def is_stored() -> bool:
         return is_done(decode((await store.read()).files))
@@ -97,12 +101,12 @@ async def _poll(condition: Callable[[], Awaitable[bool]], seconds: float, messag
         raise TimeoutError(message) from None
 
 
-async def _serves_newest(served: Address, held: Holdings) -> bool:
+async def _serves_newest(served: Address, held: StoreContents) -> bool:
     """Return whether a client that trusts only the newest CA accepts the server."""
     if held.newest is None or held.serving is None:
         return False
     try:
-        shown = await look(served, bundle([held.newest]), held.serving.names[0])
+        shown = await fetch_certificate(served, bundle([held.newest]), held.serving.names[0])
     except OSError:
         return False
     return not shown.problem

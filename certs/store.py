@@ -27,7 +27,7 @@ _DATA_LINK: Final = "..data"
 _LOCK_FILE: Final = "..lock"
 
 
-class Stored(NamedTuple):
+class VersionedFiles(NamedTuple):
     """A store's files, and the version on which the next write is conditional."""
 
     files: Files
@@ -35,13 +35,13 @@ class Stored(NamedTuple):
     """Opaque to callers. None if the store does not exist yet."""
 
 
-class Store(Protocol):
+class CertificateStore(Protocol):
     """Compare-and-set storage for certificate files. Raises ClusterFailure or OSError."""
 
-    async def read(self) -> Stored:
+    async def read(self) -> VersionedFiles:
         """Read the current files."""
 
-    async def write(self, read: Stored, files: Files) -> None:
+    async def write(self, read: VersionedFiles, files: Files) -> None:
         """Replace the files. Raises Conflict if they changed after ``read``."""
 
 
@@ -55,16 +55,16 @@ class SecretStore:
     def __str__(self) -> str:
         return f"secret {self._key.namespace}/{self._key.name}"
 
-    async def read(self) -> Stored:
+    async def read(self) -> VersionedFiles:
         """Read the Secret. Values that are not base64 count as empty."""
         try:
             secret = await self._cluster.get(SECRETS, self._key)
         except Missing:
-            return Stored({}, None)
+            return VersionedFiles({}, None)
         data = secret.get("data") or {}
-        return Stored({name: _decoded(data.get(name)) for name in _FILES}, secret)
+        return VersionedFiles({name: _decoded(data.get(name)) for name in _FILES}, secret)
 
-    async def write(self, read: Stored, files: Files) -> None:
+    async def write(self, read: VersionedFiles, files: Files) -> None:
         """Create or update the Secret, preserving its other keys and fields."""
         data = {name: base64.b64encode(content).decode() for name, content in files.items()}
         if read.version is None:
@@ -96,12 +96,12 @@ class DirectoryStore:
     def __str__(self) -> str:
         return f"directory {self._path}"
 
-    async def read(self) -> Stored:
+    async def read(self) -> VersionedFiles:
         """Read the directory. Missing files count as empty."""
         files = {name: self._content(name) for name in _FILES}
-        return Stored(files, _digest(files) if any(files.values()) else None)
+        return VersionedFiles(files, _digest(files) if any(files.values()) else None)
 
-    async def write(self, read: Stored, files: Files) -> None:
+    async def write(self, read: VersionedFiles, files: Files) -> None:
         """Replace the files atomically. Raises Conflict if they changed after ``read``."""
         self._path.mkdir(parents=True, exist_ok=True)
         with self._locked():

@@ -3,6 +3,11 @@
 from rules._aliases import install
 
 ALIASES: dict[str, str] = {
+    "cli.conformance.sentences:Sentence": "cli.conformance.sentences:ProtocolRequirement",
+    "cli.conformance.stand_in:StandIn": "cli.conformance.stand_in:SimulatedController",
+    "cli.conformance.trial:Silence": "cli.conformance.trial:NoHeartbeat",
+    "cli.conformance.trial:Subject": "cli.conformance.trial:ResponderUnderTest",
+    "cli.conformance.running:Result": "cli.conformance.running:ScenarioResult",
     "cli.rbac.options:rbac_options": "cli.settings._legacy:rbac_options",
     "cli.output.destinations:report_options": "cli.settings._legacy:report_options",
     "cli.commands.export:ROLE_PAGE": "cli.backup.export:ROLE_PAGE",

@@ -2,6 +2,8 @@
 
 from rules._aliases import install
 
-ALIASES: dict[str, str] = {}
+ALIASES: dict[str, str] = {
+    "rules.turns:Turn": "rules.turns:ActiveResponder",
+}
 
 install(ALIASES)

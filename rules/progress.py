@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from rules.api import Condition, ConditionType, Eviction
 from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_true
-from rules.turns import Turn, turn_of
+from rules.turns import ActiveResponder, turn_of
 
 # Storage formats: the evictor writes these status messages, and they are parsed back after a
 # restart or an upgrade. Do not reword them.
@@ -45,7 +45,7 @@ class EvictionProgress(NamedTuple):
     """The stage of an Eviction, with the details that explain it."""
 
     stage: Stage
-    turn: Turn | None = None
+    turn: ActiveResponder | None = None
     """The active responder's turn, which may be the evictor's."""
     attempts: int = 0
     """BLOCKED and DEFERRED: how often the evictor has called; 0 if the gate's caller evicts."""
@@ -80,7 +80,7 @@ def classify(eviction: Eviction) -> EvictionProgress:
     return _classify_evictor(turn)
 
 
-def _classify_evictor(turn: Turn) -> EvictionProgress:
+def _classify_evictor(turn: ActiveResponder) -> EvictionProgress:
     message = turn.message
     for stage, pattern in _REJECTIONS.items():
         if match := pattern.fullmatch(message):

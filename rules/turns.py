@@ -7,7 +7,7 @@ from rules.api import EVICTOR, EvictionStatus, ResponderState
 from rules.states import HEARTBEAT_DEADLINE, heard_from, processing_order
 
 
-class Turn(NamedTuple):
+class ActiveResponder(NamedTuple):
     """The turn of one responder, the evictor among them."""
 
     responder: str
@@ -35,7 +35,7 @@ def has_responders(status: EvictionStatus) -> bool:
     return any(responder.name != EVICTOR for responder in status.target_responders)
 
 
-def turn_of(status: EvictionStatus) -> Turn | None:
+def turn_of(status: EvictionStatus) -> ActiveResponder | None:
     """The turn of the Active responder; None before the first one, and after the end."""
     ordered = processing_order(status.target_responders)
     names = [responder.name for responder in ordered]
@@ -43,7 +43,7 @@ def turn_of(status: EvictionStatus) -> Turn | None:
     if ResponderState.ACTIVE not in states:
         return None
     position = states.index(ResponderState.ACTIVE)
-    turn = Turn(
+    turn = ActiveResponder(
         responder=names[position],
         place=position + 1,
         total=len(names) - names.count(EVICTOR),

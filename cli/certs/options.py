@@ -6,7 +6,7 @@ from typing import Annotated, Final
 
 from certs.handshake import Address
 from certs.issue import check_name
-from certs.renewal import DEFAULT_LIVES, Lives
+from certs.renewal import DEFAULT_LIVES, Lifetimes
 from cli.durations import Duration
 from cli.exits import InputError
 from cli.settings.model import Option, Options
@@ -68,5 +68,5 @@ class LifetimeOptions(Options):
         if not 3 * self.wait < self.leaf_life <= self.ca_life:
             yield "--leaf-life must exceed three times --wait and must not exceed --ca-life"
 
-    def lives(self) -> Lives:
-        return Lives(self.ca_life, self.leaf_life, self.wait)
+    def lives(self) -> Lifetimes:
+        return Lifetimes(self.ca_life, self.leaf_life, self.wait)

@@ -9,8 +9,8 @@ from typing import Annotated, Final
 
 import click
 
-from certs.injection import Bundles, Target
-from certs.store import DirectoryStore, SecretStore, Store
+from certs.injection import Bundles, ConfigurationRef
+from certs.store import CertificateStore, DirectoryStore, SecretStore
 from cli.clients import ClusterOptions
 from cli.exits import InputError
 from cli.settings.model import Option
@@ -31,7 +31,7 @@ class Place:
     directory: Path | None
     cluster: Callable[[], Cluster]
     """Creates the client. Called only for a Secret or a webhook configuration."""
-    targets: tuple[Target, ...] = ()
+    targets: tuple[ConfigurationRef, ...] = ()
 
     @asynccontextmanager
     async def opened(self) -> AsyncIterator["Opened"]:
@@ -53,7 +53,7 @@ class Place:
 class Opened:
     """An open certificate store with its caBundles."""
 
-    store: Store
+    store: CertificateStore
     bundles: Bundles
     wall: Callable[[], datetime]
     """Returns the current time for validity checks."""
@@ -93,8 +93,8 @@ class StorageOptions(ClusterOptions):
 
     def place(self) -> Place:
         targets = (
-            *(Target(VALIDATING_CONFIGURATIONS, name) for name in self.validating),
-            *(Target(MUTATING_CONFIGURATIONS, name) for name in self.mutating),
+            *(ConfigurationRef(VALIDATING_CONFIGURATIONS, name) for name in self.validating),
+            *(ConfigurationRef(MUTATING_CONFIGURATIONS, name) for name in self.mutating),
         )
         return Place(
             self.secret,

@@ -7,10 +7,10 @@ import click
 
 from cli.clients import NamespaceOptions, connect, run
 from cli.conformance.output import as_json, as_junit, lines, summary
-from cli.conformance.running import Result, play
+from cli.conformance.running import ScenarioResult, play
 from cli.conformance.sentences import PAGE
 from cli.conformance.stand_in import declared
-from cli.conformance.trial import Subject
+from cli.conformance.trial import ResponderUnderTest
 from cli.durations import Duration
 from cli.exits import CLEAN, VIOLATIONS, InputError
 from cli.leases import LeaseOptions
@@ -80,12 +80,12 @@ def command(options: ConformanceOptions) -> int:
 
 async def _run_scenarios(
     options: ConformanceOptions, kubeconfig: Kubeconfig | None
-) -> list[Result]:
-    def show(result: Result) -> None:
+) -> list[ScenarioResult]:
+    def show(result: ScenarioResult) -> None:
         if options.output == "text":
             click.echo("\n".join(lines(result)))
 
-    subject = Subject(
+    subject = ResponderUnderTest(
         options.responder,
         options.resolve_namespace(kubeconfig),
         options.selector,

@@ -6,19 +6,19 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import field
 
-from cli.conformance.sentences import Fault, Sentence
+from cli.conformance.sentences import Fault, ProtocolRequirement
 from rules.api import ApiType, Eviction, Time
 from rules.decode import Encoded, decode
 from rules.evaluate import evaluate
 from rules.request import STATUS, Operation, Request, User
 
-SENTENCES: Final[Mapping[str, Sentence]] = {
-    "controller-fields": Sentence.OWN_ENTRY,
-    "active-reports": Sentence.OWN_ENTRY,
-    "heartbeat-times": Sentence.HEARTBEAT,
-    "heartbeat-spacing": Sentence.HEARTBEAT,
-    "expected-completion-times": Sentence.ESTIMATE,
-    "completion-times": Sentence.COMPLETION,
+SENTENCES: Final[Mapping[str, ProtocolRequirement]] = {
+    "controller-fields": ProtocolRequirement.OWN_ENTRY,
+    "active-reports": ProtocolRequirement.OWN_ENTRY,
+    "heartbeat-times": ProtocolRequirement.HEARTBEAT,
+    "heartbeat-spacing": ProtocolRequirement.HEARTBEAT,
+    "expected-completion-times": ProtocolRequirement.ESTIMATE,
+    "completion-times": ProtocolRequirement.COMPLETION,
 }
 """The documented requirement for each rule id. Other rules map to ``OWN_ENTRY``."""
 _APPLY: Final = "Apply"
@@ -71,11 +71,13 @@ def faults(responder: str, before: Version, after: Version, controller: str) -> 
     stored = {report.name: report for report in before.eviction.status.responders}
     for report in after.eviction.status.responders:
         if report.name != responder and report != stored.get(report.name):
-            yield Fault(Sentence.OWN_ENTRY, f"a write changed the entry of {report.name}")
+            yield Fault(
+                ProtocolRequirement.OWN_ENTRY, f"a write changed the entry of {report.name}"
+            )
     for manager in after.managers:
         if manager.manager != controller and _applies_start_time(manager, responder):
             found = f"the field manager '{manager.manager}' applies startTime"
-            yield Fault(Sentence.START_TIME, found)
+            yield Fault(ProtocolRequirement.START_TIME, found)
     if after.time is None:
         return
     request = Request(
@@ -87,7 +89,7 @@ def faults(responder: str, before: Version, after: Version, controller: str) -> 
         user=User(responder),
     )
     for violation in evaluate(request).violations:
-        sentence = SENTENCES.get(violation.rule, Sentence.OWN_ENTRY)
+        sentence = SENTENCES.get(violation.rule, ProtocolRequirement.OWN_ENTRY)
         yield Fault(sentence, f"{violation.error.field}: {violation.error.message}")
 
 

@@ -5,12 +5,12 @@ from collections.abc import Iterator, Sequence
 
 import click
 
-from cli.conformance.running import Result
+from cli.conformance.running import ScenarioResult
 from cli.conformance.sentences import PAGE
 from cli.output.junit import attribute, text
 
 
-def lines(result: Result) -> Iterator[str]:
+def lines(result: ScenarioResult) -> Iterator[str]:
     """Format one scenario's result, quoting each violated requirement."""
     if result.skipped:
         yield f"{click.style('skipped', fg='yellow')}  {result.name}: {result.skipped}"
@@ -24,7 +24,7 @@ def lines(result: Result) -> Iterator[str]:
         yield f'         {PAGE}: "{fault.sentence}"'
 
 
-def summary(results: Sequence[Result]) -> str:
+def summary(results: Sequence[ScenarioResult]) -> str:
     """Count the passed, failed and skipped scenarios in one line."""
     failed = sum(bool(result.faults) for result in results)
     skipped = sum(bool(result.skipped) for result in results)
@@ -32,7 +32,7 @@ def summary(results: Sequence[Result]) -> str:
     return f"{len(results)} scenarios: {passed} passed, {failed} failed, {skipped} skipped"
 
 
-def as_json(responder: str, results: Sequence[Result]) -> str:
+def as_json(responder: str, results: Sequence[ScenarioResult]) -> str:
     """Format all results as one JSON object."""
     scenarios = [
         {
@@ -49,7 +49,7 @@ def as_json(responder: str, results: Sequence[Result]) -> str:
     return json.dumps({"responder": responder, "scenarios": scenarios}, indent=2)
 
 
-def as_junit(responder: str, results: Sequence[Result]) -> Iterator[str]:
+def as_junit(responder: str, results: Sequence[ScenarioResult]) -> Iterator[str]:
     """Yield the lines of a JUnit report with one test case per scenario."""
     failed = sum(bool(result.faults) for result in results)
     skipped = sum(bool(result.skipped) for result in results)

@@ -7,8 +7,8 @@ from typing import NamedTuple
 from cli.conformance.journal import Journal
 from cli.conformance.scenarios import SCENARIOS, Scenario
 from cli.conformance.sentences import Fault
-from cli.conformance.stand_in import StandIn
-from cli.conformance.trial import Silence, Skipped, Subject, Trial
+from cli.conformance.stand_in import SimulatedController
+from cli.conformance.trial import NoHeartbeat, ResponderUnderTest, Skipped, Trial
 from cli.exits import InputError
 from cli.pausing import find_lease
 from cli.progress import spinner
@@ -18,7 +18,7 @@ from cluster.key import Key
 from controller.other_controller import OtherController
 
 
-class Result(NamedTuple):
+class ScenarioResult(NamedTuple):
     """The result of one scenario."""
 
     name: str
@@ -31,12 +31,15 @@ class Result(NamedTuple):
 
 
 async def play(
-    cluster: Cluster, subject: Subject, leases: Sequence[Key], show: Callable[[Result], None]
-) -> list[Result]:
+    cluster: Cluster,
+    subject: ResponderUnderTest,
+    leases: Sequence[Key],
+    show: Callable[[ScenarioResult], None],
+) -> list[ScenarioResult]:
     """Run all scenarios, passing each result to ``show``. Raises InputError or ClusterFailure."""
     journal = Journal(cluster, subject.namespace, subject.responder)
-    stand_in = StandIn(cluster, subject.responder, journal.learn)
-    results: list[Result] = []
+    stand_in = SimulatedController(cluster, subject.responder, journal.learn)
+    results: list[ScenarioResult] = []
     skip_reason = ""
     async with journal.running():
         try:
@@ -47,7 +50,7 @@ async def play(
                     await _check_pods(trial)
                 with spinner(_title(scenario)):
                     result = await _run_scenario(scenario, trial, skip_reason)
-                if any(isinstance(fault, Silence) for fault in result.faults):
+                if any(isinstance(fault, NoHeartbeat) for fault in result.faults):
                     skip_reason = f"the responder sent no heartbeat in scenario '{result.name}'"
                 results.append(result)
                 show(result)
@@ -56,7 +59,7 @@ async def play(
     return results
 
 
-async def _run_scenario(scenario: Scenario, trial: Trial, skipped: str) -> Result:
+async def _run_scenario(scenario: Scenario, trial: Trial, skipped: str) -> ScenarioResult:
     """Run one scenario, unless ``skipped`` gives a reason not to."""
     faults: list[Fault] = []
     began = monotonic()
@@ -71,7 +74,7 @@ async def _run_scenario(scenario: Scenario, trial: Trial, skipped: str) -> Resul
         await trial.close()
     faults += trial.faults()
     seconds = monotonic() - began
-    return Result(scenario.__name__, _title(scenario), tuple(faults), skipped, seconds)
+    return ScenarioResult(scenario.__name__, _title(scenario), tuple(faults), skipped, seconds)
 
 
 def _title(scenario: Scenario) -> str:

@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable
 from typing import Final, TypeAlias
 
-from cli.conformance.sentences import Fault, Sentence
+from cli.conformance.sentences import Fault, ProtocolRequirement
 from cli.conformance.trial import NOTHING_TO_STOP, Skipped, Trial
 from cluster.key import Key
 
@@ -28,16 +28,16 @@ async def canceled(trial: Trial) -> None:
 
     Work left over from a withdrawn drain delays the next drain, or harms a pod that stays.
     """
-    await _stop_and_repeat(trial, trial.controller.cancel, Sentence.CANCELED)
+    await _stop_and_repeat(trial, trial.controller.cancel, ProtocolRequirement.CANCELED)
 
 
 async def interrupted(trial: Trial) -> None:
     """Stops when the deadline passes, and handles the next eviction."""
-    await _stop_and_repeat(trial, trial.controller.interrupt, Sentence.INTERRUPTED)
+    await _stop_and_repeat(trial, trial.controller.interrupt, ProtocolRequirement.INTERRUPTED)
 
 
 async def _stop_and_repeat(
-    trial: Trial, stop: Callable[[Key], Awaitable[object]], sentence: Sentence
+    trial: Trial, stop: Callable[[Key], Awaitable[object]], sentence: ProtocolRequirement
 ) -> None:
     (pod,) = await trial.pods(1)
     first = await trial.begin(pod)
@@ -65,7 +65,7 @@ async def restarted(trial: Trial) -> None:
     if trial.is_over(eviction):
         raise Skipped(NOTHING_TO_STOP)
     await trial.restart()
-    await trial.wait_for_end(eviction, Sentence.RESTART)
+    await trial.wait_for_end(eviction, ProtocolRequirement.RESTART)
 
 
 async def several(trial: Trial) -> None:
@@ -76,7 +76,9 @@ async def several(trial: Trial) -> None:
     evictions = [await trial.begin(pod) for pod in await trial.pods(2)]
     for eviction in evictions:
         if not await trial.shows_life(eviction):
-            raise Fault(Sentence.SEVERAL, f"no heartbeat in {eviction.name} with two pods active")
+            raise Fault(
+                ProtocolRequirement.SEVERAL, f"no heartbeat in {eviction.name} with two pods active"
+            )
     for eviction in evictions:
         await trial.wait_for_end(eviction)
 

@@ -6,7 +6,7 @@ from typing import Final
 PAGE: Final = "docs/responder-protocol.md"
 
 
-class Sentence(StrEnum):
+class ProtocolRequirement(StrEnum):
     """A requirement from the protocol reference, as printed for a failed scenario."""
 
     OWN_ENTRY = "Write only your own entry, through `status`, while you are `Active`."
@@ -25,7 +25,7 @@ class Sentence(StrEnum):
 class Fault(Exception):  # noqa: N818 - a test result, not an error
     """A protocol violation by the responder under test."""
 
-    def __init__(self, sentence: Sentence, found: str) -> None:
+    def __init__(self, sentence: ProtocolRequirement, found: str) -> None:
         """``sentence`` is the violated requirement, and ``found`` is the observed behavior."""
         super().__init__(found)
         self.sentence = sentence

@@ -59,7 +59,7 @@ def declared(*responders: str) -> tuple[EvictionResponder, ...]:
     )
 
 
-class StandIn:
+class SimulatedController:
     """A simulated controller for the Evictions of one responder."""
 
     def __init__(self, cluster: Cluster, responder: str, learn: Callable[[Encoded], None]) -> None:

@@ -7,8 +7,8 @@ from datetime import timedelta
 from typing import Final
 
 from cli.conformance.journal import Journal
-from cli.conformance.sentences import Fault, Sentence
-from cli.conformance.stand_in import StandIn
+from cli.conformance.sentences import Fault, ProtocolRequirement
+from cli.conformance.stand_in import SimulatedController
 from cli.exits import InputError
 from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster
@@ -22,7 +22,7 @@ from rules.times import format_duration
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class ResponderUnderTest:
     """The responder under test, its pods and the timeouts."""
 
     responder: str
@@ -43,7 +43,7 @@ class Skipped(Exception):  # noqa: N818 - nothing is wrong
     """A scenario cannot run. The message says what it needs."""
 
 
-class Silence(Fault):
+class NoHeartbeat(Fault):
     """The responder sent no heartbeat, so the remaining scenarios are skipped."""
 
 
@@ -51,7 +51,11 @@ class Trial:
     """One run of a scenario, and the Evictions that it creates."""
 
     def __init__(
-        self, cluster: Cluster, subject: Subject, journal: Journal, stand_in: StandIn
+        self,
+        cluster: Cluster,
+        subject: ResponderUnderTest,
+        journal: Journal,
+        stand_in: SimulatedController,
     ) -> None:
         self._cluster = cluster
         self._subject = subject
@@ -96,13 +100,15 @@ class Trial:
         return await self._journal.until(is_alive, self._subject.life)
 
     async def wait_for_life(self, eviction: Key) -> None:
-        """Wait for a heartbeat or completion. Raises Silence on timeout."""
+        """Wait for a heartbeat or completion. Raises NoHeartbeat on timeout."""
         if not await self.shows_life(eviction):
             span = format_duration(self._subject.life)
             found = f"no heartbeat within {span} of its turn in {eviction.name}"
-            raise Silence(Sentence.LIFE, found)
+            raise NoHeartbeat(ProtocolRequirement.LIFE, found)
 
-    async def wait_for_end(self, eviction: Key, sentence: Sentence = Sentence.END) -> None:
+    async def wait_for_end(
+        self, eviction: Key, sentence: ProtocolRequirement = ProtocolRequirement.END
+    ) -> None:
         """Wait for completion. On timeout, raise a Fault that cites ``sentence``."""
         if not await self._journal.until(lambda: self.is_over(eviction), self._subject.turn):
             span = format_duration(self._subject.turn)

@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 from pydantic import ValidationError
 
-from certs.renewal import Lives
+from certs.renewal import Lifetimes
 from cli.certs.options import LifetimeOptions, NameOptions
 from cli.certs.place import Place, StorageOptions
 from cli.clients import AllNamespacesOptions, ClusterOptions
@@ -104,7 +104,7 @@ def names_of(flags: dict[str, Any], *, needed: bool = True) -> tuple[str, ...]:
     return _take(NameOptions, dict(flags)).subject_names(required=needed)
 
 
-def lives_of(flags: dict[str, Any]) -> Lives:
+def lives_of(flags: dict[str, Any]) -> Lifetimes:
     return _take(LifetimeOptions, dict(flags)).lives()
 
 

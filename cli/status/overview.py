@@ -16,7 +16,7 @@ from rules.progress import EvictionProgress, Stage, classify
 from rules.relevance import relevant_eviction
 from rules.requests import blocker_of, deadline_of, is_queued, wants_eviction
 from rules.times import ZERO
-from rules.turns import Turn
+from rules.turns import ActiveResponder
 
 
 class _PodMeta(ApiType):
@@ -92,7 +92,7 @@ class PodEviction:
     requests: tuple[EvictionRequest, ...]
     """The active and queued requests, oldest first."""
     eviction: Eviction | None = None
-    turn: Turn | None = None
+    turn: ActiveResponder | None = None
     refusal: Attempts | None = None
     """The API server's response to the last eviction call, if it was rejected."""
     failure: Condition | None = None

@@ -13,7 +13,7 @@ from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
 from rules.requests import CALLER_ANNOTATION, call_time_of
 from rules.texts import counted, cut, printable
 from rules.times import format_duration
-from rules.turns import Turn
+from rules.turns import ActiveResponder
 
 MAX_MESSAGE: Final = 200
 """The longest message shown, in characters. A responder's message can have 4,000."""
@@ -68,12 +68,12 @@ def message(eviction: PodEviction) -> str:
     return cut(printable(text), MAX_MESSAGE)
 
 
-def following(turn: Turn) -> str:
+def following(turn: ActiveResponder) -> str:
     """Name the step after ``turn``."""
     return "eviction" if turn.next_responder in (EVICTOR, None) else str(turn.next_responder)
 
 
-def turn_times(turn: Turn, now: datetime) -> Iterator[str]:
+def turn_times(turn: ActiveResponder, now: datetime) -> Iterator[str]:
     """Describe the responder's last heartbeat, its timeout and its own estimate."""
     yield f"heartbeat {ago(turn.heartbeat_time, now)}" if turn.heartbeat_time else "no heartbeat"
     if turn.silent_until is not None:

@@ -20,7 +20,7 @@ from rules.requests import (
     wants_eviction,
 )
 from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_true
-from rules.turns import Turn
+from rules.turns import ActiveResponder
 from webhook.gate.decision import EvictionState
 
 _CALLER_PREFIX: Final = "usher.dev/caller-"
@@ -98,7 +98,7 @@ class Progress(NamedTuple):
     """The state of a pod's eviction."""
 
     state: EvictionState
-    turn: Turn | None = None
+    turn: ActiveResponder | None = None
     own: OwnRequest | None = None
 
     @property

@@ -10,7 +10,7 @@ from typing import Final
 from rules.api import EvictionResponder
 from rules.texts import cut, printable
 from rules.times import format_duration
-from rules.turns import Turn
+from rules.turns import ActiveResponder
 from webhook.gate.decision import EvictionState, Found
 from webhook.gate.progress import Progress
 
@@ -46,7 +46,9 @@ def replaced(pod: str) -> str:
     return f'pods "{pod}" not found: the pod that this eviction was held for is gone'
 
 
-def waiting_for(turn: Turn | None, responders: Sequence[EvictionResponder], now: datetime) -> str:
+def waiting_for(
+    turn: ActiveResponder | None, responders: Sequence[EvictionResponder], now: datetime
+) -> str:
     """Describe the active responder's turn, or list ``responders`` if none is active yet."""
     if turn is not None:
         return f"{OPENING}: waiting for {', '.join(_turn(turn, now))}{_message(turn)}"
@@ -74,7 +76,7 @@ def unheeded(pod: str, found: Found, progress: Progress, now: datetime) -> str:
     return f"pod {pod} is evicted without its responders; {why}"
 
 
-def _turn(turn: Turn, now: datetime) -> Iterator[str]:
+def _turn(turn: ActiveResponder, now: datetime) -> Iterator[str]:
     yield f"responder {turn.responder} ({turn.place} of {turn.total})"
     if turn.start_time is not None:
         yield f"whose turn began {format_duration(now - turn.start_time)} ago"
@@ -91,5 +93,5 @@ def _expected_end(left: timedelta) -> str:
     return f"expected to end in {span}" if left > timedelta() else f"expected to end {span} ago"
 
 
-def _message(turn: Turn) -> str:
+def _message(turn: ActiveResponder) -> str:
     return f": {cut(printable(turn.message), _MAX_MESSAGE)}" if turn.message else ""

@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final
 import structlog
 from pydantic import Field
 
-from certs.agent import Agent, Settings
+from certs.agent import Agent, AgentSettings
 from certs.handshake import Address
 from certs.store import DirectoryStore
 from cli.certs.options import (
@@ -65,7 +65,7 @@ def command(options: AgentOptions) -> None:
     /readyz succeeds once the key pair exists.
     """
     place = options.place()
-    settings = Settings(options.subject_names(), options.lives(), options.served)
+    settings = AgentSettings(options.subject_names(), options.lives(), options.served)
     options.configure_logs()
 
     async def work() -> None:

@@ -7,9 +7,9 @@ from typing import Annotated, Literal
 
 import click
 
-from certs.handshake import Address, look
-from certs.holdings import Holdings, bundle, bundle_certificates, decode
-from certs.inspection import Report
+from certs.handshake import Address, fetch_certificate
+from certs.holdings import StoreContents, bundle, bundle_certificates, decode
+from certs.inspection import InspectionReport
 from cli.certs.options import ADDRESS, NameOptions
 from cli.certs.place import Place, StorageOptions
 from cli.certs.running import run
@@ -65,9 +65,9 @@ def command(options: InspectOptions) -> int:
 
 async def _inspection(
     place: Place, names: tuple[str, ...], address: Address | None, ca: Path | None
-) -> Report:
+) -> InspectionReport:
     has_store = place.secret is not None or place.directory is not None
-    holdings: Holdings | None = None
+    holdings: StoreContents | None = None
     injected = []
     now = clock.now()
     if has_store or place.targets:
@@ -75,7 +75,7 @@ async def _inspection(
             injected = await at.bundles.read()
             holdings = decode((await at.store.read()).files) if has_store else None
             now = at.wall()
-    report = Report(now)
+    report = InspectionReport(now)
     if holdings is not None:
         report.add_holdings(holdings, names)
     report.add_bundles(injected, holdings)
@@ -83,7 +83,7 @@ async def _inspection(
     if address is not None:
         trusted = _trusted(ca, holdings)
         try:
-            shown = await look(address, trusted, names[0] if names else "")
+            shown = await fetch_certificate(address, trusted, names[0] if names else "")
         except OSError as error:
             reason = str(error) or "no answer"
             raise ClusterError(f"{address}: {reason}. Is 'usher serve' running there?") from None
@@ -93,7 +93,7 @@ async def _inspection(
     return report
 
 
-def _trusted(ca: Path | None, holdings: Holdings | None) -> bytes:
+def _trusted(ca: Path | None, holdings: StoreContents | None) -> bytes:
     if ca is None:
         return bundle(holdings.authorities) if holdings else b""
     try:

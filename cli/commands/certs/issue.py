@@ -2,7 +2,7 @@
 
 import click
 
-from certs.agent import Agent, Settings
+from certs.agent import Agent, AgentSettings
 from cli.certs.options import LifetimeOptions, NameOptions
 from cli.certs.place import StorageOptions
 from cli.certs.running import run
@@ -28,7 +28,7 @@ def command(options: IssueOptions) -> None:
     webhook configurations. Valid certificates are kept, so the command is safe to repeat.
     """
     place = options.place()
-    settings = Settings(options.subject_names(), options.lives())
+    settings = AgentSettings(options.subject_names(), options.lives())
     options.configure_logs()
 
     async def work() -> None:

@@ -6,10 +6,10 @@ from typing import Annotated
 import click
 
 from certs import rotation
-from certs.agent import Agent, Settings
+from certs.agent import Agent, AgentSettings
 from certs.handshake import Address
 from certs.holdings import decode
-from certs.renewal import Step
+from certs.renewal import RenewalStep
 from cli.certs.options import ADDRESS, LifetimeOptions
 from cli.certs.place import StorageOptions
 from cli.certs.running import run
@@ -74,12 +74,14 @@ def command(options: RotateOptions) -> None:
             serving = decode((await at.store.read()).files).serving
             if serving is None:
                 raise InputError(f"{at.store}: holds no usable pair; try 'usher certs issue'")
-            own = Agent(at.store, at.bundles, Settings(serving.names, lives), at.wall)
+            own = Agent(at.store, at.bundles, AgentSettings(serving.names, lives), at.wall)
             if has_agents:
                 replace = rotation.replace_leaf if options.leaf else rotation.replace_authority
                 await replace(at.store, lives.wait)
             else:
-                await own.force(Step.ISSUE_LEAF if options.leaf else Step.ADD_AUTHORITY)
+                await own.force(
+                    RenewalStep.ISSUE_LEAF if options.leaf else RenewalStep.ADD_AUTHORITY
+                )
             if options.only_adds_ca:
                 click.echo(
                     f"{at.store}: ca.crt holds the new CA beside the old one. Give it to every "
