@@ -68,6 +68,14 @@
   user: system:serviceaccount:acme:drainer
   may: {request: [nodes.acme.io/drain]}
   wanted: [{type: Forbidden, field: spec.target.pod}]
+- name: a withdrawn request of the gate is queued, for the controller to activate
+  base: request
+  subresource: ""
+  old: {set: {spec.intent: Withdrawn, spec.requester: gate.usher.dev/eviction}}
+  set: {metadata.annotations: {usher.dev/queued-time: "2026-07-01T12:00:00Z"}}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: [{type: Forbidden, field: spec.target.pod}]
 - name: a withdrawal asks for nothing
   base: request
   subresource: ""

@@ -23,11 +23,14 @@ from cluster.failures import (
 from cluster.key import Key
 from cluster.store import entry_of
 from controller.eviction.plan import EVICTOR
-from controller.eviction.routing import Item
-from controller.eviction.view import View, read_eviction, read_pod, read_request
+from controller.eviction.planning.conditions import asked_deadline
+from controller.eviction.routing import Item, Router
+from controller.eviction.view import View, read_budget, read_eviction, read_pod, read_request
 from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
 from rules.api import EVICTOR as EVICTOR_NAME
+from rules.api import Condition
+from rules.requests import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
 from rules.times import format_time
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START
@@ -49,7 +52,8 @@ class Hands:
         self.answers = list(answers)
         self.reports: list[Document] = []
 
-    async def evict(self, *_: Any) -> None:
+    async def evict(self, _pod: Any, _uid: str, options: Document) -> None:
+        self.options = options
         if answer := self.answers.pop(0):
             raise answer
 
@@ -177,3 +181,47 @@ async def test_nothing_is_remembered_of_what_is_gone() -> None:
     trial.hands.evict = evict_and_delete
     await trial.evictor.run(ITEM)
     assert trial.evictor._attempts == {}
+
+
+async def test_backoff_ends_once_each_time_the_pdb_opens() -> None:
+    trial = Trial(BUDGET, BUDGET, None)
+
+    async def allow(count: int, version: int) -> int:
+        """Change the PDB while the clock stands still; return the number of calls so far."""
+        metadata = {"name": "web", "namespace": NAMESPACE, "resourceVersion": str(version)}
+        budget = {
+            "metadata": metadata,
+            "spec": {"selector": {}},
+            "status": {"disruptionsAllowed": count},
+        }
+        (change,) = trial.view.budgets.put(entry_of(budget, read_budget(budget)))
+        (item,) = Router(trial.view).budget(change)
+        for _ in range(3):
+            await trial.evictor.run(item)
+        return 3 - len(trial.hands.answers)
+
+    assert [await allow(n, version) for version, n in enumerate([0, 1, 0, 1], 10)] == [1, 2, 2, 3]
+
+
+async def test_delete_options_of_the_request_are_sent() -> None:
+    trial = Trial(None)
+    (entry,) = trial.view.requests
+    entry.value.metadata.annotations[DELETE_OPTIONS_ANNOTATION] = '{"gracePeriodSeconds":600}'
+    await trial.evictor.run(ITEM)
+    assert trial.hands.options == {"gracePeriodSeconds": 600}
+
+
+async def test_missing_retry_gets_one_event() -> None:
+    trial = Trial()
+    (entry,) = trial.view.requests
+    request = replace(entry.value, spec=replace(entry.value.spec, requester=GATE_REQUESTER))
+    trial.view.requests.put(entry._replace(version=6, kept=request))
+    while trial.now < START + timedelta(hours=1):
+        trial.now += await trial.evictor.run(ITEM)
+        trial.watch()
+    assert trial.events == ["EvictionAwaitsRetry"]
+
+
+def test_released_deadline_message_is_a_storage_format() -> None:
+    message = "The eviction has not ended by the deadline of its requests, 2026-07-01T12:00:00Z."
+    assert asked_deadline(Condition(message=message)) == START

@@ -26,6 +26,7 @@ from tests.e2e.waiting import eventually
 FIRST, SECOND = RESPONDERS
 """Whose turn comes first, and whose second."""
 NO_VALUES: Final[Values] = {}
+CONFIGURATIONS: Final = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 GATE_REQUEST: Final = "gate-{uid}"
 """Name of the gate's EvictionRequest for a pod."""
 
@@ -86,6 +87,15 @@ class Node(Users):
         name = f"pod-{number}-{pod}"
         self.wait_for("evictions", name, lambda found: states(found).get(responder) == "Active")
 
+    def wait_for_evictor(self, pod: str, words: str) -> None:
+        """Return when the status of the pod's first Eviction contains ``words``."""
+        self.wait_for("evictions", f"pod-1-{pod}", lambda found: words in str(found.get("status")))
+
+    def events(self, reason: str) -> list[str]:
+        """The messages of the Events on pods that have this reason."""
+        found = (each for each in self.list("events") if each["involvedObject"]["kind"] == "Pod")
+        return [each["message"] for each in found if each["reason"] == reason]
+
     def check_order(self) -> None:
         """By the audit log: who has responders goes after their reports, others at first call."""
         evicted: dict[str, str] = {}
@@ -135,10 +145,35 @@ class Webhook:
 
     def __init__(self, cluster: Cluster, identity: str = CONTROLLER) -> None:
         """Start it as ``identity``, by default in the name of the chart's account."""
+        self._cluster = cluster
         self._folder = cluster.plane.folder / "usher"
         kubeconfig = str(cluster.plane.kubeconfig(identity))
         self._flags = ("--kubeconfig", kubeconfig, "--controllers", CONTROLLER)
         self.usher = Usher(self._folder, *self._flags)
+
+    @property
+    def key_pair(self) -> tuple[Path, Path]:
+        return self._folder / "tls.crt", self._folder / "tls.key"
+
+    @contextmanager
+    def replica(self, *flags: str) -> Iterator[Usher]:
+        """Run another replica. It gets calls only after ``route_gate_to``."""
+        folder = self._folder / uuid.uuid4().hex
+        replica = Usher(folder, *self._flags, *flags, authority=self.usher.authority)
+        try:
+            yield replica
+        finally:
+            self.route_gate_to(self.usher)
+            replica.stop()
+
+    def route_gate_to(self, replica: Usher) -> None:
+        url = f"https://localhost:{replica.port}/gate"
+        patch = {"webhooks": [{"name": "gate.usher.dev", "clientConfig": {"url": url}}]}
+        kind = "application/strategic-merge-patch+json"
+        answer = self._cluster.api(
+            "PATCH", f"{CONFIGURATIONS}/usher-gate", patch, content_type=kind
+        )
+        assert answer.ok, answer.message
 
     @contextmanager
     def away(self) -> Iterator[None]:
@@ -194,9 +229,9 @@ def controlled(cluster: Cluster, folder: Path, *flags: str) -> Iterator[Program]
         eventually(program.has_ended, "the controller ends")
 
 
-@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD], ids=str)
+@pytest.fixture(scope="module", params=[Mode.CRD], ids=str)
 def bed(request: pytest.FixtureRequest) -> Iterator[tuple[Cluster, Webhook]]:
-    """Each way to have the API, in 1.37.2."""
+    """One mode: test_e2e_invariant.py covers the native API and the oldest release."""
     with gated(request.param) as bed:
         yield bed
 

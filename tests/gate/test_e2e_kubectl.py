@@ -32,8 +32,8 @@ def test_pods_go_after_their_responders(node: Node, tmp_path: Path) -> None:
 
 
 def test_the_transcript_of_the_page_is_what_is_printed(node: Node, tmp_path: Path) -> None:
-    node.create_pod("web-0", node=node.name)
-    node.create_pod("db-0", FIRST, node=node.name)
+    node.run_pod("web-0")
+    node.run_pod("db-0", FIRST)
     drain = KubectlDrain(node, tmp_path)
     node.wait_for_turn("db-0")
     soon = format_time(now() + timedelta(minutes=2))
@@ -51,55 +51,27 @@ def _timeless(line: str) -> str:
     return re.sub(r"\b(\d+[dhms])+\b", "…", line)
 
 
-def test_two_drains_of_a_node(node: Node, tmp_path: Path) -> None:
-    node.fill(plain=2, guarded=3)
-    drains = [KubectlDrain(node, tmp_path) for _ in range(2)]
-    for drain in drains:
-        eventually(partial(drain.count, "(1 of 2)"), "both wait")
-    for drain in drains:
-        drain.wait_with(node.respond)
-    node.check_order()
-    assert len(node.list("evictionrequests")) == len(node.list("evictions")) == 3
-
-
-def test_after_the_responders_budgets_decide(node: Node, tmp_path: Path) -> None:
-    node.create_pod("db-0", FIRST, node=node.name, labels={"app": "db"})
-    budget = {
-        "metadata": {"name": "db"},
-        "spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "db"}}},
-    }
-    node.call("POST", node.path("poddisruptionbudgets"), budget)
-    node.wait_for(
-        "poddisruptionbudgets", "db", lambda b: b.get("status", {}).get("currentHealthy") == 1
-    )
-    drain = KubectlDrain(node, tmp_path)
-    node.wait_for_turn("db-0")
-    node.respond()
-    eventually(partial(drain.count, "would violate the pod's disruption budget"), "it is told so")
-    assert node.get("pods", "db-0") is not None
-    node.delete("poddisruptionbudgets", "db")
-    drain.wait()
-
-
 def test_a_namesake_is_another_pod(node: Node) -> None:
     """A StatefulSet makes pods of the same name again."""
-    old = node.create_pod("db-0", FIRST, node=node.name)
+    old = node.run_pod("db-0", FIRST)
     assert node.evict("db-0").code == 429
     node.wait_for_turn("db-0")
     node.delete("pods", "db-0")
     node.wait_until_gone("pods", "db-0")
-    new = node.create_pod("db-0", FIRST, node=node.name)
+    new = node.run_pod("db-0", FIRST)
     node.wait_for_reason("evictions", "pod-1-db-0", "PodDeleted")
+    eventually(lambda: node.evict("db-0").code == 404, "the retry spares the successor")
     assert node.gate_request(new) is None
+    node.patch(f"/api/v1/nodes/{node.name}", {"spec": {"unschedulable": True}})
     assert node.evict("db-0").code == 429
     assert node.gate_request(old) is not None
-    assert node.gate_request(new) is not None
+    eventually(lambda: node.gate_request(new), "the successor is held")
     node.wait_for_turn("db-0", number=2)
 
 
 def test_another_pod_is_meant(node: Node) -> None:
-    node.create_pod("db-0", FIRST, node=node.name)
-    other = node.create_pod("db-1", node=node.name)["metadata"]["uid"]
+    node.run_pod("db-0", FIRST)
+    other = node.run_pod("db-1")["metadata"]["uid"]
     answer = node.evict("db-0", preconditions={"uid": other})
     assert (answer.code, other in answer.message) == (409, True), answer.message
     assert node.list("evictionrequests") == []

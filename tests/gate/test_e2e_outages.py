@@ -64,7 +64,7 @@ def test_while_the_controller_is_paused_pods_wait(node: Node, tmp_path: Path) ->
 
 
 def test_a_drain_that_is_given_up_is_taken_back(node: Node, tmp_path: Path) -> None:
-    pod = node.create_pod("db-0", FIRST, SECOND, node=node.name)
+    pod = node.run_pod("db-0", FIRST, SECOND)
     drain = KubectlDrain(node, tmp_path)
     with controlled(node.cluster, tmp_path / "controller"):
         node.wait_for_turn("db-0")

@@ -1,18 +1,19 @@
-"""Autoscalers and the descheduler behind the gate."""
+"""Autoscalers behind the gate."""
 
 import pytest
 
+from rules.progress import AWAITING_RETRY_MESSAGE
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND, Node, bed, cluster, controller, node
-from tests.gate.tools import ClusterAutoscaler, Descheduler, Karpenter
+from tests.gate.tools import ClusterAutoscaler, Karpenter
 
 __all__ = ["bed", "cluster", "controller", "node"]
 pytestmark = pytest.mark.e2e
 
 
-@pytest.mark.parametrize("tool", [ClusterAutoscaler, Karpenter, Descheduler])
+@pytest.mark.parametrize("tool", [ClusterAutoscaler, Karpenter])
 def test_pods_go_after_their_responders(
-    node: Node, tool: type[ClusterAutoscaler | Karpenter | Descheduler]
+    node: Node, tool: type[ClusterAutoscaler | Karpenter]
 ) -> None:
     node.fill(plain=20, guarded=10)
     driver = tool(node)
@@ -28,32 +29,15 @@ def test_pods_go_after_their_responders(
 
 
 def test_responders_outlast_the_autoscaler(node: Node) -> None:
-    """It gives up after 2 minutes, and finds the node empty when it comes back."""
+    """It gives up after 2 minutes, and evicts the pods at once when it comes back."""
     node.fill(plain=0, guarded=2)
     assert not ClusterAutoscaler(node).ask()
-
-    def responded() -> bool:
+    for responder in (FIRST, SECOND):
+        for pod in ("db-0", "db-1"):
+            node.wait_for_turn(pod, responder)
         node.respond()
-        return node.list("pods") == []
-
-    eventually(responded, "the pods are gone")
-    node.check_order()
-    assert node.evictions_called(429) == {"db-0": 1, "db-1": 1}
+    for pod in ("db-0", "db-1"):
+        node.wait_for_evictor(pod, AWAITING_RETRY_MESSAGE)
+    assert node.evictions_called() == {"db-0": 1, "db-1": 1}
     assert ClusterAutoscaler(node).ask()
-
-
-def test_the_descheduler_asks_once(node: Node) -> None:
-    """By an annotation of the pod it knows that somebody sees to it."""
-    for name in ("db-0", "db-1"):
-        annotations = {Descheduler.ANNOTATION: "true"}
-        node.create_pod(name, FIRST, SECOND, node=node.name, annotations=annotations)
-    descheduler = Descheduler(node)
-
-    def responded() -> bool:
-        node.respond()
-        return descheduler.ask()
-
-    eventually(responded, "the pods are gone")
     node.check_order()
-    assert descheduler.failures == 0
-    assert node.evictions_called(429) == {"db-0": 1, "db-1": 1}

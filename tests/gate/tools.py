@@ -11,7 +11,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from tests.controlplane import binary_path
 from tests.controlplane.process import ending_with_parent
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node
@@ -38,7 +37,7 @@ class KubectlDrain:
         self._log = folder / f"{node.name}-{len(list(folder.iterdir()))}.log"
         with self._log.open("wb") as log:
             self._process = subprocess.Popen(
-                [binary_path("kubectl"), "drain", node.name, "--force", *flags],
+                [plane.binary("kubectl"), "drain", node.name, "--force", *flags],
                 env={**os.environ, "HOME": str(folder), "KUBECONFIG": str(plane.kubeconfig())},
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -124,41 +123,6 @@ class Karpenter:
             else:
                 assert answer.code == _LATER, answer.message
         return not self._queue
-
-
-class Descheduler:
-    """Calls once a cycle, and takes 429 for a failure.
-
-    Not so with the feature gate EvictionsInBackground, if the pod has an annotation and the refusal
-    the right words: then it takes the eviction for begun, and does not ask again.
-    kubernetes-sigs/descheduler, pkg/descheduler/evictions/evictions.go
-    """
-
-    ANNOTATION: Final = "descheduler.alpha.kubernetes.io/request-evict-only"
-    _WORDS: Final = "Eviction triggered evacuation"
-
-    def __init__(self, node: Node) -> None:
-        self._node = node
-        self.failures = 0
-        self.begun: set[str] = set()
-        """Pods that are taken to be on their way."""
-
-    def ask(self) -> bool:
-        """One cycle; whether it has found nothing to do."""
-        pods = [
-            pod for pod in self._node.list("pods") if "deletionTimestamp" not in pod["metadata"]
-        ]
-        for pod in pods:
-            name = pod["metadata"]["name"]
-            if name in self.begun:
-                continue
-            answer = self._node.evict(name)
-            in_background = self.ANNOTATION in pod["metadata"].get("annotations", {})
-            if in_background and answer.code == _LATER and self._WORDS in answer.message:
-                self.begun.add(name)
-            elif not answer.ok:
-                self.failures += 1
-        return not pods
 
 
 def _names(node: Node) -> list[str]:

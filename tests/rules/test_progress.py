@@ -53,3 +53,14 @@ def test_true_condition_overrides_the_turn(type_, status, reason, stage):
     progress = classify(active(EVICTOR, BLOCKED, (condition,)))
     assert progress.stage is stage
     assert (progress.failure == condition) == ((type_, status) == ("Failed", "True"))
+
+
+def test_stored_messages_name_what_an_eviction_is_stuck_on():
+    blocked = classify(active(EVICTOR, "The caller cannot evict the pod yet: a PDB"))
+    assert (blocked.stage, blocked.attempts, blocked.rejection) == (Stage.BLOCKED, 0, "a PDB")
+    for message in (
+        "Waiting for the caller to retry its eviction.",
+        "The pod is still terminating after its grace period: node n1 is unreachable.",
+    ):
+        assert classify(active(EVICTOR, message)).cause == message
+    assert classify(active(EVICTOR, "The pod is gone.")).cause == ""

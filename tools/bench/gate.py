@@ -126,7 +126,7 @@ def _base64(document: Mapping[str, Any]) -> str:
 def main() -> None:
     """Measure, and report."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--nodes", type=int, default=10)
+    parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--pods", type=int, default=250, help="on each node")
     parser.add_argument("--seconds", type=float, default=30, help="of calls in one run")
     parser.add_argument("--rounds", type=int, default=3, help="runs with and without the gate")
@@ -137,12 +137,14 @@ def main() -> None:
         rbac.grant_everywhere(cluster, DRAINER, rbac.EVICT)
         runs = list(_runs(cluster, options))
     machine = {"cores": _CORES, "python": platform.python_version()}
-    document = {"machine": machine, "runs": [asdict(each) for each in runs]}
+    added = runs[1].p50 / runs[0].p50 - 1
+    document = {"machine": machine, "added": added, "runs": [asdict(each) for each in runs]}
     OUTPUT.parent.mkdir(exist_ok=True)
     OUTPUT.write_text(json.dumps(document, indent=2) + "\n")
     console = Console()
     console.print(_table(runs))
     console.print(f"on {_CORES} cores, with Python {machine['python']}")
+    console.print(f"The gate adds {added:.2f} times the ungated median (target: at most 1.0).")
     if runs[0].idle < _LITTLE_IDLE:
         console.print(
             f"Without the gate this load left {runs[0].idle:.0%} of the machine idle: calls waited "
@@ -156,7 +158,9 @@ def _runs(cluster: Cluster, options: argparse.Namespace) -> Iterator[Figures]:
     users = Users(cluster)
     nodes = [f"node-{number}" for number in range(options.nodes)]
     for node in nodes:
-        users.call("POST", "/api/v1/nodes", {"metadata": {"name": node}})
+        users.call(
+            "POST", "/api/v1/nodes", {"metadata": {"name": node}, "spec": {"unschedulable": True}}
+        )
     plain = _create(users, "web", nodes, options.pods)
     free, gated = [], []
     drain = Drain(users, plain, _DRY_RUN)
@@ -189,13 +193,19 @@ def _at_work(users: Users) -> int:
     return sum("Active" in states(eviction).values() for eviction in users.list("evictions"))
 
 
+def _run_pod(users: Users, name: str, node: str, *responders: str) -> Object:
+    """Create a pod and mark it Running: the gate admits Pending pods."""
+    users.create_pod(name, *responders, node=node)
+    return users.patch(users.path("pods", name, "status"), {"status": {"phase": "Running"}})
+
+
 def _create(users: Users, name: str, nodes: list[str], number: int, *responders: str) -> list[str]:
     """So many pods on each node; they run nowhere."""
     names = [(f"{name}-{node}-{each}", node) for node in nodes for each in range(number)]
     _progress.print(f"creating {len(names)} pods")
 
     def create(pod: tuple[str, str]) -> Object:
-        return users.create_pod(pod[0], *responders, node=pod[1])
+        return _run_pod(users, pod[0], pod[1], *responders)
 
     with ThreadPoolExecutor(_CLIENTS) as pool:
         list(pool.map(create, names))
@@ -212,7 +222,7 @@ def _gate(cluster: Cluster) -> Iterator[Usher]:
         registered(cluster, usher),
     ):
         probe = Users(cluster)
-        probe.create_pod("db-0", _RESPONDERS[0], node=None)
+        _run_pod(probe, "db-0", "node-0", _RESPONDERS[0])
         path = probe.path("pods", "db-0", "eviction")
         body = {"metadata": {"name": "db-0"}, "deleteOptions": _DRY_RUN}
         eventually(lambda: cluster.api("POST", path, body).code == 429, "the gate is in effect")
@@ -247,7 +257,7 @@ def _requests(drain: Drain) -> float:
     _, text = drain.plane.request("GET", "/metrics")
     found = re.findall(r"^apiserver_request_total\{(.*)\} (\S+)$", text, re.MULTILINE)
     ours = re.compile(
-        r'(?=.*subresource="")(?=.*verb="(GET|LIST|PATCH|APPLY)")'
+        r'(?=.*subresource="")(?=.*verb="(GET|LIST|POST|PATCH|APPLY)")'
         r'.*resource="(pods|nodes|evictionrequests)"'
     )
     return sum(float(value) for labels, value in found if ours.match(labels))

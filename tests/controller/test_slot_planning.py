@@ -1,0 +1,87 @@
+"""Who gets, is offered and loses a slot."""
+
+from datetime import timedelta
+
+import pytest
+
+from controller.gate.planning import PATIENCE
+from controller.gate.slot_planning import HeldPod, SlotState, plan_slots
+from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
+from rules.node_drain import NodeDrain
+from rules.requests import GATE_REQUESTER
+from rules.times import format_time
+from tests.controller.store import START
+from tests.rules.test_slots import pod
+
+BEHIND_A = "pod a of StatefulSet/db is being evicted first"
+
+
+def ago(seconds):
+    return format_time(START - timedelta(seconds=seconds))
+
+
+def held(name, called=0, queued=None, **marks):
+    """An active request, or one that was queued ``queued`` seconds ago."""
+    marks |= {"last_call_time": ago(called)} | (
+        {} if queued is None else {"queued_time": ago(queued)}
+    )
+    annotations = {f"usher.dev/{key.replace('_', '-')}": value for key, value in marks.items()}
+    spec = EvictionRequestSpec(
+        requester=GATE_REQUESTER, intent="Eviction" if queued is None else "Withdrawn"
+    )
+    request = EvictionRequest(metadata=ObjectMeta(name=name, annotations=annotations), spec=spec)
+    return HeldPod(request, pod(name), "node-1", NodeDrain.NONE)
+
+
+def plan(*pods, requested="", budgets=()):
+    state = SlotState(pods, {name: pod(name) for name in requested}, budgets)
+    return {u.request.metadata.name: u.action.name for u in plan_slots(state, START, PATIENCE)}
+
+
+def test_oldest_call_gets_the_slot():
+    assert plan(held("a", queued=1), held("b", queued=2)) == {"a": "BLOCK", "b": "GRANT"}
+
+
+def test_explicit_request_takes_a_slot_and_can_be_joined():
+    pods = held("a", queued=1), held("b", queued=2)
+    assert plan(*pods, requested="a") == {"a": "GRANT", "b": "BLOCK"}
+
+
+def test_nothing_starts_while_pdbs_are_unknown():
+    assert plan(held("a", queued=0), budgets=None) == {"a": "BLOCK"}
+
+
+def test_free_slot_is_offered_to_one_blocked_pod_after_another():
+    last = held("c", queued=20, blocked_by=BEHIND_A)
+    assert plan(held("b", queued=30, blocked_by=BEHIND_A), last) == {"b": "OFFER"}
+    assert plan(held("b", queued=30, blocked_by="x", slot_offer_time=ago(9)), last) == {}
+    assert plan(held("b", queued=30, blocked_by="x", slot_offer_time=ago(10)), last) == {
+        "c": "OFFER"
+    }
+
+
+def test_old_call_starts_nothing():
+    assert plan(held("a", 100, 100)) == {"a": "OFFER"}
+    assert plan(held("a", 1200, 1200)) == {"a": "DEQUEUE"}
+    assert plan(held("a", 1, 1, cordoned_node="node-1")) == {"a": "DEQUEUE"}
+
+
+@pytest.mark.parametrize(
+    ("holder", "waiter", "expected"),
+    [
+        ({"called": 300}, {"called": 20, "queued": 25}, {"a": "PREEMPT"}),
+        ({"called": 60}, {"called": 20, "queued": 25}, {}),
+        ({"called": 300}, {"called": 20, "queued": 20}, {}),
+        ({"called": 300}, {"called": 1, "queued": 300}, {}),
+        ({"called": 300}, {"called": 100, "queued": 200}, {}),
+        ({"called": 300, "background": "true"}, {"called": 20, "queued": 25}, {}),
+        (
+            {"called": 300, "cluster_autoscaler": "true"},
+            {"called": 20, "queued": 25, "cluster_autoscaler": "true"},
+            {},
+        ),
+    ],
+    ids=["idle", "retrying", "one call", "mid-cycle", "both idle", "background", "autoscaler"],
+)
+def test_only_a_retrying_caller_takes_an_idle_slot(holder, waiter, expected):
+    assert plan(held("a", **holder), held("b", blocked_by=BEHIND_A, **waiter)) == expected

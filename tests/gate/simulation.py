@@ -1,0 +1,172 @@
+"""The real gate and controller against a simulated cluster, in virtual time."""
+
+import asyncio
+import json
+from datetime import timedelta
+from pathlib import Path
+
+from cluster.facts import FactFinder
+from cluster.failures import Conflict
+from cluster.key import Key
+from cluster.questions import ClusterFacts
+from cluster.resources import EVENTS, LEASES
+from rules.evaluate import Policy
+from rules.facts import NO_FACTS
+from rules.times import format_time
+from tests.controller import objects
+from tests.controller.api_world import Link, World
+from tests.controller.objects import NAMESPACE
+from tests.webhook.gate.world import FAILOVER, merged
+from tests.webhook.reviews import review
+from webhook.gate.decision import GateMode
+from webhook.gate.endpoint import Gate
+from webhook.metrics import Metrics
+from webhook.review import decode
+from webhook.settings import Settings
+
+BUDGETS = "poddisruptionbudgets"
+LEASE = Key("usher-system", "usher-controller")
+
+
+def is_healthy(pod) -> bool:
+    return pod["status"]["phase"] == "Running" and "deletionTimestamp" not in pod["metadata"]
+
+
+class StatefulWorld(World):
+    """One StatefulSet on nodes ``a`` and ``b``. Successors go to ``spare``."""
+
+    def __init__(self, chance, replicas: int, max_unavailable: int | None):
+        super().__init__(chance)
+        self.replicas, self.max_unavailable = replicas, max_unavailable
+        self.is_absolute = chance.random() < 0.5
+        """Whether the PDB has a ``minAvailable``, and so expects only the pods that exist."""
+        self.cordoned = set()
+        self.evictor_calls = 0
+        self._known[BUDGETS], self._events[BUDGETS], self.store.stored[BUDGETS] = {}, [], {}
+
+    def later(self, delays, action, *arguments):
+        asyncio.get_running_loop().call_later(self.chance.choice(delays), action, *arguments)
+
+    def create_pod(self, name, node):
+        with self.change() as store:
+            store.create_pod(
+                name, nodeName=node, evictionResponders=[{"name": FAILOVER, "priority": 9000}]
+            )
+            pod = store.pods[name]
+            owner = {"kind": "StatefulSet", "name": "db", "controller": True}
+            pod["metadata"] |= {"labels": {"app": "db"}, "ownerReferences": [owner]}
+            pod["status"] = {"phase": "Pending"}
+        self.later([0.1, 3, 20], self._start_pod, pod)
+
+    def _start_pod(self, pod):
+        with self.change():
+            pod["status"] = {
+                "phase": "Running",
+                "conditions": [{"type": "Ready", "status": "True"}],
+            }
+
+    def count_budget(self):
+        """Do the disruption controller's work, which lags behind the pods."""
+        if self.max_unavailable is None:
+            return
+        healthy = sum(map(is_healthy, self.store.pods.values()))
+        desired = self.replicas - self.max_unavailable
+        status = {
+            "currentHealthy": healthy,
+            "desiredHealthy": desired,
+            "disruptionsAllowed": max(healthy - desired, 0),
+            "expectedPods": len(self.store.pods) if self.is_absolute else self.replicas,
+        }
+        metadata = {"name": "db", "namespace": NAMESPACE, "uid": "pdb"}
+        spec = {"selector": {"matchLabels": {"app": "db"}}}
+        with self.change() as store:
+            store.stored[BUDGETS]["db"] = {"metadata": metadata, "spec": spec, "status": status}
+
+    @property
+    def unavailable(self) -> int:
+        return self.replicas - sum(map(is_healthy, self.store.pods.values()))
+
+    def delete_pod(self, name):
+        self.end_pod(name, timedelta(seconds=self.chance.choice([0, 1, 8])))
+
+    def evict(self, *_):
+        self.evictor_calls += 1
+
+    def find(self, resource, name):
+        if resource == "nodes":
+            return {"spec": {"unschedulable": name in self.cordoned}}
+        return super().find(resource, name)
+
+    def create_request(self, document):
+        name = document["metadata"]["name"]
+        if name in self.store.requests:
+            raise Conflict("already exists")
+        with self.change() as store:
+            created = format_time(store.now)
+            metadata = {"uid": objects.uid(10_000 + self.version), "creationTimestamp": created}
+            store.requests[name] = merged(document, {"metadata": metadata | {"generation": 1}})
+        return self.find("evictionrequests", name)
+
+    def merge_request(self, name, patch):
+        version = self.find("evictionrequests", name)["metadata"]["resourceVersion"]
+        if patch["metadata"].get("resourceVersion", version) != version:
+            raise Conflict("the object has been modified")
+        with self.change() as store:
+            store.requests[name] = merged(store.requests[name], patch)
+            store.requests[name]["metadata"].pop("resourceVersion", None)
+        return self.find("evictionrequests", name)
+
+
+class GateLink(Link):
+    def __init__(self, world, loss):
+        super().__init__(world, loss)
+        self.deaf_until[BUDGETS] = 0.0
+
+    async def get(self, resource, key, **_):
+        return await super().get(resource, key)
+
+    def encoded_pages(self, resource, *_, **__):
+        return super().encoded_pages(resource)
+
+    async def create(self, resource, namespace, document):
+        if resource == LEASES:
+            return await super().create(resource, namespace, document)
+        if resource == EVENTS:
+            return document
+        return await self._call(lambda: self._world.create_request(document))
+
+    async def merge(self, _, key, patch):
+        return await self._call(lambda: self._world.merge_request(key.name, patch))
+
+
+class Replica:
+    """One webhook replica, without HTTP."""
+
+    def __init__(self, world):
+        self._link, metrics = GateLink(world, 0.0), Metrics()
+        self._finder = FactFinder(ClusterFacts(self._link), metrics)
+        settings = Settings(certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,))
+        self.gate = Gate(settings, Policy(), self._link, self._finder, metrics)
+
+    async def admit(self, user: str, pod: str, uid: str) -> int:
+        """Return 200, or the code of the denial."""
+        body = {
+            "metadata": {"name": pod, "namespace": NAMESPACE},
+            "deleteOptions": {"preconditions": {"uid": uid}},
+        }
+        kind = ("policy", "v1", "Eviction")
+        document = review(
+            "CREATE",
+            body,
+            kind=kind,
+            resource="pods",
+            subresource="eviction",
+            userInfo={"username": user},
+        )
+        decoded = decode(json.dumps(document).encode(), self._link.time.now())
+        pending = self.gate.take(decoded, 0.0)
+        if pending.questions:
+            facts = await self._finder.find(decoded.user, pending.questions)
+            if work := pending.prepare(facts):
+                await work()
+        return json.loads(pending.decide(NO_FACTS))["response"].get("status", {}).get("code", 200)
