@@ -20,6 +20,7 @@ nav:
       - Write a responder: responders.md
       - Responder protocol: responder-protocol.md
       - Request evictions: requesters.md
+      - Policies: policies.md
       - What Usher changes: mutations.md
       - Manifests in CI: ci.md
   - Operations:

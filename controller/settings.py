@@ -17,6 +17,7 @@ from controller.node_health.reconciler import NodeHealth
 from controller.policies import PolicyReconciler
 from controller.surge.add_on import SurgeAddOn
 from controller.surge.reconciler import Surges
+from controller.wait.add_on import WaitAddOn, WaitSettings
 from rules.mutation import Mode
 
 
@@ -47,11 +48,13 @@ class Settings:
     """None disables the surge responder and its cleanup."""
     health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - for the kubelet's probes
     health_port: int = 8080
+    wait: WaitSettings = field(default_factory=WaitSettings)
 
 
 def add_ons(settings: Settings, core: Core) -> Iterator[AddOn]:
     """Create the add-ons that ``settings`` enable."""
     yield PolicyReconciler(core.cluster, core.view.pods)
+    yield WaitAddOn(settings.wait, core)
     yield GateAddOn(settings.gate_patience, core)
     if settings.node_health:
         yield NodeHealthAddOn(settings.node_health, core)

@@ -294,6 +294,8 @@ controller:
   # Withdraw a drain's EvictionRequest after this many seconds without a retry. 0 disables the
   # timeout.
   gatePatience: 1200
+  # Upper limit in seconds for a policy's `wait.atMost`. With 0, policies hold no pod.
+  waitLimit: 86400
   # Request the eviction of pods on failed nodes, and withdraw the requests when the nodes recover.
   nodeHealth:
     # Enable node-health evictions. Disable Kubernetes' taint eviction or set `lead`; otherwise it

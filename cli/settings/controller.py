@@ -25,6 +25,7 @@ from controller.node_health.planning.plan import Timing
 from controller.node_health.reconciler import NodeHealth, requester_error
 from controller.settings import Settings
 from controller.surge.reconciler import Surges
+from controller.wait.add_on import WaitSettings
 from rules.mutation import Mode
 from rules.times import format_duration
 
@@ -217,6 +218,13 @@ class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, Cluste
             type=_DURATION,
         ),
     ] = Settings.gate_patience
+    wait_limit: Annotated[
+        timedelta,
+        Option(
+            "Upper limit for a policy's wait.atMost. With 0, policies hold no pod.",
+            type=Duration(most="365d"),
+        ),
+    ] = WaitSettings.limit
     health_bind: HealthBind = Settings.health_bind
     health_port: HealthPort = Settings.health_port
 
@@ -239,6 +247,7 @@ class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, Cluste
                 deadline=self.eviction_deadline,
             ),
             gate_patience=self.gate_patience,
+            wait=WaitSettings(self.wait_limit),
             node_health=self.node_health_settings(),
             surges=self.surge_settings(lease),
             kubeconfig=self.load_kubeconfig(),

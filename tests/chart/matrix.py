@@ -190,6 +190,7 @@ MATRIX: Final[dict[str, Values]] = {
             "damping": 600,
             "evictionDeadline": 7200,
             "gatePatience": 0,
+            "waitLimit": 3600,
             "requestTTL": 3600,
             "orphanTTL": 31_536_000,
             "resources": _RESOURCES,

@@ -19,6 +19,7 @@ from controller.metrics import Metrics as ControllerMetrics
 from controller.node_health.metrics import NodeMetrics, ZoneCollector
 from controller.state_metrics import StateCollector as ControllerCollector
 from controller.surge.metrics import SurgeMetrics
+from controller.wait.add_on import waiting_pods_gauge
 from webhook.gate.metrics import GateMetrics
 from webhook.metrics import Metrics as WebhookMetrics
 
@@ -73,6 +74,7 @@ def controller() -> list[Family]:
     NodeMetrics(registry)
     registry.register(ZoneCollector(lambda: None, lambda: datetime.now(UTC)))
     SurgeMetrics(registry)
+    waiting_pods_gauge(registry)
     return list(_registered(registry))
 
 

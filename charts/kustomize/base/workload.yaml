@@ -282,6 +282,7 @@ spec:
         - --orphan-ttl=3600
         - --request-ttl=86400
         - --stand-down
+        - --wait-limit=86400
         - --log-format=json
         - --log-level=info
         ports:

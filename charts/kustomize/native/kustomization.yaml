@@ -84,5 +84,6 @@ patches:
             - --orphan-ttl=3600
             - --request-ttl=86400
             - --stand-down
+            - --wait-limit=86400
             - --log-format=json
             - --log-level=info

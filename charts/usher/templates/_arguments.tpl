@@ -72,6 +72,7 @@
   "request-ttl" $v.requestTTL
   "orphan-ttl" $v.orphanTTL
   "gate-patience" $v.gatePatience
+  "wait-limit" $v.waitLimit
 ) }}
 {{- with $v.nodeHealth }}
 {{- if .enabled }}

@@ -1,0 +1,124 @@
+"""Runs the wait responder in the controller."""
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final
+
+from prometheus_client import CollectorRegistry, Gauge
+
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.store import Change, Entry
+from controller.add_on import AddOn, Core
+from controller.eviction.planning.snapshot import Snapshot
+from controller.eviction.routing import Item, target_uid
+from controller.eviction.view import KnownPod
+from controller.evictor.planning import report_request, report_write
+from controller.wait.planning import WaitDecision, decide, hold_at_most, next_report
+from controller.wait.reader import CACHE_SECONDS, RunningPod, WaitReader
+from rules.api import Eviction, ResponderStatus
+from rules.decode import DecodeError
+from rules.policies import WAIT_RESPONDER
+from rules.relevance import has_ended
+from rules.turns import turn_of
+
+_WORK: Final = "wait"
+_FIELD_MANAGER: Final = "usher-wait"
+_RECHECK: Final = timedelta(seconds=CACHE_SECONDS)
+
+
+@dataclass(frozen=True)
+class WaitSettings:
+    """The settings of the wait responder."""
+
+    limit: timedelta = timedelta(hours=24)
+    """Caps every policy's ``atMost``, so that a tenant cannot hold a node indefinitely."""
+
+
+def waiting_pods_gauge(registry: CollectorRegistry) -> Gauge:
+    description = "Pods that the wait responder holds."
+    return Gauge("usher_controller_waiting_pods", description, registry=registry)
+
+
+class WaitAddOn(AddOn):
+    """Reports for each Eviction in which the wait responder is Active."""
+
+    def __init__(self, settings: WaitSettings, core: Core) -> None:
+        self.handlers = {_WORK: self._reconcile}
+        self._limit = settings.limit
+        self._core = core
+        self._reader = WaitReader(core.cluster)
+        self._pods: dict[Item, tuple[KnownPod | None, RunningPod | None]] = {}
+        waiting_pods_gauge(core.metrics.registry).set_function(lambda: len(self._pods))
+
+    async def run(self) -> None:
+        for eviction in self._core.view.evictions:
+            self._enqueue(eviction)
+
+    def stop(self) -> None:
+        self._pods.clear()
+
+    def eviction_changed(self, change: Change[Eviction]) -> None:
+        for eviction in filter(None, change):
+            self._enqueue(eviction)
+
+    def pod_changed(self, change: Change[KnownPod]) -> None:
+        if change.old is None:
+            return
+        for eviction in self._core.view.evictions_of(change.old.key.namespace, change.old.uid):
+            self._enqueue(eviction)
+
+    def _enqueue(self, entry: Entry[Eviction]) -> None:
+        eviction = entry.value
+        if _open_report(eviction):
+            self._core.enqueue(Item(_WORK, entry.key, target_uid(eviction)), 0)
+
+    async def _reconcile(self, item: Item) -> timedelta | None:
+        entry = self._core.view.evictions.get(item.key)
+        eviction = entry.value if entry else Eviction()
+        stored, target = _open_report(eviction), eviction.spec.target.pod
+        if not (stored and stored.start_time and target and target.uid == item.target):
+            self._pods.pop(item, None)
+            return None
+        pod = Key(item.key.namespace, target.name)
+        decision = await self._decide(item, pod, stored.start_time, refresh=False)
+        if decision.until is None:
+            # A completion is final, so it must not rest on cached data.
+            decision = await self._decide(item, pod, stored.start_time, refresh=True)
+        now = self._now(stored.start_time)
+        if report := next_report(stored, decision, now):
+            request = report_request(item.key, report, Snapshot(evictions=(eviction,)), now)
+            await self._core.writer.apply(report_write(item.key, report), request, _FIELD_MANAGER)
+        return min(decision.until - now, _RECHECK) if decision.until else None
+
+    async def _decide(
+        self, item: Item, key: Key, start: datetime, *, refresh: bool
+    ) -> WaitDecision:
+        try:
+            pod = await self._running_pod(item, key, refresh=refresh)
+            waiting = await self._reader.with_policies(pod, refresh=refresh) if pod else None
+        except (ClusterFailure, DecodeError) as error:
+            reason = f"cannot read the pod's wait conditions: {error}"
+            return hold_at_most(reason, start, self._limit, self._now(start))
+        return decide(waiting, start, self._limit, self._now(start))
+
+    async def _running_pod(self, item: Item, key: Key, *, refresh: bool) -> RunningPod | None:
+        """Fetch the pod, unless its informer entry is the same as at the last fetch."""
+        entry = self._core.view.pods.get(key)
+        known = entry.value if entry else None
+        if refresh or item not in self._pods or self._pods[item][0] != known:
+            self._pods[item] = known, await self._reader.running_pod(key, item.target)
+        return self._pods[item][1]
+
+    def _now(self, start: datetime) -> datetime:
+        """The API server's time; a report may not predate the ``start`` of its turn."""
+        return max(start, self._core.cluster.time.now().replace(microsecond=0))
+
+
+def _open_report(eviction: Eviction) -> ResponderStatus | None:
+    """The wait responder's status entry, while it is Active and has not completed."""
+    for report in eviction.status.responders:
+        if report.name == WAIT_RESPONDER and not (report.completion_time or has_ended(eviction)):
+            turn = turn_of(eviction.status)
+            return report if turn and turn.responder == WAIT_RESPONDER else None
+    return None
