@@ -30,9 +30,9 @@ def configure(log_format: str, level: str, stream: TextIO | None = None) -> None
     NO_COLOR is set.
     """
     out = stream or sys.stderr
+    writer = _LineWriter(out)
     structlog.configure(
         processors=[
-            structlog.contextvars.merge_contextvars,
             structlog.processors.add_log_level,
             structlog.processors.TimeStamper(fmt="iso", utc=True),
             *(
@@ -42,7 +42,7 @@ def configure(log_format: str, level: str, stream: TextIO | None = None) -> None
             ),
         ],
         wrapper_class=structlog.make_filtering_bound_logger(level),
-        logger_factory=lambda *_: _LineWriter(out),
+        logger_factory=lambda *_: writer,
     )
     logging.basicConfig(handlers=[_StructlogHandler()], level=logging.WARNING, force=True)
 

@@ -1,7 +1,7 @@
 """Which fields a write changes: what decides which rules can have anything to say about it."""
 
-from collections.abc import Iterator
 from functools import cache
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from rules.api import ApiType
@@ -40,18 +40,18 @@ def changed_fields(new: ApiType, old: ApiType, part: str) -> frozenset[str]:
     return frozenset(changed)
 
 
-def _changed_in_items(member: _Member, items: Any, stored: Any) -> Iterator[str]:
-    key = member.key or ""
-    names, known = [getattr(item, key) for item in items], [getattr(item, key) for item in stored]
-    if names != known:
-        # Items were added, removed or moved: anything can be different where it stands now.
-        yield from (path for _, path in member.item_fields)
-        return
-    for item, twin in zip(items, stored, strict=True):
-        if item != twin:
-            for attribute, path in member.item_fields:
-                if getattr(item, attribute) != getattr(twin, attribute):
-                    yield path
+def _changed_in_items(member: _Member, items: Any, stored: Any) -> list[Path]:
+    key = attrgetter(member.key or "")
+    if list(map(key, items)) != list(map(key, stored)):
+        # Items were added, removed or moved, so any field may differ at a given position.
+        return [path for _, path in member.item_fields]
+    return [
+        path
+        for position, item in enumerate(items)
+        if item != (twin := stored[position])
+        for attribute, path in member.item_fields
+        if getattr(item, attribute) != getattr(twin, attribute)
+    ]
 
 
 @cache

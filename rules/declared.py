@@ -7,14 +7,18 @@ stands. Source: apimachinery ``pkg/api/validate/each.go`` and the generated walk
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import cache
-from typing import Annotated, Any, get_args, get_origin
+from functools import cache, lru_cache
+from typing import Annotated, Any, Final, get_args, get_origin
 
 from msgspec import Struct, structs
 
 from rules.api import ApiType
 from rules.constraints import Constraint, Unique
 from rules.field import FieldError, Path
+
+# Most paths are built only to be discarded, and a lookup is cheaper. They hold no user's text.
+_child: Final = lru_cache(maxsize=1024)(Path.child)
+_at: Final = lru_cache(maxsize=1024)(Path.at)
 
 
 class Declared(Struct, frozen=True, gc=False):
@@ -72,18 +76,17 @@ class Field:
         elif self.model is not None and _walkable(self.model):
             # Items without a key have no twins: a list of these is judged as a whole.
             for position, item in enumerate(value):
-                yield from walk(path.at(position), item, None, updating=updating)
+                yield from walk(_at(path, position), item, None, updating=updating)
 
     def _walk_items(
         self, path: Path, items: Any, old: Any, *, updating: bool
     ) -> Iterator[Declared]:
-        stored: dict[str, Any] = {}
-        for item in old:
-            stored.setdefault(getattr(item, self.key or ""), item)
+        key = self.key or ""
+        stored = {getattr(item, key): item for item in reversed(old)}  # the first duplicate wins
         for position, item in enumerate(items):
-            twin = stored.get(getattr(item, self.key or ""))
+            twin = stored.get(getattr(item, key))
             if item != twin:
-                yield from walk(path.at(position), item, twin, updating=updating)
+                yield from walk(_at(path, position), item, twin, updating=updating)
 
 
 @cache
@@ -120,4 +123,4 @@ def walk(path: Path, new: ApiType, old: ApiType | None, *, updating: bool) -> It
         value = getattr(new, field.attribute)
         twin = getattr(old, field.attribute) if old is not None else None
         if old is None or value != twin:
-            yield from field.walk(path.child(field.name), value, twin, updating=updating)
+            yield from field.walk(_child(path, field.name), value, twin, updating=updating)

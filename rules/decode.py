@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from functools import cache
+from operator import attrgetter
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
 
@@ -162,9 +163,7 @@ def _wrapped(shape: Shape) -> type[Any]:
 
 
 def _unwrapped(shape: Shape, document: Any) -> Judged:
-    for name in shape.way:
-        document = getattr(document, name)
-    judged: Judged = document
+    judged: Judged = attrgetter(shape.root)(document) if shape.root else document
     return judged
 
 

@@ -112,8 +112,8 @@ class Inquiry:
         if old is None or going:
             self._checks = catalog.checks(type(new), slot)
         else:
-            parts = catalog.parts_read(type(new), slot)
-            changed = frozenset().union(*(changed_fields(new, old, part) for part in parts))
+            for part in catalog.parts_read(type(new), slot):
+                changed |= changed_fields(new, old, part)
             self._checks = catalog.checks_of_update(type(new), slot, changed)
         self._context = context = _context(new, old, request, policy, changed)
         for rule, _ in self._checks:

@@ -75,8 +75,8 @@ class FieldError(msgspec.Struct, frozen=True, gc=False):
     @property
     def message(self) -> str:
         """The cause's message: error type, value and detail, without the field path."""
-        parts = (_LEADS[self.type], self.shown, self.detail)
-        return ": ".join(filter(None, parts))
+        text = f"{_LEADS[self.type]}: {self.shown}" if self.shown else _LEADS[self.type]
+        return f"{text}: {self.detail}" if self.detail else text
 
     def __str__(self) -> str:
         return f"{self.field}: {self.message}"

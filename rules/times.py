@@ -59,7 +59,7 @@ def _zone_offset(sign: str, hours: str, minutes: str) -> timedelta:
 def format_time(instant: datetime) -> str:
     """``instant`` as the API writes it: UTC, whole seconds."""
     # Not strftime, which writes early years with fewer than four digits.
-    return f"{instant.astimezone(UTC).replace(tzinfo=None).isoformat(timespec='seconds')}Z"
+    return f"{instant.astimezone(UTC).isoformat('T', 'seconds').removesuffix('+00:00')}Z"
 
 
 _MAX_DURATION: Final = 64

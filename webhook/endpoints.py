@@ -116,7 +116,7 @@ def _verdict_line(review: Review, verdict: Verdict) -> dict[str, Any]:
     shown = verdict.denied or verdict.violations
     return {
         "event": {"deny": "denied", "warn": "warned"}.get(decided, "audited"),
-        "rules": list(dict.fromkeys(violation.rule for violation in shown)),
+        "rules": list({violation.rule: None for violation in shown}),
         **about(review),
         "reason": outcome(shown).value,
         "violations": len(shown),

@@ -138,7 +138,7 @@ class Metrics:
         resource, subresource = review.resource, review.subresource
         labels = (
             webhook,
-            review.operation.value,
+            review.operation,
             resource if resource in _RESOURCES else _OTHER,
             subresource if subresource in _SUBRESOURCES else _OTHER,
             decided,

@@ -5,9 +5,12 @@ Source: ``k8s.io/api/admission/v1``, ``metav1.Status``, and the wording of apima
 """
 
 import base64
+from bisect import bisect_right
 from collections.abc import Iterable
+from itertools import accumulate
 from typing import Any, Final
 
+from msgspec import Struct
 from msgspec.json import Encoder
 
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
@@ -37,11 +40,13 @@ _MAX_BYTES_PER_CHARACTER: Final = 4
 
 def decision(verdict: Verdict) -> str:
     """Return the decision as the client sees it: ``deny``, ``warn`` or ``allow``."""
-    if not verdict.violations:
-        return "allow"
-    if verdict.denied:
-        return "deny"
-    return "warn" if verdict.enforced(Enforcement.WARN) else "allow"
+    result = "allow"
+    for violation in verdict.violations:
+        if violation.enforcement == Enforcement.DENY:
+            return "deny"
+        if violation.enforcement == Enforcement.WARN:
+            result = "warn"
+    return result
 
 
 def encode(review: Review, verdict: Verdict) -> bytes:
@@ -86,15 +91,17 @@ def _revision_annotations(revision: Revision) -> dict[str, str]:
 
 def outcome(denied: Iterable[Violation]) -> Outcome:
     """Return Invalid if any violation is, else Forbidden. API servers use the same precedence."""
-    invalid = any(violation.outcome == Outcome.INVALID for violation in denied)
-    return Outcome.INVALID if invalid else Outcome.FORBIDDEN
+    for violation in denied:
+        if violation.outcome == Outcome.INVALID:
+            return Outcome.INVALID
+    return Outcome.FORBIDDEN
 
 
 def _status(review: Review, denied: tuple[Violation, ...]) -> dict[str, Any]:
     reason = outcome(denied)
     shown = denied[:MAX_CAUSES]
     causes = [_cause(violation) for violation in shown]
-    messages = list(dict.fromkeys(f"{cause['field']}: {cause['message']}" for cause in causes))
+    messages = list({f"{cause['field']}: {cause['message']}": None for cause in causes})
     if len(denied) > len(shown):
         messages.append(f"{ELLIPSIS} and {len(denied) - len(shown)} more")
     listed = f"[{', '.join(messages)}]" if len(messages) > 1 else messages[0]
@@ -121,7 +128,7 @@ def _cause(violation: Violation) -> dict[str, str]:
     return {
         "reason": error.type,
         "message": cut(error.message, MAX_TEXT),
-        "field": cut(error.field, MAX_TEXT),
+        "field": cut(str(error.field), MAX_TEXT),
     }
 
 
@@ -149,18 +156,21 @@ def warnings(messages: Iterable[str]) -> list[str]:
 
 
 def _annotations(verdict: Verdict) -> dict[str, str]:
-    if not verdict.violations:
-        return {"verdict": "allow"} | _unanswered(verdict)
-    rules = dict.fromkeys(violation.rule for violation in verdict.violations)
-    return {
-        "verdict": decision(verdict),
-        "rules": ",".join(rules),
-        "violations": _audit_violations(verdict.violations),
-    } | _unanswered(verdict)
+    annotations = {"verdict": decision(verdict)}
+    if verdict.violations:
+        annotations["rules"] = ",".join({each.rule: None for each in verdict.violations})
+        annotations["violations"] = _audit_violations(verdict.violations)
+    if verdict.unanswered:
+        annotations["unanswered"] = ",".join(verdict.unanswered)
+    return annotations
 
 
-def _unanswered(verdict: Verdict) -> dict[str, str]:
-    return {"unanswered": ",".join(verdict.unanswered)} if verdict.unanswered else {}
+class _AuditEntry(Struct, gc=False):
+    rule: str
+    enforcement: str
+    field: str
+    reason: str
+    message: str
 
 
 def _audit_violations(violations: tuple[Violation, ...]) -> str:
@@ -168,24 +178,19 @@ def _audit_violations(violations: tuple[Violation, ...]) -> str:
 
     Rejected values are omitted: they may be sensitive, and audit logs are widely read.
     """
-    entries, size = [], len(f'[,{{"omitted":{MAX_VIOLATIONS}}}]')
-    for position, entry in enumerate(map(_audit_entry, violations)):
-        if size + len(entry) + len(",") > MAX_ANNOTATION:
-            entries.append(_json({"omitted": len(violations) - position}))
-            break
-        entries.append(entry)
-        size += len(entry) + len(",")
-    return f"[{b','.join(entries).decode()}]"
-
-
-def _audit_entry(violation: Violation) -> bytes:
-    error = violation.error
-    return _json(
-        {
-            "rule": violation.rule,
-            "enforcement": violation.enforcement,
-            "field": cut(error.field, MAX_WARNING),
-            "reason": error.type,
-            "message": cut(error.detail, MAX_WARNING),
-        }
-    )
+    entries = [
+        _AuditEntry(
+            each.rule,
+            each.enforcement,
+            cut(each.error.field, MAX_WARNING),
+            each.error.type,
+            cut(each.error.detail, MAX_WARNING),
+        )
+        for each in violations
+    ]
+    encoded = _json(entries)
+    if len(encoded) > MAX_ANNOTATION:
+        room = MAX_ANNOTATION - len(f'[,{{"omitted":{MAX_VIOLATIONS}}}]')
+        kept = bisect_right(list(accumulate(len(_json(each)) + len(",") for each in entries)), room)
+        encoded = _json([*entries[:kept], {"omitted": len(entries) - kept}])
+    return encoded.decode()

@@ -4,6 +4,7 @@ Source: ``k8s.io/api/admission/v1``, Kubernetes 1.37.2.
 """
 
 from datetime import datetime
+from functools import lru_cache
 from typing import Final
 
 from msgspec import Raw, Struct
@@ -155,6 +156,7 @@ def _shape(kind: _Kind, resource: _Resource, subresource: str) -> Shape | None:
     return shape if named or not resource.resource else None
 
 
+@lru_cache(maxsize=64)
 def plural(kind: str) -> str:
     """Return the resource name of a kind that Usher validates."""
     name = kind.lower()
