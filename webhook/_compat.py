@@ -19,4 +19,23 @@ ALIASES: dict[str, str] = {
     "webhook.review:warnings": "webhook.response:warnings",
 }
 
+# Names of the first release. A target may itself be an alias.
+ALIASES |= {
+    "webhook.app:every": "webhook.serving:every",
+    "webhook.cluster": "cluster.questions",
+    "webhook.cluster:live_pod": "cluster.questions:_live_pod",
+    "webhook.connection:JSON": "webhook.content:JSON",
+    "webhook.endpoints:Endpoint": "webhook.handler:Endpoint",
+    "webhook.facts": "cluster.facts",
+    "webhook.handler:Validator": "webhook.handler:Reviews",
+    "webhook.listening": "cluster.listening",
+    "webhook.logs": "cli.logs",
+    "webhook.review:cut": "rules.texts:cut",
+    "webhook.review:printable": "rules.texts:printable",
+    "webhook.selfcheck": "webhook.health",
+    "webhook.settings:BACKLOG": "cluster.listening:BACKLOG",
+    "webhook.metrics:Row": "webhook.metrics:Metrics",
+    "webhook.facts:Cluster": "cluster.questions:ClusterFacts",
+}
+
 install(ALIASES)

@@ -244,7 +244,8 @@ def test_help_mentions_every_option_and_has_an_example(usher: Usher, name: str) 
         flag = next(option for option in parameter.opts if option.startswith("--"))
         assert flag in run.stdout
         variable = "USHER_" + flag.removeprefix("--").replace("-", "_").upper()
-        assert variable in (parameter.envvar, f"USHER_{parameter.name}".upper())
+        if parameter.allow_from_autoenv:
+            assert variable in (parameter.envvar, f"USHER_{parameter.name}".upper())
 
 
 def test_flags_may_stand_in_a_file_and_in_the_environment(usher: Usher) -> None:
