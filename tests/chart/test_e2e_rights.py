@@ -97,6 +97,8 @@ def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str
     eventually(lambda: "nodeName" in cluster.call("GET", path)["spec"], "it has a node")
     scene.evict("db-0")
     scene.finish(scene.await_turn("db-0"))
+    retry = ("POST", f"{path}/eviction", {"metadata": {"name": "db-0"}})
+    eventually(lambda: cluster.plane.request(*retry)[0] == 201, "the retry is admitted")
     eventually(lambda: not cluster.exists("/api/v1/namespaces/shop/pods/db-0"), "it is evicted")
 
     _let_a_node_fail_and_recover(cluster, scene)

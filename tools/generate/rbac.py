@@ -75,9 +75,11 @@ def _resource(group: str, resource: str) -> str:
 def grants_by_feature() -> dict[str, set[Grant]]:
     """The default grants under "", and those that each feature adds."""
     separate = {"topology": "separate"}
-    found = {"": grants(render(separate))}
+    total = {"": grants(render(separate))}
+    found = dict(total)
     for name, (base, values) in _FEATURES.items():
-        found[name] = grants(render(separate | values)) - found[""] - found[base]
+        total[name] = grants(render(separate | values))
+        found[name] = total[name] - total[base]
     return found
 
 
