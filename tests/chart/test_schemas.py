@@ -15,7 +15,7 @@ from tests.chart.rendering import NAMESPACE, Object, Rendered, render
 from tests.chart.schemas import RELEASES, foreign_definitions, problems
 from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
-from tests.e2e.api import APPLY, Api
+from tests.e2e.api import APPLY, Answer, Api
 from tests.e2e.waiting import eventually
 
 pytestmark = pytest.mark.e2e
