@@ -1,4 +1,4 @@
-"""Whose turn it is in an eviction: what people want to know while they wait for it."""
+"""Read the active responder's turn from the status of an Eviction."""
 
 from datetime import datetime
 from typing import NamedTuple
@@ -31,12 +31,12 @@ class ActiveResponder(NamedTuple):
 
 
 def has_responders(status: EvictionStatus) -> bool:
-    """Whether the pod has responders of its own, beside the evictor."""
+    """Return whether the pod has any responder besides the evictor."""
     return any(responder.name != EVICTOR for responder in status.target_responders)
 
 
 def turn_of(status: EvictionStatus) -> ActiveResponder | None:
-    """The turn of the Active responder; None before the first one, and after the end."""
+    """Return the active responder's turn, or None if no responder is Active."""
     ordered = processing_order(status.target_responders)
     names = [responder.name for responder in ordered]
     states = [responder.state for responder in ordered]

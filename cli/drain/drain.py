@@ -123,16 +123,18 @@ class Drain:
 
     async def follow(self, show: Show) -> None:
         """Request evictions and wait until the drain is over. Safe to cancel."""
-        while True:
-            progress = self.progress()
-            show(progress)
-            if progress.standing.is_over:
-                return
-            with suppress(*TRANSIENT):  # the pods stay due
-                await self._request_due(progress.standing.due)
-            await self._evict_overdue(progress)
+        while await self.step(show):
             await asyncio.sleep(_DEBOUNCE_SECONDS)
             await self._observer.change(_TICK_SECONDS)
+
+    async def step(self, show: Show) -> bool:
+        """Show the progress and make the calls that are due. Return False if the drain is over."""
+        progress = self.progress()
+        show(progress)
+        with suppress(*TRANSIENT):  # the pods stay due
+            await self._request_due(progress.standing.due)
+        await self._evict_overdue(progress)
+        return not progress.standing.is_over
 
     def progress(self) -> DrainProgress:
         """Compute the drain's progress from the caches."""

@@ -11,11 +11,10 @@ from cli.preflight.outlook import Outlook
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect
 from cli.status import words
-from cli.status.overview import Overview, Phase, PodEviction
+from cli.status.overview import Overview, Phase, PodEviction, stuck_cause
 from cluster.key import Key
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
 from rules.api import ConditionType, EvictionRequest
-from rules.progress import STUCK_TERMINATING_PREFIX
 from rules.requests import wants_eviction
 from rules.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
 from rules.times import ZERO
@@ -209,9 +208,7 @@ def _unrequested(pod: DrainedPod, standing: DrainState, now: datetime) -> PodEvi
     phase = Phase.EVICTING if pod.is_deleted else Phase.PENDING
     cause = standing.causes.get(uid, "")
     if (deleted := pod.metadata.deletion_timestamp) and deleted + _KUBELET_DELAY < now:
-        names = ", ".join(pod.metadata.finalizers)
-        waits_for = f"finalizers {names}" if names else f"the kubelet of {pod.spec.node_name}"
-        cause = f"{STUCK_TERMINATING_PREFIX}waiting for {waits_for}"
+        cause = stuck_cause(pod.metadata.finalizers, pod.spec.node_name)
     return PodEviction(pod.key, uid, pod.spec.node_name, pod.is_deleted, phase, (), cause=cause)
 
 

@@ -87,6 +87,7 @@ class DrainRun:
         self.has_written = True
         await drain.cordon()
         with self._screen.progress() as show, suppress(TimeoutError):
+            await drain.step(show)  # even the shortest timeout starts the first evictions
             span = self._settings.timeout
             async with asyncio.timeout(span.total_seconds() if span is not None else None):
                 await drain.follow(show)

@@ -12,7 +12,7 @@ from cli.status.leadership import Leadership
 from cluster.key import Key
 from controller.evictor.planning import Answer, Attempts
 from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
-from rules.progress import EvictionProgress, Stage, classify
+from rules.progress import STUCK_TERMINATING_PREFIX, EvictionProgress, Stage, classify
 from rules.relevance import relevant_eviction
 from rules.requests import blocker_of, deadline_of, is_queued, wants_eviction
 from rules.times import ZERO
@@ -22,6 +22,7 @@ from rules.turns import ActiveResponder
 class _PodMeta(ApiType):
     uid: str = ""
     deletion_timestamp: Time | None = None
+    finalizers: tuple[str, ...] = ()
 
 
 class _PodSpec(ApiType):
@@ -35,6 +36,7 @@ class PodSummary(NamedTuple):
     node: str = ""
     """Empty if the pod is unscheduled, or if pods cannot be read."""
     is_terminating: bool = False
+    finalizers: tuple[str, ...] = ()
 
 
 class StatusPod(ApiType):
@@ -46,7 +48,7 @@ class StatusPod(ApiType):
 
 def place_of(pod: StatusPod) -> PodSummary:
     is_terminating = pod.metadata.deletion_timestamp is not None
-    return PodSummary(pod.metadata.uid, pod.spec.node_name, is_terminating)
+    return PodSummary(pod.metadata.uid, pod.spec.node_name, is_terminating, pod.metadata.finalizers)
 
 
 class Phase(StrEnum):
@@ -172,6 +174,12 @@ def pod_evictions(
     return sorted(filter(None, found), key=lambda each: (each.since, each.pod))
 
 
+def stuck_cause(finalizers: Sequence[str], node: str) -> str:
+    """Say what keeps a terminating pod that has no active Eviction to report it."""
+    holder = f"finalizers {', '.join(finalizers)}" if finalizers else f"the kubelet of {node}"
+    return f"{STUCK_TERMINATING_PREFIX}waiting for {holder}"
+
+
 def _target(item: Eviction | EvictionRequest) -> tuple[Key, str] | None:
     pod = item.spec.target.pod
     return (Key(item.metadata.namespace, pod.name), pod.uid) if pod else None
@@ -186,9 +194,17 @@ def _pod_eviction(
     """Describe one pod's eviction, or return None if it is over or was never requested."""
     eviction = relevant_eviction(evictions)
     progress = classify(eviction) if eviction else EvictionProgress(Stage.NOT_STARTED)
+    entry = PodEviction(*target, pod.node, pod.is_terminating, Phase.PENDING, requests)
+    if progress.stage is Stage.SUCCEEDED and pod.is_terminating and pod.finalizers:
+        # The Eviction succeeds when the containers stop, but drains wait until the pod is deleted.
+        return replace(
+            entry,
+            phase=Phase.EVICTING,
+            eviction=eviction,
+            cause=stuck_cause(pod.finalizers, pod.node),
+        )
     if progress.stage is Stage.SUCCEEDED or (progress.failure and not requests):
         return None
-    entry = PodEviction(*target, pod.node, pod.is_terminating, Phase.PENDING, requests)
     if requests and all(map(is_queued, requests)):
         return replace(entry, cause=blocker_of(requests[0]))
     phase, turn = _PHASES[progress.stage], progress.turn

@@ -74,7 +74,9 @@ def eviction(
     """The Eviction of a pod; ``report`` is what the Active responder tells."""
     states = states or {}
     active = next((responder for responder, state in states.items() if state == "Active"), "")
-    conditions = [{"type": "Failed", "status": "True", "reason": failure, "message": "So it is."}]
+    conditions = [
+        {"type": "Failed", "status": "True", "reason": failure, "message": "The pod still exists."}
+    ]
     return decode_model(
         Eviction,
         {

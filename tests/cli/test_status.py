@@ -6,6 +6,7 @@ from io import StringIO
 from typing import Any
 
 import pytest
+from msgspec import structs
 from rich.console import Console
 
 from cli.status.as_json import change_json, overview_json
@@ -16,7 +17,7 @@ from cli.status.overview import Overview, Phase, Selection, pod_evictions
 from cli.status.table import render
 from cluster.key import Key
 from cluster.leader_election import PAUSED, PAUSED_TIME
-from rules.api import EVICTOR
+from rules.api import EVICTOR, Condition, EvictionStatus
 from rules.progress import (
     AWAITING_RETRY_MESSAGE,
     DEFERRED_MESSAGE,
@@ -216,7 +217,10 @@ def test_json_has_the_same_keys_for_every_pod() -> None:
     assert pods["db-0"]["responder"]["silentUntil"] == "2026-07-01T12:19:48Z"
     assert pods["db-0"]["deadline"] == "2026-07-01T12:10:00Z"
     assert pods["db-0"]["requests"][0]["lastCallTime"] == "2026-07-01T11:59:56Z"
-    assert pods["lost-0"]["failure"] == {"reason": "NoFurtherResponder", "message": "So it is."}
+    assert pods["lost-0"]["failure"] == {
+        "reason": "NoFurtherResponder",
+        "message": "The pod still exists.",
+    }
 
 
 @pytest.mark.parametrize(
@@ -237,6 +241,15 @@ def test_stuck_causes_are_named(message, state, text) -> None:
     shown = overview(leadership=None, evictions=pod_evictions(PODS, [stuck], [request("db-0")]))
     assert text in next(overview_lines(shown))
     assert overview_json(shown)["pods"][0]["state"] == state
+
+
+def test_finalizer_is_named_after_the_eviction_has_succeeded() -> None:
+    status = EvictionStatus(conditions=(Condition(type="TargetEvicted", status="True"),))
+    done = structs.replace(eviction("db-0"), status=status)
+    stopped = pod("db-0", deletionTimestamp=before(minutes=1), finalizers=["acme.io/backup"])
+    (entry,) = pod_evictions({Key("db", "db-0"): stopped}, [done], [])
+    assert entry.cause.endswith("finalizers acme.io/backup")
+    assert pod_evictions(PODS, [done], []) == []
 
 
 def test_small_terminal_shows_every_pod_with_its_state_and_message() -> None:

@@ -131,6 +131,12 @@ def two_pdbs(scene):
     scene.pdb("two", available=0)
 
 
+def terminating_namespace(scene):
+    keep = {"metadata": {"name": "keep", "finalizers": ["example.com/keep"]}}
+    scene.users.call("POST", scene.users.path("configmaps"), keep)
+    scene.users.call("DELETE", f"/api/v1/namespaces/{scene.users.namespace}")
+
+
 def user_is_denied(scene):
     name = scene.users.namespace
     rule = {
@@ -204,6 +210,7 @@ CASES = {
         Result(ok=False, evicted="extra", cordoned=2),
         Result(ok=False, cordoned=2),
     ),
+    "terminating-namespace": Case("{0}", terminating_namespace, WEB_ONLY),
     "policy-denies-user": Case("{0}", user_is_denied, FAILED),
     "impersonation": Case("{0} --as viewer", None, REJECTED),
 }
