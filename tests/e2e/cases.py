@@ -12,6 +12,7 @@ from typing import Final
 from rules.catalog import GUARDS
 from rules.times import format_time, parse_time
 from tests.cases import NOW, Case, Wanted
+from tests.controlplane import Mode
 from tests.e2e.api import Answer, Cause, Object
 from tests.e2e.cluster import Cluster, is_namespaced, path_of, resource_of
 from tests.e2e.times import now, shifted
@@ -108,7 +109,10 @@ def check(cluster: Cluster, case: Case, answer: Answer) -> None:
     else:
         assert answer.causes, answer.message
         for _, field in answer.causes:
-            assert any(_is_near(field, w.field) for w in refused), answer.message
+            paths = [field]
+            if cluster.plane.mode is Mode.CRD_1_30 and case.subresource:
+                paths.append(f"status.{field}")  # 1.30 reports schema errors relative to the status
+            assert any(_is_near(path, w.field) for path in paths for w in refused), answer.message
 
 
 def _is_judged_natively(case: Case, wanted: Wanted) -> bool:

@@ -8,12 +8,17 @@ import pytest
 from cli.patching import server_side_apply
 from cli.patching.patched import schema_of
 from rules.api import API_VERSION
+from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.objects import FIRST, SECOND, eviction, initial_status, pod
 from tests.e2e.times import ago
 
-pytestmark = pytest.mark.e2e
+pytestmark = [
+    pytest.mark.e2e,
+    # kubectl 1.30 has no `apply --subresource`.
+    pytest.mark.parametrize("cluster", [Mode.NATIVE, Mode.CRD], indirect=True, ids=str),
+]
 
 CONTROLLER, RESPONDER = "controller", "failover"
 

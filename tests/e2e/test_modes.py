@@ -6,11 +6,16 @@ from typing import NamedTuple
 
 import pytest
 
+from tests.controlplane import Mode
 from tests.e2e.api import STRATEGIC_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, path_of
 from tests.e2e.objects import eviction, initial_status, request
 
-pytestmark = pytest.mark.e2e
+pytestmark = [
+    pytest.mark.e2e,
+    # The same release in both modes, so that only the mode differs.
+    pytest.mark.parametrize("cluster", [Mode.NATIVE, Mode.CRD], indirect=True, ids=str),
+]
 
 
 def _status(cluster: Cluster, namespace: str, status: Object) -> Answer:
