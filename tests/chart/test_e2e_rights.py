@@ -9,7 +9,7 @@ import pytest
 from rules.policies import POLICY_API_VERSION
 from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running_cluster
 from tests.chart.release import QUICK, Release
-from tests.chart.scene import ROLES, Scene
+from tests.chart.scene import DRAINER, ROLES, Scene
 from tests.controlplane import Mode
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
@@ -96,8 +96,11 @@ def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str
     path = "/api/v1/namespaces/shop/pods/db-0"
     eventually(lambda: "nodeName" in cluster.call("GET", path)["spec"], "it has a node")
     scene.evict("db-0")
-    scene.finish(scene.await_turn("db-0"))
+    turn = scene.await_turn("db-0")
     retry = ("POST", f"{path}/eviction", {"metadata": {"name": "db-0"}})
+    # The gate patches its request to record a second caller.
+    assert cluster.plane.request(*retry, identity=DRAINER)[0] == 429
+    scene.finish(turn)
     eventually(lambda: cluster.plane.request(*retry)[0] == 201, "the retry is admitted")
     eventually(lambda: not cluster.exists("/api/v1/namespaces/shop/pods/db-0"), "it is evicted")
 

@@ -31,6 +31,8 @@ _PATHS: Final = {
     "FlowSchema": "flowschemas",
     "HorizontalPodAutoscaler": "horizontalpodautoscalers",
     "Issuer": "issuers",
+    "MutatingAdmissionPolicy": "mutatingadmissionpolicies",
+    "MutatingAdmissionPolicyBinding": "mutatingadmissionpolicybindings",
     "MutatingWebhookConfiguration": "mutatingwebhookconfigurations",
     "NetworkPolicy": "networkpolicies",
     "Pod": "pods",
@@ -39,6 +41,7 @@ _PATHS: Final = {
     "PrometheusRule": "prometheusrules",
     "Role": "roles",
     "RoleBinding": "rolebindings",
+    "Secret": "secrets",
     "Service": "services",
     "ServiceAccount": "serviceaccounts",
     "ServiceMonitor": "servicemonitors",
@@ -160,10 +163,19 @@ def apply(api: Api) -> Callable[[Object], Answer]:
     return apply
 
 
+@pytest.fixture(scope="module")
+def version(api: Api) -> str:
+    """Helm's flag for this cluster's version, on which failClosed depends."""
+    return f"--kube-version={api('GET', '/version').body['gitVersion']}"
+
+
 @pytest.mark.parametrize("case", MATRIX)
-def test_api_servers_accept_every_object(apply: Callable[[Object], Answer], case: str) -> None:
+def test_api_servers_accept_every_object(
+    apply: Callable[[Object], Answer], version: str, case: str
+) -> None:
     refused = {}
-    for document in rendered(case).objects:
+    chart = render(MATRIX[case], version) if case == "fail-closed" else rendered(case)
+    for document in chart.objects:
         if document["kind"] == "Pod" and case in _PRIVILEGED:
             continue
         answer = apply(document)
@@ -172,11 +184,13 @@ def test_api_servers_accept_every_object(apply: Callable[[Object], Answer], case
     assert refused == {}
 
 
-def test_api_servers_accept_what_random_values_make(apply: Callable[[Object], Answer]) -> None:
+def test_api_servers_accept_what_random_values_make(
+    apply: Callable[[Object], Answer], version: str
+) -> None:
     dice = random.Random(os.environ["USHER_TEST_SEED"])
     for _ in range(_SAMPLE):
         values = roll(dice)
-        for document in render(values).objects:
+        for document in render(values, version).objects:
             answer = apply(document)
             assert answer.ok, f"{answer.message}\n{json.dumps(values)}"
 
