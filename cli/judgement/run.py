@@ -39,7 +39,7 @@ def read_stored(sources: Iterable[Source], report: Report, *, is_file: bool) -> 
         for part in read_parts(source):
             if isinstance(part, Unreadable):
                 documents.append(report_unreadable(part))
-            elif part.shape is not None:
+            elif part.shape is not None or part.value is None:  # None: it exceeded a limit.
                 found = report_unsound(part)
                 objects.append(Stored(part, sound=not found.findings))
                 documents.append(found)

@@ -13,10 +13,11 @@ import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
+from cli.clients import connect
 from cluster import clock, transport
 from cluster import watch as watch_module
 from cluster.client import Cluster
-from cluster.failures import Denied, Gone, ServerFailure, Silent, Unreachable
+from cluster.failures import ClusterFailure, Denied, Gone, ServerFailure, Silent, Unreachable
 from cluster.key import Key
 from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import EVICTIONS, PODS
@@ -409,3 +410,24 @@ async def test_an_apply_that_would_create_names_the_right_that_is_missing(
         with pytest.raises(Denied) as denied:
             await cluster.apply(EVICTIONS, KEY, {}, manager="me")
         assert denied.value.permission.startswith(f"{verb} evictions ")
+
+
+@pytest.mark.parametrize(
+    ("code", "body", "headers", "requests"),
+    [
+        (429, {}, {"Retry-After": "0"}, 11),
+        (503, {}, {"Retry-After": "0"}, 11),
+        (429, {}, {}, 1),
+        (429, {"details": {"causes": [{"reason": "DisruptionBudget"}]}}, {"Retry-After": "0"}, 1),
+        (429, {"message": 'admission webhook "a" denied the request'}, {"Retry-After": "0"}, 1),
+    ],
+)
+async def test_commands_honor_retry_after(server: Server, code, body, headers, requests) -> None:
+    async def busy(_: web.Request) -> web.Response:
+        return web.json_response(body, status=code, headers=headers)
+
+    server.handler = busy
+    async with connect(find_kubeconfig(server._file, "", {}), "usher-test") as cluster:
+        with pytest.raises(ClusterFailure):
+            await cluster.evict(KEY, "uid")
+    assert len(server.requests) == requests

@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import json
+import os
 import stat
 import subprocess
 import sys
@@ -20,7 +21,7 @@ from cluster.client import Cluster
 from cluster.configuration import Configuration
 from cluster.failures import Unauthenticated, Unreachable, Untrusted
 from cluster.key import Key
-from cluster.kubeconfig import ConfigurationError, Kubeconfig
+from cluster.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.resources import PODS
 from tests.cluster.authority import HOST, Signed, server_context, serving
 
@@ -525,3 +526,69 @@ def test_a_pod_imports_no_models() -> None:
     program = "import sys, cli.main, controller.app, cluster.questions, certs.agent\n"
     program += "assert not any(name.startswith('kubernetes_asyncio') for name in sys.modules)"
     subprocess.run([sys.executable, "-c", program], check=True)
+
+
+async def test_login_prompt_is_shown_while_the_plugin_waits(client: Client, capfd) -> None:
+    shows_token_of_a_plugin(client, "secret")
+    script = 'echo "code ABCD" >&2; until [ -e "$0/done" ]; do sleep 0.05; done; exec "$0/plugin"'
+    client.user["exec"] |= {"command": "sh", "args": ["-c", script, str(client.folder)]}
+    client.write()
+    loading = asyncio.create_task(Configuration(client.kubeconfig).load())
+    async with asyncio.timeout(120):
+        while not os.fstat(2).st_size:  # noqa: ASYNC110 - capfd redirects it to a file
+            await asyncio.sleep(0.05)
+    assert not loading.done()
+    (client.folder / "done").touch()
+    assert (await loading).authorization == "Bearer secret"
+    assert capfd.readouterr().err == "code ABCD\n"
+
+
+async def test_missing_plugin_shows_its_install_hint(client: Client) -> None:
+    shows_token_of_a_plugin(client, "secret")
+    client.user["exec"] |= {"command": "./missing", "installHint": "Install it\x1b first"}
+    client.write()
+    with pytest.raises(ConfigurationError, match=r"\nInstall it\\x1b first"):
+        await Configuration(client.kubeconfig).load()
+
+
+async def test_service_account_can_impersonate(server: Server, client: Client) -> None:
+    trusts_in_a_pod(client, server.authority)
+    access = await Configuration(Kubeconfig((), "", impersonation=Impersonation("bob"))).load()
+    assert access.authorization == "Bearer secret"
+    assert access.impersonation == (("Impersonate-User", "bob"),)
+
+
+async def test_oidc_refresh_verifies_the_issuer_and_saves_the_tokens(client: Client) -> None:
+    expired, fresh = (f"a.{encoded(json.dumps({'exp': at}).encode())}.c" for at in (1, 2**40))
+    used = []
+
+    async def issuer(request: web.Request) -> web.Response:
+        if request.method == "GET":
+            return web.json_response({"token_endpoint": str(request.url.with_path("/token"))})
+        used.append((await request.post())["refresh_token"])
+        return web.json_response({"id_token": fresh, "refresh_token": "second"})
+
+    application = web.Application()
+    application.router.add_route("*", "/{path:.*}", issuer)
+    async with serving(
+        application, server_context(client.folder, Signed.make("idp", OTHER))
+    ) as port:
+        config = {
+            "idp-issuer-url": f"https://{HOST}:{port}",
+            "client-id": "a",
+            "id-token": expired,
+            "refresh-token": "first",
+        }
+        client.user = {"auth-provider": {"name": "oidc", "config": config}}
+        client.write()
+        with pytest.raises(ConfigurationError, match="certificate verify failed"):
+            await Configuration(client.kubeconfig).load()
+        config["idp-certificate-authority-data"] = encoded(OTHER.pem)
+        client.write()
+        for _ in range(2):
+            assert (
+                await Configuration(client.kubeconfig).load()
+            ).authorization == f"Bearer {fresh}"
+    assert used == ["first"]
+    saved = json.loads(client.file.read_text())["users"][0]["user"]["auth-provider"]["config"]
+    assert saved == config | {"id-token": fresh, "refresh-token": "second"}

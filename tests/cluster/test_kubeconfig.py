@@ -140,3 +140,13 @@ def test_a_plug_in_with_a_path_is_looked_for_beside_the_file(tmp_path: Path) -> 
         (tmp_path / "config").write_text(yaml.safe_dump(content))
         settings = settings_of(contents_of([tmp_path / "config"]), "x")
         assert settings["users"][0]["user"]["exec"]["command"] == placed
+
+
+def test_windows_home_folders(write: Write, tmp_path: Path) -> None:
+    expected = Kubeconfig((write("jane/.kube/config", "h", current="h"),), "h")
+    for environment in (
+        {"USERPROFILE": f"{tmp_path}/jane"},
+        {"HOMEDRIVE": str(tmp_path), "HOMEPATH": "/jane"},
+        {"HOME": str(tmp_path), "USERPROFILE": f"{tmp_path}/jane"},
+    ):
+        assert find_kubeconfig(None, "", environment) == expected

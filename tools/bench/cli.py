@@ -16,6 +16,7 @@ from resource import RUSAGE_CHILDREN, getrusage
 from statistics import median
 from typing import NamedTuple
 
+from tests.cli.large_inputs import dump
 from tests.cli.test_validate import REQUEST
 
 RUNS = 5
@@ -76,6 +77,20 @@ def _seconds(command: Sequence[str | Path]) -> tuple[float, float]:
     return time.perf_counter() - begin, worked
 
 
+def plan_ratios(folder: Path) -> None:
+    """Print how the CPU time of ``usher plan`` scales, and how it compares with ``status -f``."""
+
+    def cpu(evictions: int, *command: str) -> float:
+        file = folder / "dump.json"
+        file.write_text(dump(evictions), "utf-8")
+        return median(_seconds([USHER, *command, file])[1] for _ in range(RUNS))
+
+    small, large, status = cpu(200, "plan"), cpu(2000, "plan"), cpu(2000, "status", "-f")
+    print(f"plan, 2,000 evictions: {large:.2f} s of CPU time")
+    print(f"  {large / small:.1f} times 200 evictions (goal: at most 12)")
+    print(f"  {large / status:.1f} times status -f (goal: at most 5)")
+
+
 def main() -> None:
     """Print a table."""
     with tempfile.TemporaryDirectory() as folder:
@@ -86,6 +101,7 @@ def main() -> None:
             taken, worked = map(median, runs)
             goal = f"{task.goal:6.2f} s" if task.goal else " " * 8
             print(f"{task.name:30} {taken:7.3f} s {goal} {worked:7.3f} s")
+        plan_ratios(Path(folder))
 
 
 if __name__ == "__main__":
