@@ -26,7 +26,7 @@ MAX_CAUSES: Final = 100
 MAX_TEXT: Final = 1024
 """Characters per message or field path. Typical messages have about 200."""
 MAX_WARNING: Final = 256
-"""In characters. API servers truncate longer warnings (``truncateItemRunes``)."""
+"""In characters (``truncateItemRunes``). The API server applies it only above the total limit."""
 MAX_WARNINGS: Final = 4096
 """Characters in all warnings of a response (``truncateAtTotalRunes``)."""
 MAX_ANNOTATION: Final = 10 * 1024
@@ -141,7 +141,7 @@ def _object_name(request: Request | None) -> str:
 
 def warnings(messages: Iterable[str]) -> list[str]:
     """Fit ``messages`` into the API server's warning limits, marking any truncation."""
-    texts = list(dict.fromkeys(cut(printable(message), MAX_WARNING) for message in messages))
+    texts = list(dict.fromkeys(_cut_middle(printable(message)) for message in messages))
     kept, room = 0, MAX_WARNINGS
     while kept < len(texts) and len(texts[kept]) <= room:
         room -= len(texts[kept])
@@ -153,6 +153,14 @@ def warnings(messages: Iterable[str]) -> list[str]:
         kept -= 1
         room += len(texts[kept])
     return texts
+
+
+def _cut_middle(text: str) -> str:
+    """Shorten a warning but keep its end, which has the remedy."""
+    if len(text) <= MAX_TEXT:
+        return text
+    half = MAX_TEXT // 2
+    return cut(text, half) + text[-half:]
 
 
 def _annotations(verdict: Verdict) -> dict[str, str]:

@@ -86,6 +86,10 @@ class RbacManifests:
             if isinstance(part, Unreadable):
                 self.is_sound = False
                 yield report_unreadable(part) if source.path not in self._told else None
+            elif part.value is None and part.problems:  # It exceeded a limit.
+                self.is_sound = False
+                if source.path not in self._told:
+                    yield report_on(part, list(json_problems(part)))
             elif part.group_version[0] == GROUP and (found := list(self._add(part, source.name))):
                 self.is_sound = False
                 yield report_on(part, found)

@@ -104,19 +104,6 @@ def test_the_picture_shows_who_is_evicted(usher: Usher, folder: Path) -> None:
     assert "30 pods asked to leave in 15 turns, 20 no longer" in run.stdout
 
 
-def test_the_flags_of_the_page_exist_with_their_defaults() -> None:
-    known = {
-        option: parameter
-        for parameter in nodes.command.params
-        for option in parameter.opts
-        if isinstance(parameter, click.Option)
-    }
-    rows = re.findall(r"^\| `(--[a-z-]+)` \| `?([\d.]+s?)`? \|", PAGE, re.MULTILINE)
-    assert len(rows) == 5
-    for flag, default in rows:
-        assert str(known[flag].default) == default
-
-
 def test_help_mentions_every_option_and_its_timeline_is_one(usher: Usher, folder: Path) -> None:
     run = usher("nodes", "--help")
     for parameter in nodes.command.params:

@@ -94,7 +94,7 @@ def test_warnings_keep_every_limit(messages: list[str]) -> None:
     shown = warnings(messages)
     assert len(shown) == len(set(shown))
     assert sum(map(len, shown)) <= 4096
-    assert all(len(text) <= 256 and printable(text) == text for text in shown)
+    assert all(len(text) <= 1024 and printable(text) == text for text in shown)
     wanted = dict.fromkeys(printable(message) for message in messages)
     if len(shown) < len(wanted) and shown:
         lost = shown[-1].startswith("… and ")
@@ -102,8 +102,9 @@ def test_warnings_keep_every_limit(messages: list[str]) -> None:
 
 
 def test_a_cut_is_visible() -> None:
-    (shown,) = warnings(["x" * 300])
-    assert shown == "x" * 255 + "…"
+    (shown,) = warnings(["x" * 3000 + "; remedy"])
+    assert shown == "x" * 511 + "…" + "x" * 504 + "; remedy"
+    assert warnings(["x" * 300 + "; remedy"]) == ["x" * 300 + "; remedy"]
     shown_ = warnings(f"{number:03}" + "x" * 250 for number in range(40))
     assert sum(map(len, shown_)) <= 4096
     assert shown_[-1] == f"… and {40 - len(shown_) + 1} more warnings"
