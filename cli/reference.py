@@ -79,13 +79,13 @@ class Entry(Struct, frozen=True, rename="camel"):
 
 
 TIERS: Final = {
-    "built-in": "Built-in rules: Kubernetes' own, with the same verdicts. They always deny.",
+    "built-in": "Built-in rules: Validation of Kubernetes' and Usher's fields. They always deny.",
     "guard": "Guards: Usher's own. The flag --enforce sets each to deny, warn, audit or off.",
-    "mutation": "Mutations: what /mutate changes in objects before they are judged. The flag "
-    "--mutations names those that act.",
-    "check": "Checks of 'usher validate': what is wrong with a file before any rule is asked.",
-    "reason": "Reasons of 'usher drain': why a pod is left alone (leave), would not get away as "
-    "things stand (block), has the drain refused (refuse), or is worth a word (warn).",
+    "mutation": "Mutations: Changes that /mutate makes before validation. The flag "
+    "--mutations selects them.",
+    "check": "Checks of 'usher validate': Problems in a file that are found before the rules run.",
+    "reason": "Reasons of 'usher drain': Why a pod is skipped (leave), cannot be evicted now "
+    "(block), aborts the drain (refuse), or causes a warning (warn).",
 }
 """Every tier, and what the reference says of it."""
 

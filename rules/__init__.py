@@ -1,7 +1,33 @@
-"""The rules of ``lifecycle.k8s.io/v1alpha1``: pure functions from a request to a verdict.
+"""The admission rules of ``lifecycle.k8s.io/v1alpha1``, as pure functions.
 
-Nothing in this package reads a clock, a file, a socket or the environment. Callers hand in the
-objects, the instant and the policy; :func:`rules.evaluate.evaluate` answers with every violation.
+Start at :func:`rules.evaluate.evaluate`, which takes a request and returns every violation. The
+caller supplies the time and any cluster state. :mod:`rules.catalog` lists all rules.
 """
 
 from rules import _compat  # noqa: F401
+
+FAMILIES: dict[str, dict[str, str]] = {
+    "immutability": {
+        "immutable-fields": "constraints.py",
+        "set-once-fields": "constraints.py",
+        "fixed-target-responders": "eviction/fixed_target_responders.py",
+        "fixed-pod-responders": "pod/fixed_pod_responders.py",
+    },
+    "list-lengths": {
+        "max-items": "constraints.py",
+        "matching-responders": "eviction/matching_responders.py",
+    },
+    "priority-range": {"minimum-values": "constraints.py", "maximum-values": "constraints.py"},
+    "reserved-band": {
+        "unreserved-domains": "constraints.py",
+        "unreserved-priorities": "constraints.py",
+        "responder-priorities": "eviction/responder_priorities.py",
+    },
+    "single-active": {"responder-states": "eviction/responder_states.py"},
+    "responder-only-status": {
+        "responder-identity": "guards/responder_identity.py",
+        "active-reports": "eviction/active_reports.py",
+        "controller-fields": "guards/controller_fields.py",
+    },
+}
+"""The six rule families, each with its rule ids and their files in this package."""

@@ -1,8 +1,8 @@
-"""The shapes of ``lifecycle.k8s.io/v1alpha1`` and of what pods declare, with their limits.
+"""Models of ``lifecycle.k8s.io/v1alpha1`` and of a pod's responders, with their constraints.
 
-Structs check types only. Limits stand beside each field as :mod:`rules.constraints`, because a
-limit in msgspec would refuse updates of stored objects that predate it, and would speak msgspec's
-dialect. An absent field has Go's zero value: "" for a text, () for a list, None for a pointer.
+Decoding checks types only. Limits are :mod:`rules.constraints`, because msgspec's own would reject
+updates of stored objects that predate a limit, and would not use Kubernetes' messages. An absent
+field has Go's zero value: "" for a string, () for a list, None for a pointer.
 
 Source: ``k8s.io/api/lifecycle/v1alpha1/types.go``, ``k8s.io/api/core/v1/types.go`` and
 ``k8s.io/apimachinery/pkg/apis/meta/v1/types.go`` of Kubernetes :data:`UPSTREAM_VERSION`.
@@ -35,7 +35,7 @@ from rules.constraints import (
 )
 
 UPSTREAM_VERSION: Final = "1.37.2"
-"""The Kubernetes release whose verdicts these rules equal."""
+"""The Kubernetes release whose admission decisions these rules match."""
 
 GROUP: Final = "lifecycle.k8s.io"
 VERSION: Final = "v1alpha1"
@@ -44,9 +44,9 @@ API_VERSION: Final = f"{GROUP}/{VERSION}"
 EVICTOR: Final = "imperative-eviction.k8s.io/evictor"
 """The default responder, which calls ``pods/<name>/eviction`` (types.go)."""
 EVICTOR_PRIORITY: Final = 100
-"""The evictor's only lawful priority (pkg/apis/lifecycle/validation)."""
+"""The only valid priority of the evictor (pkg/apis/lifecycle/validation)."""
 MANAGING_PRIORITY: Final = 10_000
-"""What a pod's own controller should register with (types.go, ``priority``)."""
+"""The recommended priority for a pod's own controller (types.go, ``priority``)."""
 
 MAX_CONDITIONS: Final = 100
 MAX_REQUESTERS: Final = 100
@@ -55,26 +55,25 @@ MAX_TARGET_RESPONDERS: Final = MAX_POD_RESPONDERS + 1
 """A pod's own responders and the evictor."""
 MAX_PRIORITY: Final = 100_000
 MAX_MESSAGE: Final = 4000
-"""A responder's message, in characters."""
+"""Maximum length of a responder's message, in characters."""
 
 RESPONDERS_ANNOTATION: Final = "usher.dev/eviction-responders"
 """Carries ``spec.evictionResponders`` as JSON where pods do not have that field."""
 TERMINAL_PHASES: Final = frozenset({"Failed", "Succeeded"})
-"""Of pods whose containers have ended for good (core/v1, ``PodPhase``)."""
+"""The phases of a finished pod (core/v1, ``PodPhase``)."""
 MIRROR_ANNOTATION: Final = "kubernetes.io/config.mirror"
-"""On what a kubelet shows of a pod that it runs from a file (core/v1,
-``MirrorPodAnnotationKey``)."""
+"""Marks the mirror of a static pod (core/v1, ``MirrorPodAnnotationKey``)."""
 
 
 class Intent(StrEnum):
-    """What a requester wants (``EvictionRequestIntent``, ``RequesterIntent``)."""
+    """A requester's intent (``EvictionRequestIntent``, ``RequesterIntent``)."""
 
     EVICTION = "Eviction"
     WITHDRAWN = "Withdrawn"
 
 
 class ResponderState(StrEnum):
-    """Where a responder stands (``ResponderStateType``)."""
+    """The state of a responder (``ResponderStateType``)."""
 
     INACTIVE = "Inactive"
     ACTIVE = "Active"
@@ -102,14 +101,14 @@ if TYPE_CHECKING:
     Time: TypeAlias = datetime
 else:
 
-    class _Instants(type):
+    class _DatetimeMeta(type):
         __instancecheck__ = datetime.__instancecheck__
 
-    class Time(metaclass=_Instants):
-        """A datetime that is read as Go reads it.
+    class Time(metaclass=_DatetimeMeta):
+        """A datetime that is parsed as Go parses it.
 
-        msgspec reads datetimes by itself, and more than Go does. A type that it does not know goes
-        through the hook of :mod:`rules.decode` instead.
+        msgspec accepts more formats than Go. This distinct type makes it call the hook in
+        :mod:`rules.decode` instead.
         """
 
 
@@ -119,9 +118,9 @@ Int64: TypeAlias = Annotated[int, Meta(ge=-(2**63), le=2**63 - 1)]
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 class ApiType(Struct, frozen=True, gc=False, rename="camel", omit_defaults=True):
-    """Base of all shapes: camelCase outside, unknown fields ignored.
+    """Base of all API models: camelCase in JSON, and unknown fields are ignored.
 
-    Shapes hold no cycles, so that the cyclic collector need not look at them.
+    Models hold no reference cycles, so the garbage collector does not track them.
     """
 
 
@@ -141,7 +140,7 @@ class OwnerReference(ApiType):
 
 
 class ObjectMeta(ApiType):
-    """``metav1.ObjectMeta``, without what no rule reads (:data:`UNREAD_METADATA`)."""
+    """``metav1.ObjectMeta`` without the fields in :data:`UNREAD_METADATA`."""
 
     name: str = ""
     generate_name: str = ""
@@ -159,7 +158,7 @@ class ObjectMeta(ApiType):
 
 
 class Condition(ApiType):
-    """``metav1.Condition``; judged by the rule ``well-formed-conditions``."""
+    """``metav1.Condition``, validated by the rule ``well-formed-conditions``."""
 
     type: str = ""
     status: str = ""
@@ -181,7 +180,7 @@ class PodReference(ApiType):
 
 
 class Target(ApiType):
-    """What is to be evicted (``EvictionTarget``, ``EvictionRequestTarget``)."""
+    """The object to evict (``EvictionTarget``, ``EvictionRequestTarget``)."""
 
     pod: PodReference | None = None
 
@@ -190,22 +189,20 @@ TargetField: TypeAlias = Annotated[Target, Immutable(), ExactlyOneMember(("pod",
 
 
 class EvictionRequestSpec(ApiType):
-    """Who wants which target gone."""
-
     target: TargetField = Target()
     requester: Annotated[str, Immutable(), Required(), UnreservedDomain(), PrefixedKey()] = ""
     intent: Annotated[str, Required(), OneOf(tuple(Intent))] = ""
 
 
 class EvictionRequestStatus(ApiType):
-    """What has become of a request; its conditions may go back and forth."""
+    """The outcome of a request. Unlike an Eviction's, its conditions can revert."""
 
     conditions: Conditions = ()
     observed_generation: ObservedGeneration = None
 
 
 class EvictionRequest(ApiType):
-    """Somebody wants a pod gone."""
+    """One requester's request to evict a pod."""
 
     api_version: str = ""
     kind: str = ""
@@ -215,20 +212,18 @@ class EvictionRequest(ApiType):
 
 
 class EvictionSpec(ApiType):
-    """The target of the one process that evicts it."""
-
     target: TargetField = Target()
 
 
 class Requester(ApiType):
-    """Somebody who asked for the eviction, and what they want now."""
+    """A requester of an Eviction and its current intent."""
 
     name: Annotated[str, Required(), PrefixedKey()] = ""
     intent: Annotated[str, Required(), OneOf(tuple(Intent))] = ""
 
 
 class TargetResponder(ApiType):
-    """A responder's place in the order and its state; the controller's half."""
+    """A responder's priority and state, written by the controller."""
 
     name: Annotated[str, Required(), PrefixedKey()] = ""
     priority: Annotated[Int32 | None, Required(), SetOnce(), Maximum(MAX_PRIORITY), Minimum(0)] = (
@@ -238,7 +233,7 @@ class TargetResponder(ApiType):
 
 
 class ResponderStatus(ApiType):
-    """What a responder reports; the responder's half.
+    """A responder's progress report, written by the responder.
 
     ``message`` distinguishes unset from "", as a Go pointer does.
     """
@@ -252,8 +247,6 @@ class ResponderStatus(ApiType):
 
 
 class EvictionStatus(ApiType):
-    """How far an eviction has come."""
-
     conditions: Conditions = ()
     observed_generation: ObservedGeneration = None
     requesters: Annotated[tuple[Requester, ...], MaxItems(MAX_REQUESTERS), Unique("name")] = ()
@@ -266,7 +259,7 @@ class EvictionStatus(ApiType):
 
 
 class Eviction(ApiType):
-    """The one process that evicts a target."""
+    """Tracks the eviction of one pod for all of its requesters."""
 
     api_version: str = ""
     kind: str = ""
@@ -297,7 +290,7 @@ class PodSpec(ApiType):
 
 
 class Pod(ApiType):
-    """A pod, or the template of one, as far as eviction is concerned."""
+    """The fields of a pod or pod template that admission reads."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: PodSpec = PodSpec()

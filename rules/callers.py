@@ -1,9 +1,9 @@
-"""Who a caller is, by the names that Kubernetes itself gives.
+"""Recognizes Kubernetes' own controllers and superusers by user name and group.
 
-Source of the names: pkg/controller and plugin/pkg/auth/authorizer/rbac/bootstrappolicy of
-Kubernetes 1.37.2 and 1.38.0-beta.0; each controller has a service account in ``kube-system`` where
-the controller manager runs with ``--use-service-account-credentials``, and is
-``system:kube-controller-manager`` where it does not.
+With ``--use-service-account-credentials`` each controller has a service account in ``kube-system``;
+otherwise it is ``system:kube-controller-manager``.
+Source: pkg/controller and plugin/pkg/auth/authorizer/rbac/bootstrappolicy of Kubernetes 1.37.2 and
+1.38.0-beta.0.
 """
 
 from collections.abc import Set as AbstractSet
@@ -12,13 +12,13 @@ from typing import Final, NamedTuple
 from rules.request import User
 
 SUPERUSERS: Final = "system:masters"
-"""The group that every authorizer lets through."""
+"""The group that bypasses authorization."""
 _MANAGER: Final = "system:kube-controller-manager"
 _SYSTEM: Final = "system:serviceaccount:kube-system:"
 CONTROLLERS: Final = frozenset({_MANAGER, f"{_SYSTEM}evictionrequest-controller"})
-"""Write the controller's half of an Eviction."""
+"""Users that may write the controller's fields of an Eviction."""
 EVICTORS: Final = frozenset({_MANAGER, f"{_SYSTEM}imperative-eviction-responder-controller"})
-"""Respond as the default evictor."""
+"""Users that may respond as the default evictor."""
 COLLECTORS: Final = frozenset(
     {
         _MANAGER,
@@ -26,11 +26,11 @@ COLLECTORS: Final = frozenset(
         f"{_SYSTEM}namespace-controller",
     }
 )
-"""Delete what has lost its owner or its namespace, whoever asked for it."""
+"""Users that delete objects whose owner or namespace is gone."""
 
 
 class Caller(NamedTuple):
-    """What a caller is known to be, before anybody is asked."""
+    """The roles that follow from a user's name and groups, without an RBAC lookup."""
 
     is_superuser: bool = False
     is_controller: bool = False
@@ -39,10 +39,7 @@ class Caller(NamedTuple):
 
 
 def identify(user: User, controllers: AbstractSet[str] = frozenset()) -> Caller:
-    """What ``user`` is; ``controllers`` are the user names that the configuration adds.
-
-    A controller of ours runs the default evictor within.
-    """
+    """Return the user's roles. The configured ``controllers`` also act as the evictor."""
     is_ours = user.name in controllers
     return Caller(
         is_superuser=SUPERUSERS in user.groups,

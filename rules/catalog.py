@@ -1,4 +1,4 @@
-"""Every rule, listed by hand in the order of evaluation: the only list."""
+"""The list of all rules, in evaluation order."""
 
 from collections.abc import Set as AbstractSet
 from functools import cache, lru_cache
@@ -47,12 +47,12 @@ from rules.request import Judged
 from rules.rule import Check, Rule
 
 
-def _declared(limit: type[Constraint]) -> Rule[Any]:
+def _constraint_rule(limit: type[Constraint]) -> Rule[Any]:
     return Rule(name=limit.rule, doc=limit.__doc__ or "")
 
 
-DECLARED: Final[tuple[Rule[Any], ...]] = tuple(map(_declared, constraints.CONSTRAINTS))
-"""Limits that models declare; :mod:`rules.declared` applies them to every kind."""
+DECLARED: Final[tuple[Rule[Any], ...]] = tuple(map(_constraint_rule, constraints.CONSTRAINTS))
+"""The field constraints; :mod:`rules.declared` applies them to every kind."""
 
 EVICTION_REQUEST: Final[tuple[Rule[Any], ...]] = (
     object_metadata.RULE,
@@ -102,7 +102,6 @@ POD: Final[tuple[Rule[Any], ...]] = (
 )
 
 POLICY: Final[tuple[Rule[Any], ...]] = (object_metadata.RULE, selectors.RULE, wait.RULE)
-"""For both kinds of policies."""
 
 RULES: Final[dict[str, Rule[Any]]] = {
     rule.name: rule for rule in (*DECLARED, *EVICTION_REQUEST, *EVICTION, *POD, *POLICY)
@@ -112,7 +111,7 @@ RULES: Final[dict[str, Rule[Any]]] = {
 GUARDS: Final[dict[str, Rule[Any]]] = {name: rule for name, rule in RULES.items() if rule.guard}
 """The rules whose enforcement the configuration may set."""
 
-_OF_KIND: Final[dict[type[Judged], tuple[Rule[Any], ...]]] = {
+_RULES_BY_KIND: Final[dict[type[Judged], tuple[Rule[Any], ...]]] = {
     Eviction: EVICTION,
     EvictionRequest: EVICTION_REQUEST,
     Pod: POD,
@@ -125,28 +124,28 @@ Due: TypeAlias = tuple[tuple[Rule[Any], Check[Any]], ...]
 
 @cache
 def checks(kind: type[Judged], slot: str) -> Due:
-    """What looks at the writes of one slot of :class:`rules.rule.Rule`."""
+    """The checks for a kind and a slot of :class:`rules.rule.Rule`, such as "create"."""
     return tuple(
-        (rule, check) for rule in _OF_KIND[kind] if (check := getattr(rule, slot)) is not None
+        (rule, check) for rule in _RULES_BY_KIND[kind] if (check := getattr(rule, slot)) is not None
     )
 
 
 @cache
 def parts_read(kind: type[Judged], slot: str) -> tuple[str, ...]:
-    """The parts of an object in which a change decides whether a rule looks at the write."""
-    judged = {
+    """The parts of an object (metadata, spec, status) to compare when selecting rules."""
+    triggers = {
         path
         for rule, _ in checks(kind, slot)
         if not rule.standing
         for path in rule.judges or rule.reads
     }
-    return tuple(part for part in PARTS if any(path.startswith(f"{part}.") for path in judged))
+    return tuple(part for part in PARTS if any(path.startswith(f"{part}.") for path in triggers))
 
 
 @lru_cache(maxsize=1024)
 def checks_of_update(kind: type[Judged], slot: str, changed: AbstractSet[str]) -> Due:
-    """What can have anything to say about an update that changes these fields.
+    """The checks to run for an update that changes these fields.
 
-    Few combinations of fields are ever changed together, so that each is worked out once.
+    Few combinations of fields occur in practice, so the result is cached.
     """
     return tuple(due for due in checks(kind, slot) if due[0].may_judge(changed))

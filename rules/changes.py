@@ -1,4 +1,4 @@
-"""Which fields a write changes: what decides which rules can have anything to say about it."""
+"""Finds the fields that an update changes, so that unaffected rules can be skipped."""
 
 from functools import cache
 from operator import attrgetter
@@ -11,8 +11,8 @@ from rules.field import Path
 PARTS: Final = ("metadata", "spec", "status")
 
 
-class _Member(NamedTuple):
-    """One field of a part, and how its list items are told apart."""
+class _ComparedField(NamedTuple):
+    """A field of metadata, spec or status, with its merge key if it is a keyed list."""
 
     attribute: str
     path: Path
@@ -22,17 +22,17 @@ class _Member(NamedTuple):
 
 
 def changed_fields(new: ApiType, old: ApiType, part: str) -> frozenset[str]:
-    """The fields of ``part`` ("metadata", "spec" or "status") that differ, by their paths.
+    """The paths of the fields that differ in ``part``: "metadata", "spec" or "status".
 
-    Of a list whose items have a key, also what differs in items of the same key: with
-    ``status.responders`` goes ``status.responders.heartbeatTime``.
+    For a keyed list this includes the fields of its items, such as
+    ``status.responders.heartbeatTime``.
     """
-    mine, theirs = getattr(new, part), getattr(old, part)
-    if mine == theirs:
+    new_part, old_part = getattr(new, part), getattr(old, part)
+    if new_part == old_part:
         return frozenset()
     changed: set[str] = set()
-    for member in _members(type(mine), part):  # type: ignore[arg-type]
-        value, stored = getattr(mine, member.attribute), getattr(theirs, member.attribute)
+    for member in _compared_fields(type(new_part), part):  # type: ignore[arg-type]
+        value, stored = getattr(new_part, member.attribute), getattr(old_part, member.attribute)
         if value != stored:
             changed.add(member.path)
             if member.key is not None:
@@ -40,7 +40,7 @@ def changed_fields(new: ApiType, old: ApiType, part: str) -> frozenset[str]:
     return frozenset(changed)
 
 
-def _changed_in_items(member: _Member, items: Any, stored: Any) -> list[Path]:
+def _changed_in_items(member: _ComparedField, items: Any, stored: Any) -> list[Path]:
     key = attrgetter(member.key or "")
     if list(map(key, items)) != list(map(key, stored)):
         # Items were added, removed or moved, so any field may differ at a given position.
@@ -48,16 +48,16 @@ def _changed_in_items(member: _Member, items: Any, stored: Any) -> list[Path]:
     return [
         path
         for position, item in enumerate(items)
-        if item != (twin := stored[position])
+        if item != (stored_item := stored[position])
         for attribute, path in member.item_fields
-        if getattr(item, attribute) != getattr(twin, attribute)
+        if getattr(item, attribute) != getattr(stored_item, attribute)
     ]
 
 
 @cache
-def _members(part_type: type[ApiType], part: str) -> tuple[_Member, ...]:
+def _compared_fields(part_type: type[ApiType], part: str) -> tuple[_ComparedField, ...]:
     return tuple(
-        _Member(
+        _ComparedField(
             field.attribute,
             path := Path(part).child(field.name),
             field.key,

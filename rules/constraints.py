@@ -1,9 +1,8 @@
-"""The limits that a field can declare, one small class each.
+"""Field constraints, such as Required, Immutable and MaxItems.
 
-A model states its limits beside its fields (``priority: Annotated[int | None, Required(),
-Maximum(100_000)]``); :mod:`rules.declared` applies them to what changed and :mod:`rules.crd` turns
-them into a schema. Each class is also a rule: its docstring is the rule's documentation and
-``rule`` its id.
+Models declare them in annotations: ``priority: Annotated[int | None, Maximum(100_000)]``.
+:mod:`rules.declared` applies them to changed values, and :mod:`rules.crd` turns them into a schema.
+Each class is also a rule: ``rule`` is its id, and ``usher explain`` prints its docstring.
 
 Source: the ``+k8s:`` markers of ``k8s.io/api/lifecycle/v1alpha1/types.go`` and the validators
 behind them in apimachinery ``pkg/api/validate``, Kubernetes 1.37.2.
@@ -28,29 +27,28 @@ from rules.field import (
 )
 
 RESERVED_DOMAINS: Final = ("k8s.io", "kubernetes.io")
-"""Domains that only Kubernetes may use, with everything below them (v1alpha1/validation.go)."""
+"""Domains reserved for Kubernetes, including subdomains (v1alpha1/validation.go)."""
 
 RESERVED_PRIORITY_END: Final = 1000
-"""First priority that is not Kubernetes' own; the band is 0 to 999 (types.go, ``priority``)."""
+"""The lowest priority above the reserved band of 0 to 999 (types.go, ``priority``)."""
 
 RESERVED_PRIORITY_DETAIL: Final = (
     f"must be at least {RESERVED_PRIORITY_END}; priorities 0-{RESERVED_PRIORITY_END - 1} are "
-    "Kubernetes' own, and only 'imperative-eviction.k8s.io/evictor' has one"
+    "reserved for Kubernetes"
 )
 
 
 class Constraint(ABC):
-    """One limit of one field.
+    """A constraint on one field, checked only when the value changes.
 
-    ``value`` and ``old`` are the new and the stored value, None where unset; on CREATE, and for a
-    list item that was not there before, ``old`` is None. The walker asks only about values that
-    changed.
+    ``value`` and ``old`` are the new and the stored value, or None if unset. ``old`` is also None
+    on CREATE and for a new list item.
     """
 
     rule: ClassVar[str]
-    """The id that logs, metrics and documents use."""
+    """The rule id in logs, metrics and docs."""
     decisive: ClassVar[bool] = False
-    """Whether a failure makes the field's other limits meaningless."""
+    """Whether a failure skips the field's other constraints."""
 
     @abstractmethod
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
@@ -92,10 +90,9 @@ class Immutable(Constraint):
 
 @dataclass(frozen=True, slots=True)
 class SetOnce(Constraint):
-    """A field that is set once may be neither changed nor removed afterwards.
+    """A set-once field may not be changed or removed after it is set.
 
-    Why: a responder's place in the order and the instants at which it started and completed are
-    facts; everybody else acts on them.
+    Why: other clients act on a responder's priority, start time and completion time.
     Source: ``+k8s:update=NoModify`` and ``+k8s:update=NoUnset`` in v1alpha1/types.go.
     """
 
@@ -109,10 +106,9 @@ class SetOnce(Constraint):
 
 @dataclass(frozen=True, slots=True)
 class NeverUnset(Constraint):
-    """Some fields may change but may not be removed once set.
+    """``observedGeneration`` may not be removed once it is set.
 
-    Why: ``observedGeneration`` tells requesters which generation a status speaks about; removing
-    it would make an old status look fresh.
+    Why: without it, requesters cannot tell a stale status from a current one.
     Source: ``+k8s:update=NoUnset`` in v1alpha1/types.go.
     """
 
@@ -126,9 +122,9 @@ class NeverUnset(Constraint):
 
 @dataclass(frozen=True, slots=True)
 class NeverDecreases(Constraint):
-    """``observedGeneration`` may only grow.
+    """``observedGeneration`` may not decrease.
 
-    Why: a smaller generation would announce a status that has been overtaken already.
+    Why: a lower generation would mean that a stale status replaces a newer one.
     Source: ``+k8s:monotonic`` in v1alpha1/types.go.
     """
 
@@ -191,9 +187,9 @@ class MaxItems(Constraint):
 
 @dataclass(frozen=True, slots=True)
 class MaxLength(Constraint):
-    """A text must not have more characters than its limit; characters are code points.
+    """A string must not exceed its maximum length in Unicode code points.
 
-    Why: messages are for people and travel in every watch event.
+    Why: messages are sent with every watch event.
     Source: ``+k8s:maxLength`` in v1alpha1/types.go.
     """
 
@@ -215,7 +211,7 @@ class Unique(Constraint):
 
     rule = "unique-keys"
     key: str
-    """The field of an item that is its key; one word, so that it is spelt the same everywhere."""
+    """The merge key. It must be one word, so that its Python and JSON names are equal."""
 
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
         for position in repeated([getattr(item, self.key) for item in value]):
@@ -224,9 +220,9 @@ class Unique(Constraint):
 
 @dataclass(frozen=True, slots=True)
 class OneOf(Constraint):
-    """A field with a fixed vocabulary must use one of its words.
+    """An enum field must have one of its supported values.
 
-    Why: intents and states are acted upon by programs.
+    Why: programs act on intents and states.
     Source: the enumerations of v1alpha1/types.go.
     """
 
@@ -256,7 +252,7 @@ class ExactlyOneMember(Constraint):
 
 @dataclass(frozen=True, slots=True)
 class Format(Constraint):
-    """Base of the text formats: a predicate and the sentence that explains it."""
+    """Base of the string formats: a predicate and its error message."""
 
     help: ClassVar[str]
 
@@ -312,17 +308,17 @@ class Uuid(Format):
 
 @dataclass(frozen=True, slots=True)
 class UnreservedDomain(Constraint):
-    """Names below the domains k8s.io and kubernetes.io may not be used by anybody else.
+    """Requester and responder names may not use the domains k8s.io and kubernetes.io.
 
-    Why: those names belong to Kubernetes' own requesters and responders.
+    Why: these domains and their subdomains are reserved for Kubernetes' own components.
     Source: pkg/apis/lifecycle/v1alpha1/validation.go and pkg/apis/core/v1/validation.go.
     """
 
     rule = "unreserved-domains"
 
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
-        # Judged before the format is, so the text may be anything: the reference trims the
-        # domain before comparing it, and so must we.
+        # This runs before the format check, so the value may be malformed. Kubernetes trims the
+        # domain before comparing it.
         domain = value.partition("/")[0].lower().strip().rstrip(".")
         if any(domain == name or domain.endswith(f".{name}") for name in RESERVED_DOMAINS):
             listed = ", ".join(f"*.{name}" for name in RESERVED_DOMAINS)
@@ -345,7 +341,7 @@ class UnreservedPriority(Constraint):
 
 
 def repeated(keys: Sequence[str]) -> Sequence[int]:
-    """Positions of the ``keys`` that occurred before, ascending."""
+    """The indexes of the keys that duplicate an earlier key."""
     if len(set(keys)) == len(keys):
         return ()
     seen: set[str] = set()
@@ -376,4 +372,4 @@ CONSTRAINTS: Final[tuple[type[Constraint], ...]] = (
     UnreservedDomain,
     UnreservedPriority,
 )
-"""Every limit that is a rule, in the order in which documents list them."""
+"""All constraints, in the order of the rule reference."""

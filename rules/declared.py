@@ -1,8 +1,8 @@
-"""Applies the limits that models declare, to what changed.
+"""Applies the models' field constraints to the values that a write changes.
 
-An unchanged value is never judged again, so that a stored object which predates a limit can still
-be updated elsewhere. List items are compared with the stored item of the same key, wherever it
-stands. Source: apimachinery ``pkg/api/validate/each.go`` and the generated walkers (1.37.2).
+Unchanged values are skipped (ratcheting), so an object that predates a constraint can still be
+updated. List items are compared with the stored item that has the same key.
+Source: apimachinery ``pkg/api/validate/each.go`` and the generated validators (1.37.2).
 """
 
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ _at: Final = lru_cache(maxsize=1024)(Path.at)
 
 
 class Declared(Struct, frozen=True, gc=False):
-    """An error together with the id of the declared limit that it breaks."""
+    """A field error with the rule id of the violated constraint."""
 
     rule: str
     error: FieldError
@@ -30,21 +30,21 @@ class Declared(Struct, frozen=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """What one field of a model declares, prepared for walking."""
+    """The constraints of one model field."""
 
     attribute: str
     name: str
     decisive: tuple[Constraint, ...]
     others: tuple[Constraint, ...]
     key: str | None
-    """The attribute by which list items are matched, None where the field is no keyed list."""
+    """The merge key of a keyed list; None for other fields."""
     is_list: bool
     model: type[ApiType] | None
     """The model that the field holds, directly, optionally, or as list items."""
 
     @classmethod
     def of(cls, info: structs.FieldInfo) -> "Field":
-        """The plan for the field that msgspec describes by ``info``."""
+        """Collect the constraints from a msgspec field description."""
         bare, *facts = get_args(info.type) if get_origin(info.type) is Annotated else (info.type,)
         limits = [fact for fact in facts if isinstance(fact, Constraint)]
         return cls(
@@ -58,7 +58,7 @@ class Field:
         )
 
     def walk(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[Declared]:
-        """Judge a ``value`` that differs from ``old``, and whatever it contains."""
+        """Validate a changed ``value`` and its nested fields."""
         stopped = False
         for limit in self.decisive:
             for error in limit.check(path, value, old, updating=updating):
@@ -73,8 +73,8 @@ class Field:
             yield from walk(path, value, old, updating=updating)
         elif self.key is not None:
             yield from self._walk_items(path, value, old or (), updating=updating)
-        elif self.model is not None and _walkable(self.model):
-            # Items without a key have no twins: a list of these is judged as a whole.
+        elif self.model is not None and _constrained_fields(self.model):
+            # Items without a key cannot be matched to stored ones, so all are validated.
             for position, item in enumerate(value):
                 yield from walk(_at(path, position), item, None, updating=updating)
 
@@ -84,9 +84,9 @@ class Field:
         key = self.key or ""
         stored = {getattr(item, key): item for item in reversed(old)}  # the first duplicate wins
         for position, item in enumerate(items):
-            twin = stored.get(getattr(item, key))
-            if item != twin:
-                yield from walk(_at(path, position), item, twin, updating=updating)
+            previous = stored.get(getattr(item, key))
+            if item != previous:
+                yield from walk(_at(path, position), item, previous, updating=updating)
 
 
 @cache
@@ -96,12 +96,12 @@ def fields_of(model: type[ApiType]) -> tuple[Field, ...]:
 
 
 @cache
-def _walkable(model: type[ApiType]) -> tuple[Field, ...]:
-    """The fields under which a limit can be found at any depth."""
+def _constrained_fields(model: type[ApiType]) -> tuple[Field, ...]:
+    """The fields of ``model`` that have a constraint at any depth."""
     return tuple(
         field
         for field in fields_of(model)
-        if field.decisive or field.others or (field.model and _walkable(field.model))
+        if field.decisive or field.others or (field.model and _constrained_fields(field.model))
     )
 
 
@@ -114,13 +114,12 @@ def model_in(annotation: Any) -> type[ApiType] | None:
 
 
 def walk(path: Path, new: ApiType, old: ApiType | None, *, updating: bool) -> Iterator[Declared]:
-    """Yield every declared limit that ``new`` breaks and ``old``, its stored twin, did not.
+    """Yield the constraint violations in the fields of ``new`` that differ from ``old``.
 
-    ``path`` is where ``new`` stands; ``old`` is None on CREATE (``updating`` False) and for a list
-    item that was not there before.
+    ``path`` is the field path of ``new``. ``old`` is None on CREATE and for a new list item.
     """
-    for field in _walkable(type(new)):
+    for field in _constrained_fields(type(new)):
         value = getattr(new, field.attribute)
-        twin = getattr(old, field.attribute) if old is not None else None
-        if old is None or value != twin:
-            yield from field.walk(_child(path, field.name), value, twin, updating=updating)
+        previous = getattr(old, field.attribute) if old is not None else None
+        if old is None or value != previous:
+            yield from field.walk(_child(path, field.name), value, previous, updating=updating)

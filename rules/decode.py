@@ -1,9 +1,8 @@
-"""From bytes to shapes. Nothing else parses JSON that came from outside.
+"""Decodes JSON into the API models.
 
-What machines send is read straight from its bytes (:func:`read`), as Go reads it: of a repeated key
-the last one counts, and ``null`` is an absent field. What people write is loaded first
-(:func:`load`), which finds repeated keys, and then converted (:func:`decode_model`). In both every
-type is strict: no text for a number, no fraction for an integer, no time that Go would not read.
+:func:`read` decodes machine input as Go does: the last duplicate key wins, and ``null`` means
+absent. Hand-written input goes through :func:`load`, which rejects duplicate keys, and
+:func:`decode_model`. Neither path coerces types or accepts a timestamp that Go would reject.
 """
 
 import math
@@ -42,15 +41,15 @@ from rules.request import Judged
 from rules.times import TIME_HELP, parse_time
 
 MAX_DEPTH: Final = 100
-"""How deep JSON may nest; the deepest lawful document has about 10 levels, managedFields 20."""
+"""Maximum JSON nesting. Valid objects have about 10 levels, or 20 with managedFields."""
 _MAX_INTEGER_BITS: Final = 64
-"""An API server holds no larger integers."""
+"""The size of the largest integers that an API server stores."""
 
 ModelT = TypeVar("ModelT")
 
 
 class DecodeError(ValueError):
-    """The input is not what it claims to be; the text says where and what is wanted."""
+    """Malformed input, with the field path and what was expected."""
 
     def __init__(self, detail: str, path: Path = Path()) -> None:
         super().__init__(f"{path}: {detail}" if path else detail)
@@ -59,10 +58,10 @@ class DecodeError(ValueError):
 
 
 def load(data: bytes) -> Any:
-    """The value that the JSON text ``data`` (UTF-8, no BOM) holds, without its nulls.
+    """Parse UTF-8 JSON without a BOM, and drop null fields.
 
-    Raises DecodeError for anything that an API server would not accept or could misread: repeated
-    keys, NaN, infinities, lone surrogates, huge integers, deep nesting.
+    Raises DecodeError for duplicate keys, NaN, infinities, lone surrogates, huge integers and deep
+    nesting, which an API server would reject or could misread.
     """
     try:
         value = jiter.from_json(
@@ -70,12 +69,12 @@ def load(data: bytes) -> Any:
         )
     except ValueError as error:
         raise DecodeError(f"must be valid JSON: {error}") from None
-    _sweep(value, 0)
+    _drop_nulls(value, 0)
     return value
 
 
-def _sweep(value: Any, depth: int) -> None:
-    """Drop nulls from objects, in place; refuse what is too deep or out of range."""
+def _drop_nulls(value: Any, depth: int) -> None:
+    """Drop null fields in place, and reject excessive nesting or out-of-range numbers."""
     if type(value) is dict:
         items: Iterable[Any] = value.values()
     elif type(value) is list:
@@ -90,7 +89,7 @@ def _sweep(value: Any, depth: int) -> None:
         if item is None:
             has_nulls = True
         elif type(item) is not str:
-            _sweep(item, depth + 1)
+            _drop_nulls(item, depth + 1)
     if has_nulls and type(value) is dict:
         for key in [key for key, item in value.items() if item is None]:
             del value[key]
@@ -104,14 +103,14 @@ def _check_number(value: Any) -> None:
 
 
 class Shape(NamedTuple):
-    """What to judge in a document of some kind, and where it stands in it."""
+    """The model to validate for a kind, and its field path within the object."""
 
     model: type[Judged]
     root: Path = Path()
 
     @property
     def way(self) -> list[str]:
-        """The fields that lead to it."""
+        """The segments of ``root``."""
         return self.root.split(".") if self.root else []
 
 
@@ -136,47 +135,43 @@ SHAPES: Final[Mapping[tuple[str, str, str], Shape]] = MappingProxyType(
         ("batch", "v1", "CronJob"): _template("spec", "jobTemplate", "spec", "template"),
     }
 )
-"""(group, version, kind) → what is judged in it. The group tells this API's Eviction from the one
-of ``policy/v1``; a kind that is not here is none of ours."""
+"""The validated kinds by (group, version, kind). The group excludes ``policy/v1`` Evictions."""
 
 
 def read_object(shape: Shape, data: bytes | msgspec.Raw) -> Judged:
-    """What is to be judged in the JSON text ``data``, an object of that kind.
-
-    Raises DecodeError with the path of a field that has a wrong type.
-    """
-    return _unwrapped(shape, read(_wrapped(shape), data))
+    """Decode the validated part of an object from JSON. Raises DecodeError."""
+    return _unwrap_envelope(shape, read(_envelope_model(shape), data))
 
 
 def decode_object(shape: Shape, document: Mapping[str, Any]) -> Judged:
-    """The same in ``document``, as :func:`load` returned it."""
-    return _unwrapped(shape, decode_model(_wrapped(shape), document))
+    """Decode the validated part of a document from :func:`load`. Raises DecodeError."""
+    return _unwrap_envelope(shape, decode_model(_envelope_model(shape), document))
 
 
 @cache
-def _wrapped(shape: Shape) -> type[Any]:
-    """The shape of a whole document of that kind, as far as it leads to what is judged."""
+def _envelope_model(shape: Shape) -> type[Any]:
+    """Build a model of the whole object that contains only the path to its validated part."""
     model: type[Any] = shape.model
     for name in reversed(shape.way):
         model = msgspec.defstruct("Wrapped", [(name, model, model())], frozen=True, gc=False)
     return model
 
 
-def _unwrapped(shape: Shape, document: Any) -> Judged:
-    judged: Judged = attrgetter(shape.root)(document) if shape.root else document
-    return judged
+def _unwrap_envelope(shape: Shape, document: Any) -> Judged:
+    decoded: Judged = attrgetter(shape.root)(document) if shape.root else document
+    return decoded
 
 
 def read(model: type[ModelT], data: bytes | msgspec.Raw) -> ModelT:
-    """The ``model`` that the JSON text ``data`` (UTF-8) holds.
+    """Decode UTF-8 JSON into ``model``.
 
-    Raises DecodeError: for what is no JSON, and with the path of a field that has a wrong type.
+    Raises DecodeError for invalid JSON or a field of the wrong type.
     """
     decoder: msgspec.json.Decoder[ModelT] = _decoder(model)  # type: ignore[arg-type]
     try:
         return decoder.decode(data)
     except msgspec.ValidationError:
-        pass  # a null, which stands for nothing, or a wrong type: a closer look tells
+        pass  # a null or a wrong type; the slow path below tells them apart
     except msgspec.DecodeError as error:
         raise DecodeError(f"must be valid JSON: {error}") from None
     except RecursionError:
@@ -185,7 +180,7 @@ def read(model: type[ModelT], data: bytes | msgspec.Raw) -> ModelT:
     try:
         return decoder.decode(msgspec.json.encode(document))
     except msgspec.ValidationError as error:
-        raise _wrong_type(str(error), document, Path()) from None
+        raise _type_error(str(error), document, Path()) from None
 
 
 @cache
@@ -194,7 +189,7 @@ def _decoder(model: Any) -> msgspec.json.Decoder[Any]:
 
 
 def _read_time(_: type[Any], value: object) -> datetime:
-    """The one type that msgspec does not read by itself is :data:`rules.api.Time`."""
+    """The msgspec decode hook for :data:`rules.api.Time`."""
     if type(value) is str:
         return parse_time(value)
     if isinstance(value, datetime) and value.tzinfo is not None:
@@ -203,36 +198,30 @@ def _read_time(_: type[Any], value: object) -> datetime:
 
 
 def decode_model(model: type[ModelT], document: Any, root: Path = Path()) -> ModelT:
-    """``document`` as a ``model``; ``root`` is where it stands, for the error.
-
-    Raises DecodeError with the path of a field that has a wrong type.
-    """
+    """Convert parsed JSON to ``model``. Raises DecodeError with a path below ``root``."""
     try:
         return msgspec.convert(document, model, dec_hook=_read_time)
     except msgspec.ValidationError as error:
-        raise _wrong_type(str(error), document, root) from None
+        raise _type_error(str(error), document, root) from None
 
 
 Encoded: TypeAlias = bytes | msgspec.Raw | Mapping[str, Any]
-"""An object of an API: as its text came over the wire, or as JSON values."""
+"""An API object, as JSON bytes or already parsed."""
 
 
 def decode(model: type[ModelT], document: Encoded) -> ModelT:
-    """``document`` as a ``model``, by :func:`read` or :func:`decode_model`. Raises DecodeError."""
+    """Decode JSON bytes or parsed JSON into ``model``. Raises DecodeError."""
     if isinstance(document, Mapping):
         return decode_model(model, document)
     return read(model, document)
 
 
 def decode_responders(text: str) -> tuple[EvictionResponder, ...]:
-    """The list that the annotation of a pod carries.
-
-    Raises DecodeError if ``text`` is not a JSON list of responders.
-    """
+    """Decode the value of a pod's responders annotation. Raises DecodeError."""
     return decode_model(tuple[EvictionResponder, ...], load(text.encode("utf-8", "surrogatepass")))
 
 
-_WORDS: Final = {
+_TYPE_MESSAGES: Final = {
     "str": "must be a string",
     "int": "must be an integer",
     "bool": "must be true or false",
@@ -240,33 +229,33 @@ _WORDS: Final = {
     "array": "must be a list",
     "object": "must be an object",
 }
-"""What msgspec expects → how we say it."""
+"""Error messages by the type that msgspec expected."""
 _INTEGER_RANGE: Final = "must fit the integer type of the field"
 _BOUNDS: Final = {"<=": "at most", ">=": "at least"}
 _expected = re.compile(r"Expected `(\w+)(?: \| null)?`(?: ([<>]=) (\S+))?").match
-_place = re.compile(r" - at `\$(.*)`$").search
+_find_path = re.compile(r" - at `\$(.*)`$").search
 _steps = re.compile(r"\.([^.\[]+)|\[(\d+)\]|\[\.\.\.\]").findall
 
 
-def _wrong_type(message: str, document: Any, root: Path) -> DecodeError:
-    place, expected = _place(message), _expected(message)
+def _type_error(message: str, document: Any, root: Path) -> DecodeError:
+    place, expected = _find_path(message), _expected(message)
     path, value = root, document
     for name, position in _steps(place[1]) if place else ():
-        step: str | int = int(position) if position else name or _wrong_key(value)
+        step: str | int = int(position) if position else name or _non_string_key(value)
         path = path.at(step) if isinstance(step, int) else path.child(step)
         value = value[step]
     if expected is None:
         return DecodeError(message[: place.start()] if place else message, path)
     type_, comparison, bound = expected.groups()
     if comparison is None:
-        return DecodeError(_WORDS[type_], path)
+        return DecodeError(_TYPE_MESSAGES[type_], path)
     if type_ == "int":
         return DecodeError(_INTEGER_RANGE, path)
     return DecodeError(f"must be {_BOUNDS[comparison]} {bound}", path)
 
 
-def _wrong_key(texts: Mapping[str, Any]) -> str:
-    """The key of which msgspec says only that one is wrong; all maps are of texts."""
+def _non_string_key(texts: Mapping[str, Any]) -> str:
+    """Find the key with a non-string value; msgspec's error does not name it."""
     return next(key for key, value in texts.items() if not isinstance(value, str))
 
 

@@ -1,4 +1,4 @@
-"""From a request to a verdict: every violation at once, each with its rule."""
+"""Evaluates the rules for an admission request and collects all violations."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
@@ -24,21 +24,21 @@ from rules.states import progress
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """What the configuration says about enforcement."""
+    """The enforcement settings."""
 
     enforcement: Mapping[str, Enforcement] = field(default_factory=dict)
-    """Guard id → enforcement, where it differs from the guard's default."""
+    """Overrides of the default enforcement, by guard id."""
     audit_only: bool = False
-    """Admit everything; what would have been denied or warned about is audited."""
+    """Admit every request, and only audit denials and warnings."""
     response_budget: int = DEFAULT_RESPONSE_BUDGET
-    """How many silent responders a pod may make a drain wait for."""
+    """The limit of the guard ``response-budget`` on a pod's number of responders."""
     controllers: AbstractSet[str] = frozenset()
-    """User names that are controllers, beside those of :mod:`rules.callers`."""
+    """User names to treat as controllers, in addition to those in :mod:`rules.callers`."""
     break_glass: AbstractSet[str] = frozenset()
-    """Groups whose members are audited only, whatever a guard says."""
+    """Groups whose guard violations are only audited."""
 
     def of(self, rule: Rule[Any], groups: Iterable[str] = ()) -> Enforcement:
-        """How ``rule`` is enforced towards a member of ``groups``."""
+        """The enforcement of ``rule`` for a member of ``groups``."""
         if not rule.guard:
             return Enforcement.AUDIT if self.audit_only else Enforcement.DENY
         chosen = self.enforcement.get(rule.name, rule.enforcement)
@@ -47,7 +47,7 @@ class Policy:
 
 
 class Violation(Struct, frozen=True, gc=False):
-    """A broken rule, where it is broken, and what that means."""
+    """A field error with its rule and enforcement."""
 
     rule: str
     error: FieldError
@@ -56,45 +56,42 @@ class Violation(Struct, frozen=True, gc=False):
 
 
 class Verdict(Struct, frozen=True, gc=False):
-    """What to answer: denied if any violation is enforced so."""
+    """An admission decision: denied if any violation has the enforcement DENY."""
 
     violations: tuple[Violation, ...] = ()
     unanswered: tuple[str, ...] = ()
-    """The guards that could not be judged, because nobody answered what they ask."""
+    """The guards that were skipped because the cluster state they need is unavailable."""
 
     def enforced(self, enforcement: Enforcement) -> tuple[Violation, ...]:
-        """The violations that are enforced in that way."""
+        """The violations with the given enforcement."""
         return tuple([v for v in self.violations if v.enforcement == enforcement])
 
     @property
     def denied(self) -> tuple[Violation, ...]:
-        """The violations for which the request is refused."""
+        """The violations that deny the request."""
         return self.enforced(Enforcement.DENY)
 
     @property
     def allowed(self) -> bool:
-        """Whether the request is admitted."""
         return not self.denied
 
 
 ADMITTED: Final = Verdict()
 
 MAX_VIOLATIONS: Final = 1000
-"""Where judging stops. A lawful object cannot break so many rules; an endless one should not keep
-everybody else waiting. Our own choice."""
+"""Evaluation stops at this many violations, so that one huge object cannot stall the webhook."""
 
 
 def evaluate(request: Request, policy: Policy = Policy(), facts: Facts = NO_FACTS) -> Verdict:
-    """Judge ``request``. Total and deterministic: no clock, no I/O, no exception.
+    """Validate ``request``. Deterministic, and never raises.
 
-    Only writes of the main resource and of ``/status``, and deletions, are judged; everything else
-    is admitted.
+    Rules cover the main resource and ``/status``. Other subresources are admitted.
     """
     return Inquiry(request, policy).verdict(facts)
 
 
 class Inquiry:
-    """One request under judgement: read once, asked what it needs to know, and judged."""
+    """Validates one request in two steps: list the cluster lookups it needs, then decide."""
 
     def __init__(self, request: Request, policy: Policy = Policy()) -> None:
         self._request = request
@@ -102,14 +99,14 @@ class Inquiry:
         self._user = request.user or User()
         self._checks: catalog.Due = ()
         self._asked: dict[str, tuple[Question, ...]] = {}
-        going = request.operation == Operation.DELETE
-        new, old = request.old_object if going else request.object, request.old_object
-        slot = _slot(request)
+        is_delete = request.operation == Operation.DELETE
+        new, old = request.old_object if is_delete else request.object, request.old_object
+        slot = _check_slot(request)
         if new is None or slot is None or (slot != "create" and old is None):
             return
         self._new, self._old = new, old
         changed: AbstractSet[str] = frozenset()
-        if old is None or going:
+        if old is None or is_delete:
             self._checks = catalog.checks(type(new), slot)
         else:
             for part in catalog.parts_read(type(new), slot):
@@ -121,59 +118,61 @@ class Inquiry:
                 self._asked[rule.name] = questions
 
     def questions(self) -> dict[Question, bool]:
-        """What the guards ask, and whether one of them would deny the request by the answer."""
+        """The lookups that the guards need, each with whether its guard can deny."""
         asked: dict[Question, bool] = {}
         for name, questions in self._asked.items():
-            enforcement = self._enforced(catalog.RULES[name])
+            enforcement = self._enforcement(catalog.RULES[name])
             if enforcement == Enforcement.OFF:
                 continue
             for question in questions:
-                if question != WHO:  # the request itself says who, or nobody does
+                if question != WHO:  # only the request can supply the user
                     must = enforcement == Enforcement.DENY
                     asked[question] = asked.get(question, False) or must
         return asked
 
     def verdict(self, facts: Facts = NO_FACTS) -> Verdict:
-        """Judge the request by ``facts``."""
-        left_out = [name for name, asked in self._asked.items() if not self._knows(asked, facts)]
-        found = tuple(islice(self._violations(facts, left_out), MAX_VIOLATIONS))
+        """Run the rules with the lookup results in ``facts``."""
+        skipped = [
+            name for name, asked in self._asked.items() if not self._has_answers(asked, facts)
+        ]
+        found = tuple(islice(self._violations(facts, skipped), MAX_VIOLATIONS))
         unanswered = tuple(
-            [n for n in left_out if self._enforced(catalog.RULES[n]) != Enforcement.OFF]
+            [n for n in skipped if self._enforcement(catalog.RULES[n]) != Enforcement.OFF]
         )
         return Verdict(found, unanswered) if found or unanswered else ADMITTED
 
-    def _violations(self, facts: Facts, left_out: Sequence[str]) -> Iterator[Violation]:
+    def _violations(self, facts: Facts, skipped: Sequence[str]) -> Iterator[Violation]:
         if not self._checks:
             return
         new, old, context = self._new, self._old, self._context
         context.facts = facts
-        for limit in _walk_limits(new, old, self._request):
+        for limit in _check_constraints(new, old, self._request):
             rule = catalog.RULES[limit.rule]
-            yield Violation(rule.name, limit.error, self._enforced(rule), rule.outcome)
+            yield Violation(rule.name, limit.error, self._enforcement(rule), rule.outcome)
         for rule, check in self._checks:
-            if rule.name in left_out:
+            if rule.name in skipped:
                 continue
             for error in check(new, old=old, context=context):
-                enforcement = self._enforced(rule)
+                enforcement = self._enforcement(rule)
                 if enforcement != Enforcement.OFF:
                     yield Violation(rule.name, error, enforcement, rule.outcome)
 
-    def _knows(self, questions: Iterable[Question], facts: Facts) -> bool:
+    def _has_answers(self, questions: Iterable[Question], facts: Facts) -> bool:
         return all(
             question in facts.answers or (question == WHO and self._request.user is not None)
             for question in questions
         )
 
-    def _enforced(self, rule: Rule[Any]) -> Enforcement:
+    def _enforcement(self, rule: Rule[Any]) -> Enforcement:
         return self._policy.of(rule, self._user.groups)
 
 
 def judges_deletion(kind: type[Judged]) -> bool:
-    """Whether any rule looks at deletions of ``kind``."""
+    """Whether any rule validates deletions of ``kind``."""
     return bool(catalog.checks(kind, "delete"))
 
 
-def _slot(request: Request) -> str | None:
+def _check_slot(request: Request) -> str | None:
     if request.subresource == STATUS:
         return "update_status" if request.operation == Operation.UPDATE else None
     return _MAIN_SLOTS.get(request.operation) if not request.subresource else None
@@ -207,18 +206,18 @@ def _context(
     return context
 
 
-def _walk_limits(new: Judged, old: Judged | None, request: Request) -> Iterator[Declared]:
+def _check_constraints(new: Judged, old: Judged | None, request: Request) -> Iterator[Declared]:
     if request.operation == Operation.DELETE:
         return iter(())
     updating = request.operation == Operation.UPDATE
     if isinstance(new, Pod):
-        return _walk_pod(new, old, request.root, updating=updating)
+        return _check_pod_constraints(new, old, request.root, updating=updating)
     part = "status" if request.subresource == STATUS else "spec"
-    twin = getattr(old, part) if old is not None else None
-    return walk(Path(part), getattr(new, part), twin, updating=updating)
+    stored = getattr(old, part) if old is not None else None
+    return walk(Path(part), getattr(new, part), stored, updating=updating)
 
 
-def _walk_pod(new: Pod, old: Any, root: Path, *, updating: bool) -> Iterator[Declared]:
+def _check_pod_constraints(new: Pod, old: Any, root: Path, *, updating: bool) -> Iterator[Declared]:
     for declared, stored in zip(declarations(new, root), declarations(old, root), strict=True):
         if declared.responders != stored.responders:
             yield from _RESPONDERS.walk(

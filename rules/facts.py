@@ -1,8 +1,7 @@
-"""What guards and mutations may ask of the cluster: questions, answers, and the snapshot of both.
+"""The cluster lookups (questions) that guards and mutations can need, and their results (facts).
 
-They state their questions (``asks`` of :class:`rules.rule.Rule` and
-:class:`rules.mutation.Mutation`); whoever has a cluster answers them, all at once,
-before the rules run. So the rules stay pure, and nobody asks in vain.
+A rule lists its lookups in ``asks``. The caller fetches them all before the rules run, so the rules
+stay pure and nothing is fetched needlessly.
 """
 
 from collections.abc import Mapping
@@ -17,16 +16,11 @@ from rules.policies import AnyPolicy
 EVICT_ONLY_ANNOTATION: Final = "descheduler.alpha.kubernetes.io/request-evict-only"
 """The descheduler calls ``pods/eviction`` only once for such a pod (EvictionsInBackground)."""
 EVERY_NAME: Final = "*"
-"""Stands for the key in the name of a permission that holds for a whole domain (as ``signers`` in
-certificates.k8s.io have it)."""
+"""The wildcard in the resource name ``<domain>/*``, as for ``signers`` in certificates.k8s.io."""
 
 
 class Permission(NamedTuple):
-    """May the caller do this under any of ``names``?
-
-    The words are those of a Role and of a SubjectAccessReview (``authorization.k8s.io/v1``). The
-    answer is a bool.
-    """
+    """A SubjectAccessReview lookup: True if the caller is allowed for any of ``names``."""
 
     verb: str
     group: str
@@ -37,7 +31,7 @@ class Permission(NamedTuple):
 
     @property
     def rule(self) -> str:
-        """The rule of a Role that grants it, as a line of YAML, ready to paste."""
+        """The RBAC rule that grants this permission, as one line of YAML."""
         resource = "/".join(filter(None, (self.resource, self.subresource)))
         parts = (
             f'apiGroups: ["{self.group}"]',
@@ -49,17 +43,17 @@ class Permission(NamedTuple):
 
 
 def may_respond(name: str, namespace: str) -> Permission:
-    """Whether the caller may act as the responder ``name``, in that namespace."""
+    """The permission to act as the responder ``name``."""
     return Permission("respond", GROUP, "evictionresponders", namespace, _names(name))
 
 
 def may_request(name: str, namespace: str) -> Permission:
-    """Whether the caller may ask for evictions as the requester ``name``, in that namespace."""
+    """The permission to act as the requester ``name``."""
     return Permission("request", GROUP, "evictionrequesters", namespace, _names(name))
 
 
 def may_evict(pod: str, namespace: str) -> Permission:
-    """Whether the caller could evict that pod by the API that every cluster has."""
+    """The permission to create ``pods/eviction`` for a pod."""
     return Permission("create", "", "pods", namespace, (pod,), "eviction")
 
 
@@ -69,14 +63,14 @@ def _names(key: str) -> tuple[str, ...]:
 
 
 class PodLookup(NamedTuple):
-    """What is the pod of that name? The answer is a :class:`LivePod`, or None if there is none."""
+    """Looks up a pod by name. The result is a :class:`LivePod`, or None."""
 
     namespace: str
     name: str
 
 
 class LivePod(NamedTuple):
-    """What guards want to know of a pod."""
+    """The properties of an existing pod that guards read."""
 
     uid: str
     is_terminal: bool = False
@@ -89,10 +83,10 @@ class LivePod(NamedTuple):
     """Whether a DaemonSet controls it, and would start it again on the same node."""
 
 
-# What follows is no NamedTuple: those of different types are equal where their members are.
+# The lookups below are dataclasses, because NamedTuples of different types can compare equal.
 @dataclass(frozen=True, slots=True)
 class TargetLookup:
-    """Which pods have the name and the UID of a target? The answer is a :class:`Target`."""
+    """Looks up a target's pod both by name and by UID. The result is a :class:`Target`."""
 
     namespace: str
     name: str
@@ -100,66 +94,60 @@ class TargetLookup:
 
 
 def lawful_target(pod: PodReference | None, namespace: str) -> TargetLookup | None:
-    """What to look up for the target ``pod``; None for one that no pod can be."""
+    """The lookup for a target; None if its name or UID is malformed."""
     if pod is None or not (formats.is_long_name(pod.name) and formats.is_uuid(pod.uid)):
         return None
     return TargetLookup(namespace, pod.name, pod.uid)
 
 
 class NamedPod(NamedTuple):
-    """A pod, and its name."""
-
     name: str
     pod: LivePod
 
 
 class Target(NamedTuple):
-    """What there is of a target: two views of one pod, if its name and its UID belong together."""
+    """The pods found by a target's name and by its UID, normally the same one."""
 
     named: LivePod | None = None
-    """The pod of that name."""
+    """The pod with the target's name."""
     bearer: NamedPod | None = None
-    """The pod that has that UID, whatever its name."""
+    """The pod with the target's UID."""
 
 
 @dataclass(frozen=True, slots=True)
 class EvictionRight:
-    """May the caller evict the pod that the target means?
+    """Looks up whether the caller may evict a target. The result is a :class:`Right`.
 
-    That is the pod with its UID, whatever the name; if no pod has it, one of that name. The answer
-    is a :class:`Right`.
+    The check uses the pod with the target's UID, or the target's name if there is no such pod.
     """
 
     target: TargetLookup
 
 
 class Right(NamedTuple):
-    """The answer about one pod."""
+    """Whether the caller may evict a pod."""
 
     pod: str
-    """The name of the pod that it is about."""
+    """The name of the pod that was checked."""
     is_granted: bool
 
 
 @dataclass(frozen=True, slots=True)
 class EvicteeLookup:
-    """What is the pod of that name, which somebody wants to evict?
-
-    The answer is an :class:`Evictee`, or None if there is none.
-    """
+    """Looks up the pod of a ``pods/eviction`` call. The result is an :class:`Evictee`, or None."""
 
     namespace: str
     name: str
 
 
 class Evictee(NamedTuple):
-    """What the gate wants to know of a pod."""
+    """The properties of a pod that the gate reads."""
 
     pod: LivePod
     declared: Pod
-    """The lists of responders in its field and in its annotation; nothing else."""
+    """Only the pod's responder field and annotation."""
     node: str = ""
-    """The name of its node; "" where it has none yet."""
+    """The node's name; "" for an unscheduled pod."""
     is_terminating: bool = False
     is_pending: bool = False
     is_evict_only: bool = False
@@ -168,25 +156,22 @@ class Evictee(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Cordoned:
-    """Is the node closed to new pods? The answer is a bool."""
+    """Looks up whether a node is cordoned. The result is a bool."""
 
     node: str
 
 
 class Who(NamedTuple):
-    """Who is the caller? The request itself says it, except offline."""
+    """Marks a rule as needing the request's user, which offline validation may lack."""
 
 
 WHO: Final = Who()
 
 
-# What mutations ask.
+# Lookups for mutations.
 @dataclass(frozen=True, slots=True)
 class Policies:
-    """Which policies has the namespace, or, without one, the cluster?
-
-    The answer is a tuple of the lawful ones, by name.
-    """
+    """Looks up the valid policies of a namespace, or of the cluster for "", sorted by name."""
 
     namespace: str = ""
 
@@ -196,14 +181,14 @@ CLUSTER_POLICIES: Final = Policies()
 
 @dataclass(frozen=True, slots=True)
 class NamespaceLabels:
-    """Which labels has the namespace? The answer is a mapping."""
+    """Looks up a namespace's labels."""
 
     namespace: str
 
 
 @dataclass(frozen=True, slots=True)
 class NativeResponders:
-    """Have pods the field ``spec.evictionResponders`` here? The answer is a bool."""
+    """Looks up whether the cluster supports ``spec.evictionResponders``. The result is a bool."""
 
 
 NATIVE_RESPONDERS: Final = NativeResponders()
@@ -226,41 +211,33 @@ Answer: TypeAlias = (
 
 
 class Facts(NamedTuple):
-    """The answers to questions, as they were at one moment."""
+    """Lookup results. The accessors raise KeyError for a lookup that was not fetched."""
 
     answers: Mapping[Question, Answer] = MappingProxyType({})
 
     def permits(self, permission: Permission) -> bool:
-        """Whether the caller has ``permission``; KeyError if nobody asked."""
         return self.answers[permission] is True
 
     def pod(self, lookup: PodLookup) -> LivePod | None:
-        """The pod; KeyError if nobody asked."""
         pod = self.answers[lookup]
         return pod if isinstance(pod, LivePod) else None
 
     def target(self, lookup: TargetLookup) -> Target:
-        """What there is of the target; KeyError if nobody asked."""
         return cast("Target", self.answers[lookup])
 
     def right(self, question: EvictionRight) -> Right:
-        """Whether the caller has the right; KeyError if nobody asked."""
         return cast("Right", self.answers[question])
 
     def evictee(self, lookup: EvicteeLookup) -> Evictee | None:
-        """The pod; KeyError if nobody asked."""
         return cast("Evictee | None", self.answers[lookup])
 
     def policies(self, question: Policies) -> tuple[AnyPolicy, ...]:
-        """The policies, by name; KeyError if nobody asked."""
         return cast("tuple[AnyPolicy, ...]", self.answers[question])
 
     def labels(self, question: NamespaceLabels) -> Mapping[str, str]:
-        """The labels of the namespace; KeyError if nobody asked."""
         return cast("Mapping[str, str]", self.answers[question])
 
     def has(self, question: NativeResponders) -> bool:
-        """Whether pods have the field; KeyError if nobody asked."""
         return self.answers[question] is True
 
 

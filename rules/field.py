@@ -14,8 +14,7 @@ import msgspec
 
 from rules.times import format_time
 
-# A refused value is shown to whoever wrote it; longer ones drown the message they should explain.
-# Our own choice, in characters.
+# In characters. A longer value would bury the error message.
 MAX_SHOWN_VALUE: Final = 200
 
 
@@ -31,7 +30,7 @@ class ErrorType(StrEnum):
     TOO_MANY = "FieldValueTooMany"
 
 
-_LEADS: Final = {
+_PREFIXES: Final = {
     ErrorType.REQUIRED: "Required value",
     ErrorType.INVALID: "Invalid value",
     ErrorType.DUPLICATE: "Duplicate value",
@@ -43,28 +42,26 @@ _LEADS: Final = {
 
 
 class Path(str):
-    """A field path such as ``status.responders[0].startTime``; it *is* its own rendering."""
+    """A field path such as ``status.responders[0].startTime``."""
 
     __slots__ = ()
 
     def child(self, name: str) -> "Path":
-        """The member ``name`` of this object."""
         return Path(f"{self}.{name}" if self else name)
 
     def at(self, position: int) -> "Path":
-        """The list item at ``position``, counted from 0."""
+        """The path of the list item at ``position``."""
         return Path(f"{self}[{position}]")
 
     def key(self, key: str) -> "Path":
-        """The value under ``key`` of this map."""
+        """The path of the map entry ``key``."""
         return Path(f"{self}[{key}]")
 
 
 class FieldError(msgspec.Struct, frozen=True, gc=False):
-    """One field that breaks one rule.
+    """A validation error on one field.
 
-    ``shown`` is the offending value as text, ready to print, or None where a value says nothing
-    (a missing field). ``detail`` says what is allowed.
+    ``shown`` is the invalid value formatted for printing, or None. ``detail`` says what is allowed.
     """
 
     type: ErrorType
@@ -75,7 +72,7 @@ class FieldError(msgspec.Struct, frozen=True, gc=False):
     @property
     def message(self) -> str:
         """The cause's message: error type, value and detail, without the field path."""
-        text = f"{_LEADS[self.type]}: {self.shown}" if self.shown else _LEADS[self.type]
+        text = f"{_PREFIXES[self.type]}: {self.shown}" if self.shown else _PREFIXES[self.type]
         return f"{text}: {self.detail}" if self.detail else text
 
     def __str__(self) -> str:
@@ -83,38 +80,31 @@ class FieldError(msgspec.Struct, frozen=True, gc=False):
 
 
 def required(field: Path, detail: str = "must be set") -> FieldError:
-    """``field`` is missing or empty."""
     return FieldError(ErrorType.REQUIRED, field, detail)
 
 
 def invalid(field: Path, value: object, detail: str) -> FieldError:
-    """``value`` breaks the rule that ``detail`` states."""
     return FieldError(ErrorType.INVALID, field, detail, show(value))
 
 
 def forbidden(field: Path, detail: str) -> FieldError:
-    """``field`` may not be written like this now, whatever its value."""
     return FieldError(ErrorType.FORBIDDEN, field, detail)
 
 
 def duplicate(field: Path, key: str) -> FieldError:
-    """The list item at ``field`` repeats the ``key`` of an earlier one."""
     return FieldError(ErrorType.DUPLICATE, field, shown=show(key))
 
 
 def not_supported(field: Path, value: str, supported: Iterable[str]) -> FieldError:
-    """``value`` is none of the ``supported`` ones."""
     listed = ", ".join(show(choice) for choice in supported)
     return FieldError(ErrorType.NOT_SUPPORTED, field, f"supported values: {listed}", show(value))
 
 
 def too_long(field: Path, limit: int, unit: str) -> FieldError:
-    """The text at ``field`` has more than ``limit`` of ``unit`` ("bytes" or "characters")."""
     return FieldError(ErrorType.TOO_LONG, field, f"may not be more than {limit} {unit}")
 
 
 def too_many(field: Path, count: int, limit: int) -> FieldError:
-    """The list at ``field`` has ``count`` items, ``limit`` are allowed."""
     return FieldError(ErrorType.TOO_MANY, field, f"must have at most {limit} items", str(count))
 
 
@@ -126,7 +116,7 @@ def show(value: object) -> str:
     return text if len(text) <= MAX_SHOWN_VALUE else f"{text[:MAX_SHOWN_VALUE]}…"
 
 
-def _plain(value: object) -> Any:
+def _json_default(value: object) -> Any:
     if isinstance(value, datetime):
         return format_time(value)
     if isinstance(value, msgspec.Struct):
@@ -134,4 +124,4 @@ def _plain(value: object) -> Any:
     return str(value)
 
 
-_as_json: Final = json.JSONEncoder(ensure_ascii=False, default=_plain).encode
+_as_json: Final = json.JSONEncoder(ensure_ascii=False, default=_json_default).encode

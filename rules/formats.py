@@ -56,61 +56,59 @@ CONDITION_REASON_HELP: Final = (
 
 def fits(text: str, limit: int) -> bool:
     """Whether ``text`` has at most ``limit`` bytes as UTF-8."""
-    # A code point has one to four bytes, so most texts need no encoding to be judged.
+    # A code point has at most four bytes, so short strings need not be encoded.
     length = len(text)
     return length <= limit and (length * 4 <= limit or byte_length(text) <= limit)
 
 
 def byte_length(text: str) -> int:
-    """The length of ``text`` as UTF-8, in bytes; total, also over lone surrogates."""
+    """The UTF-8 length of ``text``, which may contain lone surrogates."""
     return len(text.encode("utf-8", "surrogatepass"))
 
 
 def is_short_name(text: str) -> bool:
-    """A DNS label: a namespace name."""
+    """Whether ``text`` is a DNS label, as a namespace name must be."""
     return fits(text, MAX_LABEL_BYTES) and _is_dns_label(text) is not None
 
 
 def is_long_name(text: str) -> bool:
-    """A DNS subdomain: an object's name."""
+    """Whether ``text`` is a DNS subdomain, as an object name must be."""
     return fits(text, MAX_LONG_NAME_BYTES) and _is_dns_subdomain(text) is not None
 
 
 def is_name_part(text: str) -> bool:
-    """The part of a key behind the slash, and a label value that is not empty."""
+    """Whether ``text`` is valid after the slash of a key, or as a non-empty label value."""
     return fits(text, MAX_LABEL_BYTES) and _is_name_part(text) is not None
 
 
 @recalled
 def is_qualified_name(text: str) -> bool:
-    """A label key or finalizer: a name part, with an optional domain before it."""
+    """Whether ``text`` is a name with an optional domain prefix, like a label key."""
     domain, slash, name = text.rpartition("/")
     return is_name_part(name) and (not slash or is_long_name(domain))
 
 
 @recalled
 def is_prefixed_key(text: str) -> bool:
-    """A key whose domain is not optional: a requester's or a responder's name."""
+    """Whether ``text`` is ``<domain>/<name>``, like a requester or responder name."""
     domain, slash, name = text.partition("/")
     return slash == "/" and is_long_name(domain) and is_name_part(name)
 
 
 def is_label_value(text: str) -> bool:
-    """A label's value, which may be empty."""
     return not text or is_name_part(text)
 
 
 def is_uuid(text: str) -> bool:
-    """A UID: 36 characters of lowercase hexadecimal in 8-4-4-4-12."""
+    """Whether ``text`` is a lowercase UUID in 8-4-4-4-12 format."""
     return _is_uuid(text) is not None
 
 
 @recalled
 def is_condition_reason(text: str) -> bool:
-    """A condition's reason; its length is judged apart."""
+    """Whether ``text`` has the format of a condition's reason, ignoring its length."""
     return _is_condition_reason(text) is not None
 
 
 def is_path_segment(text: str) -> bool:
-    """A name that can stand in a URL path."""
     return text not in (".", "..") and "/" not in text and "%" not in text

@@ -1,4 +1,4 @@
-"""From a request to a patch: what the mutations of the catalogue change in it."""
+"""Runs the mutations for an admission request and collects their JSON patch."""
 
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
@@ -18,43 +18,43 @@ _LISTED: Final[tuple[Mutation[Any], ...]] = (
     register_responders.MUTATION,
 )
 MUTATIONS: Final[dict[str, Mutation[Any]]] = {mutation.name: mutation for mutation in _LISTED}
-"""Every mutation by its id, in the order in which they act: the only list."""
+"""All mutations by id, in the order in which they run."""
 
 
 @dataclass(frozen=True, slots=True)
 class MutationPolicy:
-    """What the configuration says about mutations."""
+    """The mutation settings."""
 
     on: AbstractSet[str] = frozenset(MUTATIONS)
-    """The ids of those that may act. ``register-responders`` does nothing without policies."""
+    """The ids of the enabled mutations."""
     mode: Mode = Mode.AUTO
 
 
 class Made(NamedTuple):
-    """A change that a mutation has made."""
+    """Records that a mutation changed the object."""
 
     mutation: str
     note: str
-    """What it changed, for audit logs."""
+    """A description of the change, for the audit log."""
 
 
 @dataclass(frozen=True, slots=True)
 class Revision:
-    """What to answer: the steps of a patch, and who wants them."""
+    """The patch operations for a request, and the mutations that produced them."""
 
     steps: tuple[Step, ...] = ()
     made: tuple[Made, ...] = ()
     unanswered: tuple[str, ...] = ()
-    """The mutations that were left out, because nobody answers what they ask."""
+    """The mutations that were skipped because the cluster state they need is unavailable."""
 
 
 UNCHANGED: Final = Revision()
 
 
 class Draft:
-    """One request under revision: asked what has to be known, and revised.
+    """Mutates one request in two steps: list the cluster lookups it needs, then build the patch.
 
-    ``document`` is the object of the request as it came.
+    ``document`` is the request's object as parsed JSON.
     """
 
     def __init__(
@@ -63,25 +63,29 @@ class Draft:
         self._request = request
         self._document = document
         self._setting = Setting(request.namespace, policy.mode)
-        self._due = [
+        self._applicable = [
             mutation
             for mutation in _LISTED
-            if mutation.name in policy.on and _looks_at(mutation, request)
+            if mutation.name in policy.on and _applies_to(mutation, request)
         ]
 
     def questions(self) -> dict[Question, bool]:
-        """What the mutations ask. All of it must be had: half a mutation is none."""
-        return {question: True for mutation in self._due for question in self._asked(mutation)}
+        """The lookups that the mutations need. All are mandatory, to avoid a partial patch."""
+        return {
+            question: True
+            for mutation in self._applicable
+            for question in self._lookups_of(mutation)
+        }
 
     def revision(self, facts: Facts = NO_FACTS) -> Revision:
-        """Revise the request by ``facts``. Each mutation sees what those before it have done."""
+        """Run the mutations in order, each on the result of the previous one."""
         new, document = self._request.object, self._document
         setting = self._setting._replace(facts=facts)
         steps: list[Step] = []
         made: list[Made] = []
         unanswered: list[str] = []
-        for mutation in self._due:
-            if not facts.answers.keys() >= set(self._asked(mutation)):
+        for mutation in self._applicable:
+            if not facts.answers.keys() >= set(self._lookups_of(mutation)):
                 unanswered.append(mutation.name)
                 continue
             change = mutation.amend(new, document, old=self._request.old_object, setting=setting)
@@ -92,16 +96,16 @@ class Draft:
                 made.append(Made(mutation.name, change.note))
         return Revision(tuple(steps), tuple(made), tuple(unanswered))
 
-    def _asked(self, mutation: Mutation[Any]) -> list[Question]:
+    def _lookups_of(self, mutation: Mutation[Any]) -> list[Question]:
         if mutation.asks is None:
             return []
         return list(mutation.asks(self._request.object, setting=self._setting))
 
 
-def _looks_at(mutation: Mutation[Any], request: Request) -> bool:
+def _applies_to(mutation: Mutation[Any], request: Request) -> bool:
     return (
         type(request.object) is mutation.kind
         and not request.root
-        and formats.is_short_name(request.namespace)  # all kinds have one, and URLs are made of it
+        and formats.is_short_name(request.namespace)  # lookups put it into URLs
         and (request.operation, request.subresource) == (mutation.operation, mutation.subresource)
     )

@@ -1,4 +1,4 @@
-"""What a mutation is: a name, a document, and a function from a write to what it should set."""
+"""The Mutation type, and the inputs and result of a mutation function."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -11,21 +11,18 @@ from rules.request import Operation
 
 
 class Mode(StrEnum):
-    """Where a cluster has the API from, and so where pods carry their responders."""
+    """How the eviction API is served, which decides where pods list their responders."""
 
     NATIVE = "native"
-    """Kubernetes itself: in ``spec.evictionResponders``."""
+    """Built into Kubernetes; pods use ``spec.evictionResponders``."""
     CRD = "crd"
-    """Usher's definitions: in the annotation :data:`rules.api.RESPONDERS_ANNOTATION`."""
+    """Through Usher's CRDs; pods use :data:`rules.api.RESPONDERS_ANNOTATION`."""
     AUTO = "auto"
-    """To be found out."""
+    """Detect the mode at runtime."""
 
 
 class Setting(NamedTuple):
-    """What a mutation may know besides the objects.
-
-    ``facts`` holds the answers to what the mutation asks, and is empty while it is being asked.
-    """
+    """A mutation's inputs besides the objects. ``facts`` is empty during ``asks``."""
 
     namespace: str
     mode: Mode
@@ -33,7 +30,7 @@ class Setting(NamedTuple):
 
 
 class Change(NamedTuple):
-    """Set the field at the end of ``way`` to ``value``; ``note`` says so in audit logs."""
+    """Sets the field at the path ``way`` to ``value``. ``note`` goes to the audit log."""
 
     way: tuple[str, ...]
     value: Any
@@ -45,37 +42,34 @@ ModelT_contra = TypeVar("ModelT_contra", contravariant=True)
 
 
 class Amend(Protocol[ModelT_contra]):
-    """Works out what to change.
+    """A function that computes a mutation's change.
 
-    ``new`` is ``document`` as a model: values are to be taken from the document, whose fields no
-    model knows all of. Must be idempotent: to the object that it has changed there is nothing to
-    add, because API servers call again with it.
+    ``new`` is the decoded ``document``. Copy values from the document, because models omit unknown
+    fields. The function must be idempotent: API servers can reinvoke the webhook.
     """
 
     def __call__(
         self, new: ModelT_contra, document: Document, *, old: Any, setting: Setting
     ) -> Change | None:
-        """The change of the write from ``old`` (None on CREATE) to ``new``; None for no change."""
+        """Return the change, if any. ``old`` is None on CREATE."""
 
 
 class AsksFor(Protocol[ModelT_contra]):
-    """A generator of the questions whose answers a mutation needs."""
+    """A generator of the cluster lookups that a mutation needs."""
 
-    def __call__(self, new: ModelT_contra, *, setting: Setting) -> Iterator[Question]:
-        """What to ask about ``new``; nothing where there is nothing to do."""
-        ...
+    def __call__(self, new: ModelT_contra, *, setting: Setting) -> Iterator[Question]: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mutation(Generic[ModelT]):
-    """One mutation of the catalogue, and the writes that it looks at."""
+    """A mutation and the requests that it applies to."""
 
     name: str
     doc: str
-    """What it does, why and source."""
+    """The text for ``usher explain``."""
     kind: type[ModelT]
     operation: Operation
     subresource: str = ""
     amend: Amend[ModelT]
     asks: AsksFor[ModelT] | None = None
-    """What it needs to know of the cluster; it acts only when all of it is known."""
+    """Lists the lookups that must succeed before the mutation runs."""

@@ -1,8 +1,7 @@
-"""What decides how long an object lives: its owners, and the finalizers that hold it.
+"""Detects changes to owner references and finalizers, for the guards that protect them.
 
-Not a rule: what the guards have in common that say who may decide it. The garbage collector deletes
-an object whose owners are all gone, whoever named them (pkg/controller/garbagecollector,
-``attemptToDeleteItem``, Kubernetes 1.37.2); a finalizer keeps one that is deleted.
+Both control an object's lifetime. The garbage collector deletes an object whose owners are gone
+(pkg/controller/garbagecollector, ``attemptToDeleteItem``), and a finalizer blocks a deletion.
 """
 
 from collections.abc import Iterator
@@ -16,13 +15,12 @@ _FINALIZERS: Final = Path("metadata.finalizers")
 
 
 def changed_ownership(new: ObjectMeta, old: ObjectMeta) -> Iterator[Path]:
-    """The fields by which an update changes how long the object lives.
+    """Yield the paths of the owner references and finalizers, if the update changes them.
 
-    Not those of an object that is being deleted from which finalizers are taken away: who holds it
-    must be able to let it go.
+    Removing finalizers from a terminating object does not count: their owners must be able to.
     """
     if new.owner_references != old.owner_references:
         yield _OWNERS
-    is_let_go = old.deletion_timestamp is not None and set(new.finalizers) < set(old.finalizers)
-    if set(new.finalizers) != set(old.finalizers) and not is_let_go:
+    is_finalizing = old.deletion_timestamp is not None and set(new.finalizers) < set(old.finalizers)
+    if set(new.finalizers) != set(old.finalizers) and not is_finalizing:
         yield _FINALIZERS

@@ -1,10 +1,8 @@
-"""JSON Patch (RFC 6902) by hand: what to set in a document, and the step that sets it elsewhere.
+"""Builds the JSON Patch (RFC 6902) of a mutation.
 
-There is one kind of step: ``add`` to a member of an object, which replaces the member that is there
-already (RFC 6902, 4.1). A step that adds no list item and removes nothing does the same whether it
-is taken once or twice, and applies to every document in which its parent exists: so missing parents
-are part of its value. A patch that did not apply would refuse the request, even where failures are
-to be ignored.
+The only operation is ``add`` on an object member, which replaces any existing value (section 4.1)
+and is idempotent. Missing parents become part of the value. A patch that fails to apply would
+reject the request even under ``failurePolicy: Ignore``.
 """
 
 import json
@@ -12,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 Document: TypeAlias = Mapping[str, Any]
-"""An object of JSON, without nulls, as :func:`rules.decode.load` returns it."""
+"""A JSON object without nulls, as :func:`rules.decode.load` returns it."""
 
 
 class Step(NamedTuple):
@@ -23,10 +21,7 @@ class Step(NamedTuple):
 
 
 def assign(document: Document, way: Sequence[str], value: Any) -> tuple[Document, Step]:
-    """``document`` with ``value`` at the end of ``way``, and the step that does the same.
-
-    ``way`` leads through objects; ``document`` itself stays as it is.
-    """
+    """Return a copy of ``document`` with ``value`` at the path ``way``, and the patch step."""
     name, rest = way[0], way[1:]
     if rest and name in document:
         inner, step = assign(document[name], rest, value)
@@ -46,8 +41,5 @@ def render(steps: Sequence[Step]) -> bytes:
 
 
 def as_text(value: Any) -> str:
-    """``value`` as JSON.
-
-    Whatever :func:`rules.decode.load` reads; msgspec does not write integers below -(2**63).
-    """
+    """Encode ``value`` as compact JSON. msgspec cannot encode integers below -(2**63)."""
     return json.dumps(value, ensure_ascii=False, separators=(",", ":"))

@@ -1,10 +1,7 @@
-"""The policies that say which pods get responders: ``usher.dev/v1alpha1``, Usher's own API.
+"""Models of the responder policies (``usher.dev/v1alpha1``), and label selector matching.
 
-The same style as :mod:`rules.api`, and the same entries: what a policy lists is what a pod could
-list itself, so the limits of both are one.
-
-Source: docs/adr/0050-mutations.md. Label selectors are those of apimachinery,
-``pkg/apis/meta/v1/types.go``, Kubernetes 1.37.2.
+A policy's responders have the same constraints as a pod's.
+Source of the selectors: apimachinery ``pkg/apis/meta/v1/types.go``, Kubernetes 1.37.2.
 """
 
 from collections.abc import Mapping
@@ -59,7 +56,7 @@ class LabelRequirement(ApiType):
 
 
 class LabelSelector(ApiType):
-    """Conditions that must all hold (``metav1.LabelSelector``); without any, everything fits."""
+    """``metav1.LabelSelector``. An empty selector matches everything."""
 
     match_labels: dict[str, str] = {}
     match_expressions: tuple[LabelRequirement, ...] = ()
@@ -90,21 +87,17 @@ class _WithWait(ApiType, kw_only=True):
 
 
 class ResponderPolicySpec(_WithWait):
-    """Which pods get which responders."""
-
     pod_selector: Annotated[LabelSelector | None, Required()] = None
     responders: PodResponders = ()
 
 
 class ClusterResponderPolicySpec(ResponderPolicySpec):
-    """The same, for pods in the namespaces that fit a selector; without one, in all of them."""
+    """Adds a namespace selector; None selects all namespaces."""
 
     namespace_selector: LabelSelector | None = None
 
 
 class PolicyStatus(ApiType):
-    """What has become of a policy; written by the controller."""
-
     observed_generation: ObservedGeneration = None
     matched_pods: Annotated[Int32 | None, Minimum(0)] = None
 
@@ -154,15 +147,15 @@ def registered_responders(spec: ResponderPolicySpec) -> tuple[EvictionResponder,
 
 
 def selects(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
-    """Whether ``labels`` fulfil ``selector``, which must be well formed; None fits everything."""
+    """Whether ``labels`` match a valid ``selector``. None matches everything."""
     if selector is None:
         return True
     return all(labels.get(key) == value for key, value in selector.match_labels.items()) and all(
-        _holds(requirement, labels) for requirement in selector.match_expressions
+        _matches(requirement, labels) for requirement in selector.match_expressions
     )
 
 
-def _holds(requirement: LabelRequirement, labels: Mapping[str, str]) -> bool:
+def _matches(requirement: LabelRequirement, labels: Mapping[str, str]) -> bool:
     value = labels.get(requirement.key)
     match requirement.operator:
         case Operator.IN:

@@ -1,19 +1,18 @@
-"""Memory for pure functions of short texts: names, reasons and instants repeat in every write."""
+"""Memoizes pure functions of short strings: names and timestamps repeat in every write."""
 
 from collections.abc import Callable
 from typing import Final, TypeVar
 
 _SIZE: Final = 2048
-"""Answers kept for each function; the names and reasons of a cluster are far fewer."""
+"""Maximum cache entries per function; a cluster has far fewer names and reasons."""
 _MAX_LENGTH: Final = 320
-"""In characters: the longest lawful key has 317. Longer texts could fill any memory, and are
-worked out each time."""
+"""Longer strings are not cached, to bound memory. The longest valid key has 317 characters."""
 
 ResultT = TypeVar("ResultT")
 
 
-class _Memory(dict[str, ResultT]):
-    """What a function has answered. Looking it up runs no Python: a heartbeat does so 40 times."""
+class _Cache(dict[str, ResultT]):
+    """A cache whose hits run no Python code. One heartbeat review makes about 40 lookups."""
 
     def __init__(self, function: Callable[[str], ResultT]) -> None:
         super().__init__()
@@ -23,11 +22,11 @@ class _Memory(dict[str, ResultT]):
         result = self._function(text)
         if len(text) <= _MAX_LENGTH:
             if len(self) >= _SIZE:
-                self.clear()  # what is still in use is soon known again
+                self.clear()  # entries still in use are soon cached again
             self[text] = result
         return result
 
 
 def recalled(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
-    """``function`` with a memory of its answers about short texts; under 2 MB when full."""
-    return _Memory(function).__getitem__
+    """Memoize ``function`` for short strings, in less than 2 MB."""
+    return _Cache(function).__getitem__

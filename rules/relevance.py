@@ -1,4 +1,4 @@
-"""Which of several Evictions of one pod counts, and what a new one is called.
+"""Selects the current one among a pod's Evictions, and names new Evictions.
 
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0.
 """
@@ -22,10 +22,9 @@ def has_ended(eviction: Eviction) -> bool:
 
 
 def relevant_eviction(evictions: Iterable[Eviction]) -> Eviction | None:
-    """The Eviction that counts among those of one pod.
+    """Select the current Eviction of a pod, if it has any.
 
-    That is the one that succeeded last, else the oldest that has not ended, else the one that
-    failed last; None where there are none.
+    This is the latest that succeeded, else the oldest unfinished one, else the latest that failed.
     """
     evictions = tuple(evictions)
     succeeded = [e for e in evictions if has_succeeded(e)]
@@ -33,7 +32,7 @@ def relevant_eviction(evictions: Iterable[Eviction]) -> Eviction | None:
         return max(succeeded, key=lambda e: _transition_time(e, ConditionType.TARGET_EVICTED))
     active = [e for e in evictions if not has_ended(e)]
     if active:
-        return min(active, key=_age)
+        return min(active, key=_creation_order)
     return max(evictions, key=lambda e: _transition_time(e, ConditionType.FAILED), default=None)
 
 
@@ -47,8 +46,8 @@ def _transition_time(eviction: Eviction, type_: ConditionType) -> datetime:
     return condition.last_transition_time or ZERO if condition else ZERO
 
 
-def _age(eviction: Eviction) -> tuple[datetime, bool, tuple[str, str, int], str]:
-    """Sorts by creation; of those created in one second the lower counter is the older one."""
+def _creation_order(eviction: Eviction) -> tuple[datetime, bool, tuple[str, str, int], str]:
+    """Sort key by creation time, then by the counter in the name."""
     name = eviction.metadata.name
     found = _parts(name)
     parts = (found[1], found[3], int(found[2])) if found else ("", "", 0)
@@ -56,9 +55,9 @@ def _age(eviction: Eviction) -> tuple[datetime, bool, tuple[str, str, int], str]
 
 
 def new_eviction_name(pod_name: str, taken: frozenset[str]) -> str:
-    """``pod-<n>-<pod name>``, cut to the longest lawful name; n is one above those ``taken``."""
+    """Return ``pod-<n>-<pod name>`` with the next free counter, truncated to a valid length."""
     counters = [int(found[2]) for found in map(_parts, taken) if found and found[1] == "pod"]
-    # Names are compared after the cut: pods whose long names begin alike share their counters.
+    # Truncated names are compared, so pods with a long common prefix share a counter.
     used = [counter for counter in counters if _eviction_name(pod_name, counter) in taken]
     return _eviction_name(pod_name, max(used, default=0) + 1)
 

@@ -1,7 +1,7 @@
-"""Reading ``status.responders``: each report with its place, its stored twin and its state.
+"""Pairs each entry of ``status.responders`` with its stored version and its state.
 
-What the rules about reports have in common. An entry that may not change at all is left to
-:mod:`rules.eviction.active_reports`, and its times are not judged on top.
+:mod:`rules.eviction.active_reports` rejects an entry that may not change. The other rules skip that
+entry's timestamps.
 """
 
 from collections.abc import Sequence
@@ -21,22 +21,21 @@ class Report(Struct, frozen=True, gc=False):
     position: int
     new: ResponderStatus
     stored: ResponderStatus
-    """The stored entry; one with nothing set where there was none."""
+    """The stored entry, or an empty one."""
     active: bool
     """Whether the responder is Active in this write."""
     changed: bool
-    """Whether the write changes the entry, or makes it."""
+    """Whether the write changes or adds the entry."""
     locked: bool
     """Whether the entry changes although its responder is not Active."""
 
     @property
     def path(self) -> Path:
-        """Where the entry stands."""
         return _FIELD.at(self.position)
 
 
 def are_matched(status: EvictionStatus) -> bool:
-    """Whether both halves have the same length, and every target responder a report."""
+    """Whether ``responders`` has exactly one entry for each of ``targetResponders``."""
     names = {report.name for report in status.responders}
     return len(status.responders) == len(status.target_responders) and names.issuperset(
         [responder.name for responder in status.target_responders]
@@ -52,17 +51,17 @@ def read_reports(new: EvictionStatus, old: EvictionStatus) -> Sequence[Report]:
         or len(names) > MAX_TARGET_RESPONDERS
     ):
         return []
-    # A report can lack a target only where targetResponders repeats a name, which unique-keys
-    # refuses; the reference crashes there.
+    # A report lacks a target only if targetResponders has a duplicate name. unique-keys rejects
+    # that; Kubernetes' validator panics on it.
     states = {responder.name: responder.state for responder in new.target_responders}
     stored = {report.name: report for report in old.responders}
     return [
-        _read(position, report, stored.get(report.name), states.get(report.name))
+        _build_report(position, report, stored.get(report.name), states.get(report.name))
         for position, report in enumerate(new.responders)
     ]
 
 
-def _read(
+def _build_report(
     position: int, report: ResponderStatus, stored: ResponderStatus | None, state: str | None
 ) -> Report:
     active = state == ResponderState.ACTIVE

@@ -1,4 +1,4 @@
-"""What the rules judge: one request, with everything it depends on as values."""
+"""The admission request that the rules validate."""
 
 from datetime import datetime
 from enum import StrEnum
@@ -9,11 +9,11 @@ from rules.field import Path
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 
 Judged: TypeAlias = Eviction | EvictionRequest | Pod | ResponderPolicy | ClusterResponderPolicy
-"""The shapes that rules exist for."""
+"""The models that have rules."""
 
 
 class Operation(StrEnum):
-    """What a client does (``admission.k8s.io/v1``)."""
+    """The operation of an admission request (``admission.k8s.io/v1``)."""
 
     CREATE = "CREATE"
     UPDATE = "UPDATE"
@@ -22,25 +22,25 @@ class Operation(StrEnum):
 
 
 STATUS = "status"
-"""The one subresource that rules exist for."""
+"""The only subresource that has rules."""
 
 
 class User(NamedTuple):
-    """Who asks (``authentication.k8s.io/v1`` UserInfo)."""
+    """The authenticated user (``authentication.k8s.io/v1`` UserInfo)."""
 
     name: str = ""
     groups: tuple[str, ...] = ()
     uid: str = ""
     extra: tuple[tuple[str, tuple[str, ...]], ...] = ()
-    """What the authenticator adds, for authorizers to read."""
+    """Extra attributes from the authenticator, passed on to authorizers."""
 
 
 class Request(NamedTuple):
-    """One write, or attempt at one.
+    """A decoded admission request, with the current time.
 
-    ``object`` is None on DELETE and ``old_object`` None on CREATE, as in an AdmissionReview.
-    ``root`` is where the judged shape stands inside its document: "" for an object of its own,
-    ``spec.template`` for the pod template of a Deployment.
+    ``object`` is None on DELETE, and ``old_object`` is None on CREATE. ``root`` is the field path
+    of the validated part: "" for a whole object, or ``spec.template`` for a Deployment's pod
+    template.
     """
 
     operation: Operation
@@ -52,5 +52,5 @@ class Request(NamedTuple):
     namespace: str = ""
     root: Path = Path()
     user: User | None = None
-    """None where nobody says who writes, as in a file; who is nameless is denied what names may."""
+    """None in offline validation without a user. A user with an empty name has no permissions."""
     dry_run: bool = False

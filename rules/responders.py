@@ -1,9 +1,7 @@
-"""Which responders a pod has: what an eviction of it begins with.
+"""Determines the responders that a pod's eviction starts with.
 
-One place counts: the field ``spec.evictionResponders``, and the annotation where the field is empty
-(ADR 33). What the rules would refuse makes the eviction invalid, for every status that listed it
-would be refused as well. API servers and the webhook let no such pod in, but it may be older than
-the webhook.
+``spec.evictionResponders`` takes precedence over the annotation. A pod that predates the webhook
+can have an invalid list. Its eviction is then invalid, because no valid status could list it.
 """
 
 from datetime import datetime
@@ -17,7 +15,7 @@ from rules.request import Operation, Request
 
 
 def declaration_of(pod: Pod, mode: Mode = Mode.AUTO) -> Pod:
-    """The list of responders of ``pod`` that counts, alone; ``mode`` may exclude one place."""
+    """Reduce ``pod`` to the one list of responders that applies in ``mode``."""
     if pod.spec.eviction_responders and mode is not Mode.CRD:
         return Pod(spec=PodSpec(eviction_responders=pod.spec.eviction_responders))
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION)
@@ -27,13 +25,13 @@ def declaration_of(pod: Pod, mode: Mode = Mode.AUTO) -> Pod:
 
 
 def responders_of(declaration: Pod) -> tuple[EvictionResponder, ...]:
-    """The responders that a :func:`declaration_of` a pod lists; none where it can't be read."""
+    """The responders in a result of :func:`declaration_of`; none if it is unreadable."""
     native, annotated = declarations(declaration, Path())
     return native.responders or annotated.responders
 
 
 def broken_declaration(declaration: Pod, now: datetime) -> str | None:
-    """What is wrong with a :func:`declaration_of` a pod; None if nothing is."""
+    """The first validation error in a result of :func:`declaration_of`, if any."""
     if declaration == Pod():
         return None
     request = Request(operation=Operation.CREATE, object=declaration, now=now)

@@ -1,4 +1,4 @@
-"""What a rule is: a name, a document, and the checks that it runs on each kind of write."""
+"""The Rule type, and the context that its checks receive."""
 
 from collections.abc import Iterator, Sequence
 from collections.abc import Set as AbstractSet
@@ -17,12 +17,11 @@ from rules.request import Operation, User
 from rules.states import Progress
 
 DEFAULT_RESPONSE_BUDGET: Final = 5
-"""Silent responders that a pod may make a drain wait for, 20 minutes each; our own choice: a node
-drain of under two hours still fits a maintenance window."""
+"""Five unresponsive responders delay a drain by 100 minutes, which fits a two-hour window."""
 
 
 class Enforcement(StrEnum):
-    """What happens when a rule is broken."""
+    """The action to take when a rule is violated."""
 
     DENY = "deny"
     WARN = "warn"
@@ -34,37 +33,33 @@ class Outcome(StrEnum):
     """The reason of a denial, as in ``metav1.Status``."""
 
     INVALID = "Invalid"
-    """The object is wrong, whoever writes it: HTTP 422."""
+    """The object is invalid for any user: HTTP 422."""
     FORBIDDEN = "Forbidden"
-    """This caller may not do it, or claims what is not true: HTTP 403."""
+    """The user lacks permission, or the write contradicts the cluster's state: HTTP 403."""
 
 
 class Context(Struct, gc=False):
-    """What a check may know besides the two objects: the caller, how to read the write, and facts.
-
-    What several rules share is worked out once, before the first of them runs.
-    """
+    """A check's inputs besides the two objects, computed once per request."""
 
     now: datetime
     operation: Operation
     namespace: str
     root: Path
-    """Where the judged shape stands inside its document, see :class:`rules.request.Request`."""
+    """The field path of the validated part; see :class:`rules.request.Request`."""
     user: User
     caller: Caller
-    """What the user is known to be."""
     response_budget: int
-    """How many silent responders a pod may make a drain wait for."""
+    """The limit of the guard ``response-budget`` on a pod's number of responders."""
     changed: AbstractSet[str]
     """The fields that an update changes, see :mod:`rules.changes`."""
     progress: Progress | None = None
-    """A status write of an Eviction as a step of the state machine; None if unreadable."""
+    """The state transition of an Eviction's status write; None if its lists are malformed."""
     reports: Sequence[Report] = ()
     """The reports in a status write of an Eviction."""
     changeable_reports: Sequence[Report] = ()
-    """Those whose content is to be judged: the ones that may change at all."""
+    """The reports that this write is allowed to change."""
     facts: Facts = NO_FACTS
-    """The answers to what the rule asks; empty while it is being asked."""
+    """The results of the rule's lookups; empty during ``asks``."""
 
 
 ModelT_contra = TypeVar("ModelT_contra", contravariant=True)
@@ -74,42 +69,37 @@ class Check(Protocol[ModelT_contra]):
     """A generator of field errors, one for each way in which a write breaks a rule."""
 
     def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[FieldError]:
-        """Judge the write from ``old`` (None on CREATE) to ``new``; on DELETE they are the same."""
+        """Validate a write. ``old`` is None on CREATE and equals ``new`` on DELETE."""
         ...
 
 
 class Asks(Protocol[ModelT_contra]):
-    """A generator of the questions whose answers a check needs."""
+    """A generator of the cluster lookups that a check needs."""
 
-    def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[Question]:
-        """What to ask about the write from ``old`` to ``new``; nothing where no check needs it."""
-        ...
+    def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[Question]: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rule(Generic[ModelT_contra]):
-    """One rule of the catalogue.
+    """An admission rule, with a slot for the check of each operation.
 
-    The slots say which writes the rule looks at: ``create`` and ``update`` those of the main
-    resource, where ``status`` does not count, ``update_status`` those of ``/status``, where
-    ``spec`` and most of ``metadata`` do not count, and ``delete`` deletions. A rule without slots
-    is a declared limit (:mod:`rules.constraints`), which :mod:`rules.declared` applies.
+    ``create`` and ``update`` validate the main resource and ignore ``status``. ``update_status``
+    validates ``/status`` and ignores ``spec`` and most metadata. A rule without checks describes a
+    field constraint, which :mod:`rules.declared` applies.
     """
 
     name: str
     doc: str
-    """Requirement, why and source; what ``usher explain`` shows."""
+    """The requirement, reason and source that ``usher explain`` prints."""
     reads: tuple[str, ...] = ()
-    """The fields of the two objects on which its judgement depends, as paths from the object on;
-    a field stands for all that it holds."""
+    """The field paths that the rule reads, each including its nested fields."""
     judges: tuple[str, ...] = ()
-    """The fields among them whose change it judges; all of them where none is named. About an
-    update that changes none of these it has nothing to say."""
+    """The field paths whose change triggers the rule on update. Defaults to ``reads``."""
     standing: bool = False
-    """Whether it judges what stands as well, as Kubernetes does: then it looks at every update."""
+    """Whether the rule runs on every update, because Kubernetes validates unchanged values too."""
 
     def may_judge(self, changed: AbstractSet[str]) -> bool:
-        """Whether it can have anything to say about an update that changes these fields."""
+        """Whether the rule must run for an update that changes these fields."""
         return self.standing or not changed.isdisjoint(self.judges or self.reads)
 
     create: Check[ModelT_contra] | None = None
@@ -117,9 +107,9 @@ class Rule(Generic[ModelT_contra]):
     update_status: Check[ModelT_contra] | None = None
     delete: Check[ModelT_contra] | None = None
     asks: Asks[ModelT_contra] | None = None
-    """What the checks need to know of the cluster; they run only when all of it is known."""
+    """Lists the lookups that must succeed before the checks run."""
     guard: bool = False
-    """Whether this is Usher's own (``rules.md`` B) and not one of the API's built-in rules."""
+    """Whether this is a guard, whose enforcement is configurable."""
     enforcement: Enforcement = Enforcement.DENY
-    """What happens when it is broken, unless the configuration says otherwise."""
+    """The default enforcement."""
     outcome: Outcome = Outcome.INVALID

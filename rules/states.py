@@ -1,9 +1,9 @@
-"""The responders' state machine: order, states, deadlines. Shared with the controller.
+"""The responder state machine, shared by the rules and the controller.
 
-Responders are worked off one after another in :func:`processing_order`. Exactly one is Active at
-a time; when it leaves Active for a processed state the next one becomes Active in the same write.
-A *final* write (a true TargetEvicted or Failed condition) ends the process: nobody is Active any
-more. Source: ``EvictionStatus`` in v1alpha1/types.go and pkg/apis/lifecycle/validation, 1.37.2.
+Responders run in :func:`processing_order`, with one Active at a time. When it reaches a processed
+state, the next becomes Active in the same write. After a *final* write, which sets TargetEvicted or
+Failed to True, no responder is Active.
+Source: ``EvictionStatus`` in v1alpha1/types.go and pkg/apis/lifecycle/validation, 1.37.2.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -26,20 +26,20 @@ from rules.recall import recalled
 from rules.times import format_time
 
 HEARTBEAT_DEADLINE: Final = timedelta(minutes=20)
-"""Silence after which a responder may be passed over (types.go, ``state``)."""
+"""A responder may be interrupted after this long without a heartbeat (types.go, ``state``)."""
 CLOCK_SKEW: Final = timedelta(seconds=30)
-"""How far clocks of different parties may differ; an instant is "present" within less than it."""
+"""The tolerated difference between a client's clock and the API server's."""
 MAX_EXPECTED_COMPLETION: Final = timedelta(days=10 * 365)
 """How far ahead a responder may expect to complete."""
 HEARTBEAT_SPACING: Final = timedelta(seconds=20)
-"""Responders should not report more often (types.go, ``heartbeatTime``)."""
+"""The recommended minimum between heartbeats (types.go, ``heartbeatTime``)."""
 
 EVICTION_INVALID: Final = "EvictionInvalid"
-"""Why Failed is True where there is nothing to be done at all; final for an EvictionRequest too."""
+"""The Failed reason for an invalid target. It is final for an EvictionRequest too."""
 CANCELED: Final = "CanceledDueToNoRequesters"
-"""Why Failed is True where nobody wants the eviction any more."""
+"""The Failed reason after all requesters have withdrawn."""
 FINAL_CONDITIONS: Final = (ConditionType.TARGET_EVICTED, ConditionType.FAILED)
-"""Either of them, when True, ends an eviction."""
+"""The conditions that end an eviction when they are True."""
 
 INACTIVE: Final[frozenset[str]] = frozenset({ResponderState.INACTIVE})
 ACTIVE: Final[frozenset[str]] = frozenset({ResponderState.ACTIVE})
@@ -53,31 +53,31 @@ TRANSITIONS: Final[Mapping[str, frozenset[str]]] = {
     ResponderState.ACTIVE: ACTIVE | PROCESSED,
     **{state: frozenset({state}) for state in PROCESSED},
 }
-"""Where each state can lead, staying included; who may move when is :func:`expected_states`."""
+"""The possible next states of each state. :func:`expected_states` adds the ordering rules."""
 
 
 def processing_order(responders: Iterable[TargetResponder]) -> list[TargetResponder]:
-    """``responders`` in the order in which they become Active.
+    """Sort responders into the order in which they become Active.
 
-    Priority descending (unset last); ties by domain labels from the top one down, a parent domain
-    before its children; the key last.
+    Higher priorities come first and unset ones last. Ties sort by domain labels from right to left,
+    then by the name after the slash.
     """
-    return sorted(responders, key=_rank)
+    return sorted(responders, key=_sort_key)
 
 
-def _rank(responder: TargetResponder) -> tuple[bool, int, tuple[list[str], str]]:
+def _sort_key(responder: TargetResponder) -> tuple[bool, int, tuple[list[str], str]]:
     priority = responder.priority
-    return priority is None, -(priority or 0), _labels(responder.name)
+    return priority is None, -(priority or 0), _name_sort_key(responder.name)
 
 
 @recalled
-def _labels(name: str) -> tuple[list[str], str]:
+def _name_sort_key(name: str) -> tuple[list[str], str]:
     domain, _, key = name.partition("/")
     return domain.split(".")[::-1], key
 
 
 def condition_of(conditions: Iterable[Condition], type_: str) -> Condition | None:
-    """The first condition of that type, which is the one everybody reads."""
+    """The first condition of that type; Kubernetes ignores duplicates."""
     for condition in conditions:
         if condition.type == type_:
             return condition
@@ -126,7 +126,7 @@ _WAITING: Final = Expectation(INACTIVE, "the responders before it have not been 
 
 
 @recalled
-def _kept(state: str) -> Expectation:
+def _expect_unchanged(state: str) -> Expectation:
     return Expectation(frozenset({state}), "a processed responder keeps its state")
 
 
@@ -138,11 +138,11 @@ def expected_states(
     handing_over: bool,
     final: bool,
 ) -> list[Expectation]:
-    """What ``count`` responders, in processing order, may be after a write.
+    """The states that each of ``count`` responders may have after a write, in processing order.
 
-    ``old`` is the stored list in processing order (empty, or of the same length), ``active`` the
-    position of its Active entry, ``handing_over`` whether that entry leaves Active in this write,
-    ``final`` whether the eviction has ended. Total over every combination.
+    ``old`` is the stored list in that order, or empty. ``active`` is the index of its Active entry,
+    and ``handing_over`` says whether this write moves it. ``final`` says whether the eviction has
+    ended.
     """
     waiting = [_WAITING] * count
     next_in_line = _ENDED_BEFORE_TURN if final else _TURN
@@ -150,18 +150,18 @@ def expected_states(
         return [next_in_line, *waiting[1:]]
     if active is None:
         ended = final or old[-1].state in PROCESSED
-        return [_kept(responder.state) for responder in old] if ended else waiting
-    processed = [_kept(responder.state) for responder in old[:active]]
+        return [_expect_unchanged(responder.state) for responder in old] if ended else waiting
+    processed = [_expect_unchanged(responder.state) for responder in old[:active]]
     if not handing_over:
         return [*processed, _ENDED if final else _STAYING, *waiting[active + 1 :]]
     return [*processed, _LEAVING, next_in_line, *waiting[active + 2 :]]
 
 
 class Step(Struct, frozen=True, gc=False):
-    """One target responder on its way, with all that judges it."""
+    """One responder's state in a write, with its report and its allowed states."""
 
     place: int
-    """Its place in ``status.targetResponders``."""
+    """The index in ``status.targetResponders``."""
     responder: TargetResponder
     report: ResponderStatus | None
     """Its entry in ``status.responders``, None where that list lacks it."""
@@ -171,7 +171,7 @@ class Step(Struct, frozen=True, gc=False):
 
 
 class Progress(NamedTuple):
-    """A status write read as a step of the state machine."""
+    """The state machine transition that a status write makes."""
 
     steps: Sequence[Step]
     """In processing order."""
@@ -179,14 +179,14 @@ class Progress(NamedTuple):
 
 
 def progress(new: EvictionStatus, old: EvictionStatus) -> Progress | None:
-    """Read the write from ``old`` to ``new``; None where the lists allow no reading.
+    """Describe the transition from ``old`` to ``new``; None if the lists are malformed.
 
-    That is: names added, removed or repeated, or more entries than the limit. Other rules
-    refuse those, and judging states on top would only confuse.
+    Other rules reject added, removed, duplicate and excess entries. State errors on top of those
+    would only confuse.
     """
     targets, stored = new.target_responders, old.target_responders
     if targets == stored:
-        targets = stored  # as in most writes: what is the same need not be read twice
+        targets = stored  # the common case; identity lets the code below skip work
     places = {responder.name: place for place, responder in enumerate(targets)}
     if len(places) != len(targets) or not 0 < len(targets) <= MAX_TARGET_RESPONDERS:
         return None
@@ -195,7 +195,7 @@ def progress(new: EvictionStatus, old: EvictionStatus) -> Progress | None:
     final = is_final(new.conditions, old.conditions)
     before = processing_order(stored)
     after = before if targets is stored else processing_order(targets)
-    active = _active(before)
+    active = _active_index(before)
     handing_over = active is not None and after[active].state != ResponderState.ACTIVE
     expected = expected_states(
         len(after), before, active=active, handing_over=handing_over, final=final
@@ -209,13 +209,13 @@ def progress(new: EvictionStatus, old: EvictionStatus) -> Progress | None:
             expectation,
             responder.state in expectation.states,
         )
-        # The last one has nobody to hand over to, which leaves one expectation over.
+        # When the last responder hands over, one expectation is left unused.
         for responder, expectation in zip(after, expected, strict=False)
     ]
     return Progress(steps, final)
 
 
-def _active(ordered: Sequence[TargetResponder]) -> int | None:
+def _active_index(ordered: Sequence[TargetResponder]) -> int | None:
     for position, responder in enumerate(ordered):
         if responder.state == ResponderState.ACTIVE:
             return position
@@ -231,21 +231,21 @@ def same_names(new: Sequence[TargetResponder], old: Sequence[TargetResponder]) -
 
 
 def heard_from(report: ResponderStatus) -> datetime | None:
-    """When the responder last showed life: its heartbeat, else its start, else None."""
+    """The time of the responder's last heartbeat, or else its start time."""
     return report.heartbeat_time or report.start_time
 
 
 def is_present(instant: datetime, now: datetime) -> bool:
-    """Whether ``instant`` is now, as far as clocks of different parties can agree."""
+    """Whether ``instant`` is within the tolerated clock skew of ``now``."""
     return abs(instant - now) < CLOCK_SKEW
 
 
 def silent_until(heard: datetime) -> datetime:
-    """When a responder last heard from at ``heard`` may be passed over, skew granted."""
+    """The earliest time to interrupt a responder whose last heartbeat was at ``heard``."""
     return heard + HEARTBEAT_DEADLINE - CLOCK_SKEW
 
 
 def present_detail(now: datetime) -> str:
-    """What to say of an instant that is not the present."""
+    """The error message for a timestamp that is too far from ``now``."""
     seconds = int(CLOCK_SKEW.total_seconds())
     return f"must be the present time, less than {seconds} s from {format_time(now)}"

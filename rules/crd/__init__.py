@@ -1,19 +1,21 @@
-"""The CustomResourceDefinitions: the API where Kubernetes does not serve it, and Usher's own.
+"""Generates the CRDs for the eviction API and for Usher's policies.
 
-Generated from :mod:`rules.api`, :mod:`rules.policies` and their constraints, so that a limit exists
-once. On top come CEL rules for the basic behaviours, so that those hold while the webhook is down.
+They are built from :mod:`rules.api` and :mod:`rules.policies`, so each limit is declared once. CEL
+rules enforce the basic behaviour while the webhook is unavailable.
 
-The law of this module: the CRD never refuses what the native API admits. It may admit more, because
-the webhook judges as well. What follows from it:
+A CRD must never reject what the native API admits. It may admit more, because the webhook also
+validates. This has three consequences.
 
-- Natively an unchanged value is not judged again. API servers ratchet schema keywords and CEL rules
-  without ``oldSelf`` alike, so these stand at the smallest node that holds all they read.
-- CEL rules with ``oldSelf`` are not ratcheted. They must hold for every stored object, also for one
-  that breaks other rules, and may read no optional field without ``has``.
-- Times are compared in whole seconds. Natively fractions are cut when an object is stored; here
-  they stay, and clients that cut them send such an object back changed.
+The native API does not validate unchanged values. API servers ratchet schema keywords and CEL rules
+without ``oldSelf`` in the same way, so each goes on the smallest node that has its inputs.
 
-Source of the format: ``k8s.io/apiextensions-apiserver``, 0.30 (the oldest supported) to 0.37.
+CEL rules with ``oldSelf`` are not ratcheted. They must accept every stored object, even an invalid
+one, and must test optional fields with ``has``.
+
+Timestamps are compared in whole seconds. A CRD stores fractions, and clients that truncate them
+would otherwise appear to change the value.
+
+Source: ``k8s.io/apiextensions-apiserver`` 0.30 to 0.37.
 """
 
 from collections.abc import Sequence
@@ -30,23 +32,23 @@ from rules.crd.schema import object_schema
 from rules.policies import POLICY_API_VERSION, ClusterResponderPolicy, ResponderPolicy
 
 APPROVAL: Final = "unapproved, installed by Usher where Kubernetes does not serve this group itself"
-"""API servers refuse CRDs of ``*.k8s.io`` groups without a text that starts with "unapproved"."""
+"""A CRD in a ``*.k8s.io`` group needs an approval annotation, which may start with "unapproved"."""
 
 
 def definitions() -> list[Schema]:
-    """Every CustomResourceDefinition (``apiextensions.k8s.io/v1``); equal in every call."""
+    """All CRDs, as ``apiextensions.k8s.io/v1`` objects."""
     return [
-        _definition(EvictionRequest, "evictionrequests", REQUEST_COLUMNS, API_VERSION),
-        _definition(Eviction, "evictions", EVICTION_COLUMNS, API_VERSION),
+        _crd(EvictionRequest, "evictionrequests", REQUEST_COLUMNS, API_VERSION),
+        _crd(Eviction, "evictions", EVICTION_COLUMNS, API_VERSION),
         *policy_definitions(),
     ]
 
 
 def policy_definitions() -> list[Schema]:
-    """Those of Usher's own group, which no Kubernetes serves; equal in every call."""
+    """The policy CRDs, which native mode needs too."""
     return [
-        _definition(ResponderPolicy, "responderpolicies", POLICY_COLUMNS, POLICY_API_VERSION),
-        _definition(
+        _crd(ResponderPolicy, "responderpolicies", POLICY_COLUMNS, POLICY_API_VERSION),
+        _crd(
             ClusterResponderPolicy,
             "clusterresponderpolicies",
             POLICY_COLUMNS,
@@ -56,7 +58,7 @@ def policy_definitions() -> list[Schema]:
     ]
 
 
-def _definition(
+def _crd(
     model: type[ApiType],
     plural: str,
     columns: Sequence[Schema],
@@ -71,7 +73,7 @@ def _definition(
         "storage": True,
         "subresources": {"status": {}},
         "additionalPrinterColumns": [dict(column) for column in columns],
-        "schema": {"openAPIV3Schema": _root(model)},
+        "schema": {"openAPIV3Schema": _root_schema(model)},
     }
     metadata: Schema = {"name": f"{plural}.{group}"}
     if group == GROUP:
@@ -90,7 +92,7 @@ def _definition(
     }
 
 
-def _root(model: type[ApiType]) -> Schema:
+def _root_schema(model: type[ApiType]) -> Schema:
     schema = {
         "type": "object",
         "description": DESCRIPTIONS[model][""],
@@ -99,7 +101,7 @@ def _root(model: type[ApiType]) -> Schema:
             "kind": {"type": "string", "description": DESCRIPTIONS[model]["kind"]},
             "metadata": {"type": "object"},
             "spec": object_schema(_type_of(model, "spec")),
-            # As natively, status is never absent, so the rules of its node see every change.
+            # The default makes the CEL rules on status run for its first write too.
             "status": {**object_schema(_type_of(model, "status")), "default": {}},
         },
     }

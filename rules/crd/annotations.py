@@ -1,4 +1,4 @@
-"""What a field's annotation says, taken apart."""
+"""Splits a field's type annotation into its type and its constraints."""
 
 from types import NoneType, UnionType
 from typing import Annotated, Any, TypeAlias, Union, get_args, get_origin
@@ -10,7 +10,7 @@ Schema: TypeAlias = dict[str, Any]
 
 
 def unwrap(info: FieldInfo) -> tuple[Any, tuple[Any, ...]]:
-    """The bare type of a field, and everything that its annotation says about it."""
+    """Return a field's type without Optional, and its ``Annotated`` metadata."""
     annotation: Any = info.type
     facts: list[Any] = []
     while True:

@@ -1,7 +1,6 @@
-"""CEL rules that stand for behaviours of an Eviction's status.
+"""CEL versions of the rules for an Eviction's status.
 
-They may read no optional field without ``has`` and must hold for every stored object; see
-:mod:`rules.crd`.
+They must test optional fields with ``has`` and accept every stored object; see :mod:`rules.crd`.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -29,20 +28,20 @@ from rules.crd.cel import CelRule, values_of
 from rules.states import FINAL_CONDITIONS, PROCESSED, TRANSITIONS
 
 
-def _listed(values: Iterable[str]) -> str:
+def _cel_list(values: Iterable[str]) -> str:
     return "[" + ", ".join(f"'{value}'" for value in sorted(values)) + "]"
 
 
-def _is(item: str, *states: str) -> str:
+def _has_state(item: str, *states: str) -> str:
     """Whether a target responder has one of ``states``."""
-    return f"(has({item}.state) && {item}.state in {_listed(states)})"
+    return f"(has({item}.state) && {item}.state in {_cel_list(states)})"
 
 
 def _has_status(condition: str, status: ConditionStatus) -> str:
     return f"(has({condition}.status) && {condition}.status == '{status}')"
 
 
-def _same(new: str, old: str, name: str, *, time: bool = False) -> str:
+def _same_field(new: str, old: str, name: str, *, time: bool = False) -> str:
     """Whether a field is equal in two objects; unset equals unset."""
     left, right = values_of(name, time=time, new=new, old=old)
     return f"(has({new}.{name}) ? has({old}.{name}) && {left} == {right} : !has({old}.{name}))"
@@ -52,7 +51,7 @@ def _same_report(new: str, old: str) -> str:
     """Whether a responder's entry is unchanged."""
     fields = {info.encode_name: info for info in structs.fields(ResponderStatus)}
     return " && ".join(
-        _same(new, old, name, time=unwrap(info)[0] is Time) for name, info in fields.items()
+        _same_field(new, old, name, time=unwrap(info)[0] is Time) for name, info in fields.items()
     )
 
 
@@ -62,43 +61,45 @@ def _same_names(new: str, old: str) -> str:
     return f"(size({new}) == size({old}) && sets.contains({names}))"
 
 
-def _twin(of: str, condition: str) -> str:
-    """Whether the entry ``of`` the stored list fulfils ``condition`` as ``n`` in the new one."""
+def _new_entry(of: str, condition: str) -> str:
+    """CEL: the new entry ``n`` with the name of the stored entry ``of`` meets ``condition``."""
     return f"self.targetResponders.exists(n, n.name == {of}.name && {condition})"
 
 
 def _may_start(item: str) -> str:
     """Whether a target responder has a state that an Inactive one can reach."""
-    return _is(item, *TRANSITIONS[ResponderState.INACTIVE])
+    return _has_state(item, *TRANSITIONS[ResponderState.INACTIVE])
 
 
 _ACTIVE: Final = ResponderState.ACTIVE
 _INACTIVE: Final = ResponderState.INACTIVE
-_FINAL_TYPES: Final = _listed(FINAL_CONDITIONS)
+_FINAL_TYPES: Final = _cel_list(FINAL_CONDITIONS)
 
 _IS_FINAL: Final = f"""
     (has(self.conditions) && self.conditions.exists(c,
       c.type in {_FINAL_TYPES} && {_has_status("c", ConditionStatus.TRUE)}))
 """
-_IS_ACTIVE: Final = f"self.targetResponders.exists(a, {_is('a', _ACTIVE)})"
-# Natively states and reports are not judged where a stored list is too long or repeats a name.
+_IS_ACTIVE: Final = f"self.targetResponders.exists(a, {_has_state('a', _ACTIVE)})"
+# Kubernetes skips the state checks if a stored list is too long or has duplicate names.
 _IS_READABLE: Final = " && ".join(
     f"has({items}) && size({items}) <= {MAX_TARGET_RESPONDERS} "
     f"&& {items}.all(a, {items}.exists_one(b, b.name == a.name))"
     for items in ("self.targetResponders", "self.responders")
 )
 _WAS_INITIALISED: Final = "(has(oldSelf.targetResponders) && size(oldSelf.targetResponders) > 0)"
-# Comes first in the rules below: few writes move anybody, and the rest costs milliseconds.
+# Tested first in the rules below: few writes change a state, and the rest costs milliseconds.
 _IS_UNMOVED: Final = f"""
     ({_WAS_INITIALISED} && has(self.targetResponders)
       && self.targetResponders == oldSelf.targetResponders)
 """
-# Without all priorities nobody knows the order of the stored list.
+# The order of the stored list is undefined if a priority is missing.
 _WAS_ORDERED: Final = f"({_WAS_INITIALISED} && oldSelf.targetResponders.all(o, has(o.priority)))"
 _WAS_ACTIVE: Final = (
-    f"({_WAS_ORDERED} && oldSelf.targetResponders.exists_one(a, {_is('a', _ACTIVE)}))"
+    f"({_WAS_ORDERED} && oldSelf.targetResponders.exists_one(a, {_has_state('a', _ACTIVE)}))"
 )
-_WAS_IDLE: Final = f"({_WAS_ORDERED} && !oldSelf.targetResponders.exists(a, {_is('a', _ACTIVE)}))"
+_WAS_IDLE: Final = (
+    f"({_WAS_ORDERED} && !oldSelf.targetResponders.exists(a, {_has_state('a', _ACTIVE)}))"
+)
 
 _FIXED_LISTS: Final = (
     CelRule(
@@ -128,35 +129,36 @@ _FINAL_CONDITIONS: Final = CelRule(
         !has(oldSelf.conditions) || oldSelf.conditions.all(o,
           !(o.type in {_FINAL_TYPES} && {_has_status("o", ConditionStatus.TRUE)})
           || (has(self.conditions) && self.conditions.exists(n, n.type == o.type
-            && !{_has_status("n", ConditionStatus.FALSE)} && {_same("n", "o", "reason")})))
+            && !{_has_status("n", ConditionStatus.FALSE)} && {_same_field("n", "o", "reason")})))
     """,
     message=f"a true {' or '.join(FINAL_CONDITIONS)} must stay True and keep its reason",
     field="conditions",
 )
 
-# The state machine of `rules.states.expected_states`, as far as priorities tell the order. Only
-# what no later write could repair: an eviction that gets past these would be stuck for ever.
+# The part of `rules.states.expected_states` that priorities alone decide. These rules reject only
+# writes that would leave an eviction permanently stuck.
 _STATE_MACHINE: Final = (
     CelRule(
         name="responder-states",
         rule=f"""
             {_WAS_INITIALISED} || !has(self.targetResponders) || size(self.targetResponders) == 0
-              || (self.targetResponders.all(n, {_is("n", _ACTIVE, _INACTIVE)}) && ({_IS_FINAL}
-                || self.targetResponders.exists(a, {_is("a", _ACTIVE)}
+              || (self.targetResponders.all(n, {_has_state("n", _ACTIVE, _INACTIVE)})
+                && ({_IS_FINAL}
+                || self.targetResponders.exists(a, {_has_state("a", _ACTIVE)}
                   && self.targetResponders.all(n,
                     !has(n.priority) || !has(a.priority) || n.priority <= a.priority))))
         """,
-        message="must start with the highest priority 'Active' and everybody else 'Inactive'",
+        message="must start with the highest priority 'Active' and all others 'Inactive'",
         field="targetResponders",
     ),
     CelRule(
         name="responder-states",
         rule=f"""
             {_IS_UNMOVED} || !{_WAS_ACTIVE} || !({_IS_READABLE}) || oldSelf.targetResponders.all(o,
-              {_is("o", _ACTIVE)} ? {_twin("o", _is("n", *TRANSITIONS[_ACTIVE]))}
-              : oldSelf.targetResponders.exists(a, {_is("a", _ACTIVE)} && a.priority < o.priority)
-              ? {_twin("o", _same("n", "o", "state"))}
-              : {_twin("o", f"({_may_start('n')} || {_same('n', 'o', 'state')})")})
+              {_has_state("o", _ACTIVE)} ? {_new_entry("o", _has_state("n", *TRANSITIONS[_ACTIVE]))}
+              : oldSelf.targetResponders.exists(a, {_has_state("a", _ACTIVE)} && a.priority < o.priority)
+              ? {_new_entry("o", _same_field("n", "o", "state"))}
+              : {_new_entry("o", f"({_may_start('n')} || {_same_field('n', 'o', 'state')})")})
         """,
         message="must keep the states of processed entries, and may move the others only from "
         "'Inactive' to 'Active' to a processed state",
@@ -166,7 +168,7 @@ _STATE_MACHINE: Final = (
         name="responder-states",
         rule=f"""
             {_IS_UNMOVED} || !{_WAS_ACTIVE} || !({_IS_READABLE}) || {_IS_FINAL} || {_IS_ACTIVE}
-              || !oldSelf.targetResponders.exists(a, {_is("a", _ACTIVE)}
+              || !oldSelf.targetResponders.exists(a, {_has_state("a", _ACTIVE)}
                 && oldSelf.targetResponders.exists(o, o.priority < a.priority))
         """,
         message="must make the next entry 'Active' when one leaves 'Active'",
@@ -176,17 +178,18 @@ _STATE_MACHINE: Final = (
         name="responder-states",
         rule=f"""
             {_IS_UNMOVED} || !{_WAS_IDLE} || !({_IS_READABLE}) || (!{_IS_ACTIVE}
-              && (!({_IS_FINAL} || oldSelf.targetResponders.all(o, {_is("o", *PROCESSED)}))
-                || oldSelf.targetResponders.all(o, {_twin("o", _same("n", "o", "state"))})))
+              && (!({_IS_FINAL} || oldSelf.targetResponders.all(o, {_has_state("o", *PROCESSED)}))
+                || oldSelf.targetResponders.all(o,
+                  {_new_entry("o", _same_field("n", "o", "state"))})))
         """,
-        message="may not move when nobody is 'Active' any more",
+        message="may not change when no entry is 'Active'",
         field="targetResponders",
     ),
     CelRule(
         name="reported-completion",
         rule=f"""
             {_IS_UNMOVED} || !({_IS_READABLE}) || self.targetResponders.all(t,
-              !{_is("t", ResponderState.COMPLETED)} || self.responders.exists(r,
+              !{_has_state("t", ResponderState.COMPLETED)} || self.responders.exists(r,
                 r.name == t.name && has(r.completionTime)))
         """,
         message="a 'Completed' entry must have a completionTime in status.responders",
@@ -199,7 +202,7 @@ _ACTIVE_REPORTS: Final = CelRule(
     rule=f"""
         !has(oldSelf.responders) || !has(self.responders) || oldSelf.responders.all(o,
           o in self.responders || !has(self.targetResponders)
-          || self.targetResponders.exists(t, t.name == o.name && {_is("t", _ACTIVE)})
+          || self.targetResponders.exists(t, t.name == o.name && {_has_state("t", _ACTIVE)})
           || self.responders.all(n, n.name != o.name || ({_same_report("n", "o")})))
     """,
     message="an entry may change only while its responder is 'Active'",
@@ -208,10 +211,10 @@ _ACTIVE_REPORTS: Final = CelRule(
 
 
 def _after_start(rule_name: str, name: str) -> CelRule:
-    """A time that changes must not be before the start."""
+    """A rule that a changed timestamp is not before ``startTime``."""
     return CelRule(
         name=rule_name,
-        # Behind an optional API servers forget the formats: a time is a text there.
+        # Inside an optional, the API server loses the format and a timestamp is a string.
         rule=f"""
             !has(self.{name}) || (has(self.startTime) && int(self.{name}) >= int(self.startTime))
               || (oldSelf.hasValue() && has(oldSelf.value().{name})
@@ -245,7 +248,7 @@ _PRIORITY_BAND: Final = CelRule(
 
 _SINGLE_ACTIVE: Final = CelRule(
     name="responder-states",
-    rule=f"size(self.filter(a, {_is('a', _ACTIVE)})) <= 1",
+    rule=f"size(self.filter(a, {_has_state('a', _ACTIVE)})) <= 1",
     message="may not have more than one 'Active' entry",
 )
 

@@ -1,4 +1,4 @@
-"""CEL rules (``x-kubernetes-validations``) that stand for declared limits."""
+"""Translates field constraints to CEL rules (``x-kubernetes-validations``)."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -27,21 +27,21 @@ from rules.field import ErrorType
 class CelRule:
     """One ``x-kubernetes-validations`` entry.
 
-    ``name`` is the id of the rule that it stands for. An API server that refuses a write by its CRD
-    asks no webhook, so that the message is the only place to name it.
+    ``name`` is the rule id. It goes into the message, because a write that the CRD rejects never
+    reaches the webhook.
     """
 
     name: str
     rule: str
     message: str
     field: str = ""
-    """The child of the rule's node that is to blame; "" for the node itself."""
+    """The child field to report the error on; "" for the rule's own node."""
     reason: ErrorType = ErrorType.INVALID
     optional_old: bool = False
-    """Whether ``oldSelf`` is an optional, so that new nodes are judged as well."""
+    """Whether ``oldSelf`` is optional, so that the rule also runs on new nodes."""
 
     def render(self) -> Schema:
-        """The entry as it stands in a definition."""
+        """Return the entry in CRD format."""
         return {
             "rule": " ".join(self.rule.split()),
             "message": f"{self.message} (rule {self.name})",
@@ -52,7 +52,7 @@ class CelRule:
 
 
 def ruled(schema: Schema, rules: Sequence[CelRule]) -> Schema:
-    """``schema`` with ``rules`` before those that it has."""
+    """Return ``schema`` with ``rules`` prepended to its CEL rules."""
     if not rules:
         return schema
     key = "x-kubernetes-validations"
@@ -60,7 +60,7 @@ def ruled(schema: Schema, rules: Sequence[CelRule]) -> Schema:
 
 
 def must_be_set(name: str) -> CelRule:
-    """The child ``name`` must be there, unless it was missing in the stored object."""
+    """A rule that requires the child ``name``, unless the stored object lacks it too."""
     return CelRule(
         name=Required.rule,
         rule=f"has(self.{name}) || (oldSelf.hasValue() && !has(oldSelf.value().{name}))",
@@ -72,7 +72,7 @@ def must_be_set(name: str) -> CelRule:
 
 
 def rules_of_field(limit: Constraint) -> Sequence[CelRule]:
-    """What a limit means as rules at its field's own node."""
+    """The CEL rules that a constraint needs on its own field."""
     match limit:
         case Immutable():
             message = "field is immutable"
@@ -95,7 +95,7 @@ def rules_of_field(limit: Constraint) -> Sequence[CelRule]:
 
 
 def rules_of_parent(name: str, info: FieldInfo) -> Sequence[CelRule]:
-    """What the limits of a field mean as rules at the node above, which sees it vanish."""
+    """The CEL rules that a field needs on its parent, which can detect the field's removal."""
     annotation, limits = unwrap(info)
     new, old = values_of(name, time=annotation is Time)
     rules = []
@@ -117,6 +117,6 @@ def rules_of_parent(name: str, info: FieldInfo) -> Sequence[CelRule]:
 
 
 def values_of(name: str, *, time: bool, new: str = "self", old: str = "oldSelf") -> tuple[str, str]:
-    """A field of two objects, ready to compare."""
+    """CEL expressions for a field's new and old value; timestamps in whole seconds."""
     cut = "int({})" if time else "{}"
     return cut.format(f"{new}.{name}"), cut.format(f"{old}.{name}")

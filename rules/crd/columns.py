@@ -1,4 +1,4 @@
-"""What ``kubectl get`` shows."""
+"""The printer columns for ``kubectl get``."""
 
 from typing import Final
 
@@ -24,33 +24,32 @@ def _column(
 
 _FAILED: Final = f'.status.conditions[?(@.type=="{ConditionType.FAILED}")]'
 _REPORT: Final = ".status.responders[0]"
-"""Of whose turn it is: the controller puts it first."""
+"""The Active responder's entry, which the controller puts first."""
 _TARGET_COLUMN: Final = _column("Target", ".spec.target.pod.name", "The pod to evict.")
 _STATUS_COLUMN: Final = _column(
     "Status",
     f"{_FAILED}.reason",
-    "AwaitingEviction, Succeeded, or why it has come to nothing.",
+    "AwaitingEviction, Succeeded, or the reason for the failure.",
 )
 _AGE_COLUMN: Final = _column(
     "Age", ".metadata.creationTimestamp", "Time since the object was created.", type_="date"
 )
-# As close to the native columns as JSONPath gets: it takes the first match, and can neither count
-# nor follow a name from one list into the other. docs/modes.md shows both.
+# These approximate the native columns: JSONPath takes the first match and cannot count or join.
 REQUEST_COLUMNS: Final = (
     _TARGET_COLUMN,
     _STATUS_COLUMN,
-    _column("Requester", ".spec.requester", "Who asks."),
-    _column("Intent", ".spec.intent", "What the requester wants."),
+    _column("Requester", ".spec.requester", "The name of the requester."),
+    _column("Intent", ".spec.intent", "Eviction or Withdrawn."),
     _AGE_COLUMN,
 )
 EVICTION_COLUMNS: Final = (
     _TARGET_COLUMN,
     _STATUS_COLUMN,
-    _column("Active Responder", f"{_REPORT}.name", "Whose turn it is, or was last."),
+    _column("Active Responder", f"{_REPORT}.name", "The current or last responder."),
     _column(
         "Next Responder",
         f'.status.targetResponders[?(@.state=="{ResponderState.INACTIVE}")].name',
-        "Whose turn comes then.",
+        "The next responder to become Active.",
     ),
     _column(
         "Responder Finish",
@@ -60,7 +59,7 @@ EVICTION_COLUMNS: Final = (
     _column(
         "Requesters",
         f'.status.requesters[?(@.intent=="{Intent.EVICTION}")].name',
-        "The first of those who want the eviction.",
+        "The first requester with intent Eviction.",
     ),
     _AGE_COLUMN,
     _column(
@@ -70,17 +69,20 @@ EVICTION_COLUMNS: Final = (
         type_="date",
         wide=True,
     ),
-    _column(
-        "Responder Status Message", f"{_REPORT}.message", "What the responder says.", wide=True
-    ),
+    _column("Responder Status Message", f"{_REPORT}.message", "The latest message.", wide=True),
 )
 POLICY_COLUMNS: Final = (
-    _column("Responder", ".spec.responders[0].name", "The first that is registered."),
-    _column("Priority", ".spec.responders[0].priority", "Its priority.", type_="integer"),
+    _column("Responder", ".spec.responders[0].name", "The first responder."),
+    _column(
+        "Priority",
+        ".spec.responders[0].priority",
+        "The priority of the first responder.",
+        type_="integer",
+    ),
     _column(
         "Matched Pods",
         ".status.matchedPods",
-        "How many pods there are that the policy is about.",
+        "The number of pods that the policy selects.",
         type_="integer",
     ),
     _AGE_COLUMN,

@@ -50,12 +50,12 @@ def object_schema(model: type[ApiType]) -> Schema:
     fields = {info.encode_name: info for info in structs.fields(model)}
     descriptions = DESCRIPTIONS[model]
     required = [name for name, info in fields.items() if _is_required(model, name, info)]
-    separate = _REQUIRED_APART.get(model, ())
+    separate = _REQUIRED_BY_CEL.get(model, ())
     schema: Schema = {"type": "object", "description": descriptions[""]}
     if keyword := [name for name in required if name not in separate]:
         schema["required"] = keyword
     schema["properties"] = {
-        name: _field(model, name, info) | {"description": descriptions[name]}
+        name: _field_schema(model, name, info) | {"description": descriptions[name]}
         for name, info in fields.items()
     }
     if model in _ATOMIC:
@@ -76,10 +76,10 @@ def _is_required(model: type[ApiType], name: str, info: FieldInfo) -> bool:
     return any(isinstance(fact, Required | ExactlyOneMember) for fact in unwrap(info)[1])
 
 
-def _field(model: type[ApiType], name: str, info: FieldInfo) -> Schema:
+def _field_schema(model: type[ApiType], name: str, info: FieldInfo) -> Schema:
     annotation, facts = unwrap(info)
     limits = [fact for fact in facts if isinstance(fact, Constraint)]
-    schema = _typed(annotation, facts)
+    schema = _type_schema(annotation, facts)
     for limit in limits:
         schema |= _keywords(limit)
     if model is Condition:
@@ -97,11 +97,11 @@ def _field(model: type[ApiType], name: str, info: FieldInfo) -> Schema:
     )
 
 
-def _typed(annotation: Any, facts: Sequence[Any]) -> Schema:
+def _type_schema(annotation: Any, facts: Sequence[Any]) -> Schema:
     if get_origin(annotation) is tuple:
-        return {"type": "array", "items": _typed(get_args(annotation)[0], ())}
+        return {"type": "array", "items": _type_schema(get_args(annotation)[0], ())}
     if get_origin(annotation) is dict:
-        return {"type": "object", "additionalProperties": _typed(get_args(annotation)[1], ())}
+        return {"type": "object", "additionalProperties": _type_schema(get_args(annotation)[1], ())}
     if isinstance(annotation, type) and issubclass(annotation, ApiType):
         return object_schema(annotation)
     if annotation is str:
@@ -114,29 +114,27 @@ def _typed(annotation: Any, facts: Sequence[Any]) -> Schema:
     raise TypeError(f"no schema for {annotation}")
 
 
-# As `rules.times` reads it: the format alone also admits lower case and zones that do not exist,
-# which no decoder of ours or of Go can read. (The format refuses the single-digit hour that Go
-# reads and nobody writes.)
+# Matches `rules.times`. The date-time format alone would admit lower case and invalid offsets,
+# which Go cannot decode. The format does reject single-digit hours, which Go accepts.
 _TIME: Final = (
     "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?"
     "(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$"
 )
 _INTEGERS: Final[Mapping[Any, str]] = {2**31 - 1: "int32", 2**63 - 1: "int64"}
-"""Largest value → format."""
+"""OpenAPI integer formats by maximum value."""
 
 
 _LONG_NAME: Final = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*"
 _NAME_PART: Final = rf"[A-Za-z0-9]([-A-Za-z0-9_.]{{0,{formats.MAX_LABEL_BYTES - 2}}}[A-Za-z0-9])?"
 _MAX_KEY: Final = formats.MAX_LONG_NAME_BYTES + len("/") + formats.MAX_LABEL_BYTES
-# The predicates of `rules.formats` as RE2, whose `$` is the very end of a text. RE2 does not count
-# as far as the domain of a key may reach, so only the whole key has a length.
+# The predicates of `rules.formats` in RE2, where `$` matches only at the very end. RE2 cannot bound
+# the length of a key's domain, so only the whole key has a limit.
 _FORMATS: Final[Mapping[type[Constraint], Schema]] = {
     LongName: {"maxLength": formats.MAX_LONG_NAME_BYTES, "pattern": f"^{_LONG_NAME}$"},
     PrefixedKey: {"maxLength": _MAX_KEY, "pattern": f"^{_LONG_NAME}/{_NAME_PART}$"},
     Uuid: {"pattern": "^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$"},
 }
-# What the rule `well-formed-conditions` says, as far as keywords can: a schema counts the message
-# in characters, the rule in bytes.
+# Approximates `well-formed-conditions`: a schema counts characters, and the rule counts bytes.
 _CONDITION: Final[Mapping[str, Schema]] = {
     "type": {"maxLength": _MAX_KEY, "pattern": f"^({_LONG_NAME}/)?{_NAME_PART}$"},
     "status": {"enum": [str(status) for status in ConditionStatus]},
@@ -147,7 +145,7 @@ _CONDITION: Final[Mapping[str, Schema]] = {
 _CONDITION_REQUIRED: Final = ("type", "status", "lastTransitionTime", "reason")
 _CONDITION_KEY: Final = "type"
 _ATOMIC: Final = (Requester, TargetResponder, LabelSelector)
-"""What server-side apply owns as a whole (``+structType=atomic`` in types.go)."""
+"""Types that server-side apply replaces as a whole (``+structType=atomic`` in types.go)."""
 
 
 _BOUNDS: Final[Mapping[type[Constraint], str]] = {
@@ -159,9 +157,9 @@ _BOUNDS: Final[Mapping[type[Constraint], str]] = {
 
 
 def _keywords(limit: Constraint) -> Schema:
-    """What a limit means as keywords; nothing where it is a CEL rule.
+    """The OpenAPI keywords for a constraint; none if it needs CEL.
 
-    Raises TypeError for a limit that nobody has thought of here.
+    Raises TypeError for an unknown constraint.
     """
     match limit:
         case Minimum() | Maximum() | MaxItems() | MaxLength():
@@ -179,8 +177,9 @@ def _keywords(limit: Constraint) -> Schema:
     raise TypeError(f"no schema for {limit}")
 
 
-# Where a field can change beside a missing one, the keyword would refuse what stands natively.
-_REQUIRED_APART: Final[Mapping[type[ApiType], Sequence[str]]] = {
+# Required through CEL: the `required` keyword would reject updates of a stored object that lacks
+# the field, which the native API admits.
+_REQUIRED_BY_CEL: Final[Mapping[type[ApiType], Sequence[str]]] = {
     EvictionRequestSpec: ("target", "requester", "intent"),
     TargetResponder: ("priority",),
 }

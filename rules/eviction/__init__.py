@@ -1,1 +1,1 @@
-"""Behaviour of an Eviction's status: conditions, the state machine, and what responders report."""
+"""Rules for an Eviction's status: conditions, responder states and responder reports."""

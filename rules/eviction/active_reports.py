@@ -1,7 +1,8 @@
 """A responder's entry in ``responders`` may change only while that responder is Active.
 
-Why: what others have reported is history, and a responder whose turn has not come has nothing to
-report. The first initialisation of the list is exempt.
+The write that initializes the list is exempt.
+
+Why: earlier reports are a record, and a responder has nothing to report before its turn.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionStatusResponder``.
 Admitted: a heartbeat of the Active responder
 Refused: a message of an Inactive or Completed one

@@ -1,8 +1,6 @@
-"""``completionTime`` must be the present when set, and not before the start.
+"""``completionTime`` must be within 30 seconds of now when set, and not before ``startTime``.
 
-"Present" is less than 30 seconds away from now, to either side.
-
-Why: it hands the eviction over to the next responder at once.
+Why: setting it starts the next responder's turn immediately.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionStatusResponder``.
 Admitted: completionTime now
 Refused: completionTime without startTime, or of five minutes ago
@@ -20,7 +18,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
     for report in context.changeable_reports:
         value, stored = report.new.completion_time, report.stored.completion_time
         if value is None or stored not in (None, value):
-            continue  # set-once-fields judges every change of it
+            continue  # set-once-fields reports any change
         start = report.new.start_time
         if start is None:
             problem = "may not be set before startTime is set"

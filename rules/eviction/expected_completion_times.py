@@ -1,8 +1,8 @@
-"""``expectedCompletionTime`` must lie ahead: after the start, not in the past, within 10 years.
+"""``expectedCompletionTime`` must be after ``startTime``, in the future, and within 10 years.
 
-30 seconds of the past are granted for clocks that differ.
+Up to 30 seconds of clock skew are tolerated.
 
-Why: requesters plan with it; an estimate that has passed already tells them nothing.
+Why: requesters plan with the estimate, and one in the past is useless.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionStatusResponder``.
 Admitted: expectedCompletionTime in ten minutes
 Refused: expectedCompletionTime an hour ago, or without startTime
@@ -21,10 +21,10 @@ from rules.times import format_time
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:
     for report in context.changeable_reports:
         if report.new.expected_completion_time != report.stored.expected_completion_time:
-            yield from _judge(report, context)
+            yield from _validate(report, context)
 
 
-def _judge(report: Report, context: Context) -> Iterator[FieldError]:
+def _validate(report: Report, context: Context) -> Iterator[FieldError]:
     field = report.path.child("expectedCompletionTime")
     value, start = report.new.expected_completion_time, report.new.start_time
     latest = context.now + states.MAX_EXPECTED_COMPLETION

@@ -1,7 +1,6 @@
-"""Once set, the number and the names of ``targetResponders`` may not change; their order may.
+"""Once ``targetResponders`` is set, its entries may be reordered but not added or removed.
 
-Why: the list is the plan of the eviction. A responder that appears or vanishes half-way could
-neither be waited for nor be passed over in order.
+Why: adding or removing a responder during an eviction would break the order of turns.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionTargetResponders``.
 Admitted: [a.io/x, b.io/y] → [b.io/y, a.io/x]
 Refused: [a.io/x, b.io/y] → [a.io/x]; [a.io/x] → [a.io/z]

@@ -1,8 +1,8 @@
-"""``heartbeatTime`` must be the present when set, not before the start, and may not go back.
+"""``heartbeatTime`` must be within 30 seconds of now when set, and may not decrease.
 
-"Present" is less than 30 seconds away from now, to either side.
+It may not be before ``startTime``.
 
-Why: the 20 minutes of allowed silence count from it.
+Why: the 20-minute heartbeat timeout counts from it.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionStatusResponder``.
 Admitted: heartbeatTime now, later than the last one
 Refused: heartbeatTime without startTime, an earlier one, or one of five minutes ago
@@ -20,10 +20,10 @@ from rules.rule import Context, Rule
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:
     for report in context.changeable_reports:
         if report.new.heartbeat_time != report.stored.heartbeat_time:
-            yield from _judge(report, context)
+            yield from _validate(report, context)
 
 
-def _judge(report: Report, context: Context) -> Iterator[FieldError]:
+def _validate(report: Report, context: Context) -> Iterator[FieldError]:
     field = report.path.child("heartbeatTime")
     value, stored = report.new.heartbeat_time, report.stored.heartbeat_time
     start = report.new.start_time

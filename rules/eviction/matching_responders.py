@@ -1,6 +1,6 @@
 """``responders`` must have as many entries as ``targetResponders``, with the same names.
 
-Why: the two lists are two halves of one table, the controller's and the responders'.
+Why: each responder has its state in one list and its report in the other.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionStatusResponders``.
 Admitted: targetResponders [a.io/x, b.io/y], responders [b.io/y, a.io/x]
 Refused: targetResponders [a.io/x, b.io/y], responders [a.io/x]

@@ -1,7 +1,7 @@
-"""Priorities 0 to 999 are Kubernetes' own; its evictor must have exactly 100.
+"""Priorities 0 to 999 are reserved for Kubernetes, and the default evictor must have 100.
 
-Why: the default evictor must come last, after everybody who can help. A responder of yours needs a
-priority of 1000 to 100000; the pod's own controller should use 10000.
+Why: the evictor must come last. Other responders use 1000 to 100000, and the pod's own controller
+should use 10000.
 Source: pkg/apis/lifecycle/validation, ``ValidateTargetResponder``.
 Admitted: {name: db.acme.io/failover, priority: 10000}
 Refused: {name: db.acme.io/failover, priority: 999}
@@ -26,10 +26,10 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
         if step.report is None or priority is None or priority < 0:
             continue
         if step.responder.name == EVICTOR:
-            lawful, detail = priority == EVICTOR_PRIORITY, _EVICTOR_DETAIL
+            is_valid, detail = priority == EVICTOR_PRIORITY, _EVICTOR_DETAIL
         else:
-            lawful, detail = priority >= RESERVED_PRIORITY_END, RESERVED_PRIORITY_DETAIL
-        if not lawful:
+            is_valid, detail = priority >= RESERVED_PRIORITY_END, RESERVED_PRIORITY_DETAIL
+        if not is_valid:
             yield invalid(_FIELD.at(step.place).child("priority"), priority, detail)
 
 

@@ -1,9 +1,9 @@
-"""Responders are processed one after another, and never more than one of them is Active.
+"""Responders run one after another, and at most one is Active.
 
-The first write makes the first in order Active and leaves the rest Inactive. Later only the
-Active one may move, to Interrupted, Canceled or Completed, and the next becomes Active in the same
-write. What has been processed never changes. When the eviction ends (TargetEvicted or Failed True)
-the Active one must leave Active and nobody follows.
+The first write makes the first responder Active and the rest Inactive. After that, only the Active
+responder may move, to Interrupted, Canceled or Completed, and the next becomes Active in the same
+write. These three states are final. When TargetEvicted or Failed becomes True, the Active responder
+must leave Active and no other starts.
 
 Why: each responder must be able to rely on being the only one that acts on the pod.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionTargetResponders``.

@@ -1,10 +1,9 @@
-"""A responder that has not completed may be passed over only after 20 minutes of silence.
+"""A responder that has not completed may be interrupted only after 20 minutes of silence.
 
-Silence counts from ``heartbeatTime``, or from ``startTime`` where there was no heartbeat, and 30
-seconds are granted for clocks that differ. A write that ends the eviction is exempt.
+The timeout counts from ``heartbeatTime``, or from ``startTime`` without a heartbeat, and tolerates
+30 seconds of clock skew. A write that ends the eviction is exempt.
 
-Why: a responder which shows life is still working; evicting the pod under it would break the very
-thing it protects.
+Why: a responder that sends heartbeats is still working, and its pod is not ready to be evicted.
 Source: pkg/apis/lifecycle/validation, ``ValidateTargetResponder``.
 Admitted: Active → Interrupted, heartbeatTime 20 minutes ago
 Refused: Active → Interrupted, heartbeatTime 5 minutes ago and no completionTime

@@ -1,8 +1,6 @@
-"""An Active responder must have a ``startTime``, and it must be the present when set.
+"""An Active responder must have a ``startTime``, which must be within 30 seconds of now when set.
 
-"Present" is less than 30 seconds away from now, to either side.
-
-Why: the deadline of a responder that never shows life counts from its start.
+Why: until the first heartbeat, the heartbeat timeout counts from it.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionStatusResponder``.
 Admitted: startTime now, in the write that makes the responder Active
 Refused: an Active responder without startTime; startTime five minutes ago
@@ -20,7 +18,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
     for report in context.changeable_reports:
         value, stored = report.new.start_time, report.stored.start_time
         if stored is not None:
-            continue  # set-once-fields judges every change of it
+            continue  # set-once-fields reports any change
         if value is None and report.active:
             yield required(report.path.child("startTime"), "must be set for an active responder")
         if value is not None and not states.is_present(value, context.now):

@@ -1,1 +1,1 @@
-"""What nothing upstream enforces. Each can be set to deny, warn, audit or off."""
+"""Guards: rules that Kubernetes does not enforce. Each can be set to deny, warn, audit or off."""

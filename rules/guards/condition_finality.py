@@ -1,6 +1,6 @@
-"""A true TargetEvicted or Failed condition may not turn to Unknown.
+"""A True TargetEvicted or Failed condition may not change to Unknown.
 
-Why: natively only False is refused, so that an ended eviction could be blurred again.
+Why: Kubernetes rejects only a change to False, so a final result could still be erased.
 Source: Usher's own guard.
 Admitted: TargetEvicted stays True
 Refused: TargetEvicted True → Unknown with the same reason

@@ -1,19 +1,18 @@
 """Only controllers may change conditions, requesters, targetResponders and observedGeneration.
 
-Controllers are those of Kubernetes, Usher's own, and those that the configuration adds
-(``controllers``). A responder writes its own entry of ``status.responders`` and nothing else; a
-write that repeats what is stored, as server-side apply does, changes nothing. Conditions are the
-controllers' whatever their type: who adds some of another type has to be listed, too.
+Controllers are Kubernetes' own, Usher's, and the users in the ``controllers`` setting. This covers
+conditions of every type. A responder writes only its own entry in ``status.responders``. Repeating
+a stored value, as server-side apply does, is not a change.
 
-Why: natively anyone with ``evictions/status`` can claim that a pod has been evicted, or move the
-responders on.
+Why: in Kubernetes, any user with access to ``evictions/status`` can report a pod as evicted or
+advance its responders.
 Source: Usher's own guard.
 Admitted: TargetEvicted turned True by system:kube-controller-manager
 Refused: TargetEvicted turned True by a responder
 Example:
     # status.conditions: Forbidden: may be changed by controllers only, and
-    # 'system:serviceaccount:db:operator' is none; if it should be, list it under 'controllers' in
-    # the configuration of usher serve
+    # 'system:serviceaccount:db:operator' is not one; if it should be, list it under 'controllers'
+    # in the configuration of usher serve
     controllers: ["system:serviceaccount:db:operator"] # in the file of usher serve --config
 """
 
@@ -31,10 +30,10 @@ _FIELDS: Final = (
     Path("status.requesters"),
     Path("status.targetResponders"),
 )
-"""What is the controller's in either kind."""
+"""The controller's fields in Evictions and EvictionRequests."""
 
 
-def _asks(
+def _lookups(
     new: Eviction | EvictionRequest, *, old: Eviction | EvictionRequest, context: Context
 ) -> Iterator[Question]:
     if not context.changed.isdisjoint(_FIELDS):
@@ -51,7 +50,7 @@ def _check(
             continue
         yield forbidden(
             field,
-            f"may be changed by controllers only, and '{context.user.name}' is none; if it "
+            f"may be changed by controllers only, and '{context.user.name}' is not one; if it "
             "should be, list it under 'controllers' in the configuration of usher serve",
         )
 
@@ -61,7 +60,7 @@ RULE: Rule[Eviction | EvictionRequest] = Rule(
     doc=__doc__,
     reads=_FIELDS,
     update_status=_check,
-    asks=_asks,
+    asks=_lookups,
     guard=True,
     outcome=Outcome.FORBIDDEN,
 )

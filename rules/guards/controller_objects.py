@@ -1,20 +1,17 @@
-"""Only controllers may make or delete Evictions, or change their owner references or finalizers.
+"""Only controllers may create or delete Evictions, or change their owners or finalizers.
 
-Whoever wants a pod gone makes an EvictionRequest. Controllers are those of ``controller-fields``.
-The garbage collector and the controller that empties a namespace may delete an Eviction, and change
-its owner references and finalizers, as they do to collect it. Once an Eviction is being deleted,
-anybody who may update it can take finalizers away: those who hold it are nobody's business here,
-and nobody can begin a deletion that way.
+Other clients create an EvictionRequest. ``controller-fields`` defines the controllers. The garbage
+collector and the namespace controller may update and delete Evictions. Once an Eviction is being
+deleted, any user with update permission may remove its finalizers.
 
-Why: a deleted Eviction is begun anew, and with it every responder. One that somebody else has made
-takes a name, or speaks for a pod that nobody has asked about. An owner that does not exist, or a
-finalizer, makes the garbage collector delete it, or keeps it for ever.
+Why: deleting an Eviction restarts all of its responders, and creating one can take a name or evict
+a pod without a request. A missing owner gets it garbage-collected; a finalizer keeps it forever.
 Source: Usher's own guard.
 Admitted: an Eviction created by system:kube-controller-manager; one deleted with its namespace
 Refused: an Eviction created or deleted by an editor of the namespace
 Example:
-    # metadata.name: Forbidden: Evictions may be created by controllers only, and 'jane' is none; to
-    # have a pod evicted, create an EvictionRequest
+    # metadata.name: Forbidden: Evictions may be created by controllers only, and 'jane' is not one;
+    # to have a pod evicted, create an EvictionRequest
     apiVersion: lifecycle.k8s.io/v1alpha1
     kind: EvictionRequest
     metadata: {name: resize-db-0, namespace: db}
@@ -37,15 +34,15 @@ from rules.request import Operation
 from rules.rule import Context, Outcome, Rule
 
 _NAME = Path("metadata.name")
-_OTHERWISE = "if it should be, list it under 'controllers' in the configuration of usher serve"
-_WAYS_OUT = {
+_UPDATE_REMEDY = "if it should be, list it under 'controllers' in the configuration of usher serve"
+_REMEDIES = {
     Operation.CREATE: "to have a pod evicted, create an EvictionRequest",
     Operation.DELETE: "to have an eviction canceled, withdraw every EvictionRequest for the pod",
 }
 
 
-def _asks(new: Eviction, *, old: Eviction | None, context: Context) -> Iterator[Question]:
-    if any(_fields(new, old, context)):
+def _lookups(new: Eviction, *, old: Eviction | None, context: Context) -> Iterator[Question]:
+    if any(_protected_fields(new, old, context)):
         yield WHO
 
 
@@ -55,19 +52,19 @@ def _check(new: Eviction, *, old: Eviction | None, context: Context) -> Iterator
         return
     if caller.is_collector and context.operation != Operation.CREATE:
         return
-    for field in _fields(new, old, context):
+    for field in _protected_fields(new, old, context):
         if context.operation == Operation.UPDATE:
-            what, way_out = "may be changed", _OTHERWISE
+            what, remedy = "may be changed", _UPDATE_REMEDY
         else:
             what = f"Evictions may be {context.operation.lower()}d"
-            way_out = _WAYS_OUT[context.operation]
+            remedy = _REMEDIES[context.operation]
         yield forbidden(
-            field, f"{what} by controllers only, and '{context.user.name}' is none; {way_out}"
+            field, f"{what} by controllers only, and '{context.user.name}' is not one; {remedy}"
         )
 
 
-def _fields(new: Eviction, old: Eviction | None, context: Context) -> Iterator[Path]:
-    """What the write claims that is for controllers; a name stands for the whole object."""
+def _protected_fields(new: Eviction, old: Eviction | None, context: Context) -> Iterator[Path]:
+    """The protected fields that the write changes; ``metadata.name`` on create and delete."""
     if old is None:
         yield _NAME
     elif context.operation == Operation.UPDATE:
@@ -84,7 +81,7 @@ RULE: Rule[Eviction] = Rule(
     create=_check,
     update=_check,
     delete=_check,
-    asks=_asks,
+    asks=_lookups,
     guard=True,
     outcome=Outcome.FORBIDDEN,
 )

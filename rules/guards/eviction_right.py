@@ -1,16 +1,15 @@
-"""Who asks for the eviction of a pod must have the right to evict it.
+"""A requester must have permission to evict the target pod.
 
-That is the permission to create ``pods/eviction`` for that pod, as ``kubectl drain`` needs it: for
-the pod that has the UID of the target, whatever the name beside it; where no pod has it, for one of
-that name. It is asked when a request is made, whatever its intent, and when a withdrawn one is made
-good again. To withdraw a request takes no such right: who has lost it can still do that.
+This is ``create`` on ``pods/eviction``, as for ``kubectl drain``. It is checked for the pod with
+the target's UID, or for the target's name if there is no such pod. The check runs when a request is
+created, whatever its intent, and when a withdrawn request is renewed. Withdrawing needs no such
+permission.
 
-Why: an EvictionRequest ends a pod in the controller's name, which would lend the controller's right
-to everybody who may create one. A withdrawn one costs every controller as much.
+Why: the controller evicts with its own permissions, so creating a request would otherwise escalate
+privileges. Even a withdrawn request adds load on the controller.
 Source: Usher's own guard.
-Admitted: an EvictionRequest by somebody who may create pods/eviction in the namespace
-Refused: an EvictionRequest by somebody who may not; one with the name of a pod that the caller may
-  evict, and the UID of another
+Admitted: a request by a user who may create pods/eviction in the namespace
+Refused: a request by any other user; one with a permitted pod's name and another pod's UID
 Example:
     # spec.target.pod: Forbidden: 'system:serviceaccount:ops:drainer' may not evict pod 'db-0' in
     # namespace 'db'; a Role with this rule grants it: {apiGroups: [""], resources:
@@ -42,17 +41,17 @@ from rules.rule import Context, Outcome, Rule
 _FIELD = Path("spec.target.pod")
 
 
-def _asks(
+def _lookups(
     new: EvictionRequest, *, old: EvictionRequest | None, context: Context
 ) -> Iterator[Question]:
-    if (question := _question(new, old, context)) is not None:
+    if (question := _permission_lookup(new, old, context)) is not None:
         yield question
 
 
 def _check(
     new: EvictionRequest, *, old: EvictionRequest | None, context: Context
 ) -> Iterator[FieldError]:
-    if (question := _question(new, old, context)) is None:
+    if (question := _permission_lookup(new, old, context)) is None:
         return
     right = context.facts.right(question)
     if not right.is_granted:
@@ -65,10 +64,10 @@ def _check(
         )
 
 
-def _question(
+def _permission_lookup(
     new: EvictionRequest, old: EvictionRequest | None, context: Context
 ) -> EvictionRight | None:
-    """What to ask about the pod for which the write newly speaks; None if it says nothing new."""
+    """The permission lookup that the write needs, if any."""
     pod = new.spec.target.pod
     if context.caller.is_superuser or pod is None:
         return None
@@ -96,7 +95,7 @@ RULE: Rule[EvictionRequest] = Rule(
     judges=("spec.intent", "metadata.annotations"),
     create=_check,
     update=_check,
-    asks=_asks,
+    asks=_lookups,
     guard=True,
     outcome=Outcome.FORBIDDEN,
 )

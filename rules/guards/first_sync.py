@@ -1,9 +1,8 @@
-"""The write that initialises the responders may not report anything on their behalf.
+"""The write that initializes the responders may not report on their behalf.
 
-That is: no heartbeat and no completion, and a ``startTime`` for the Active one only.
+It may set no heartbeat or completion, and a ``startTime`` only for the Active responder.
 
-Why: natively a first write may already carry them, which finishes a responder before it could
-start (kubernetes#140804).
+Why: Kubernetes allows these in the first write, which can finish a responder before it starts.
 Source: Usher's own guard.
 Admitted: responders [{name: a.io/x, startTime: now}], a.io/x Active
 Refused: responders [{name: a.io/x, startTime: now, completionTime: now}]

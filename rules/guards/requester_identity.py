@@ -1,19 +1,16 @@
-"""Only those who may use its requester name may make, flip or delete an EvictionRequest.
+"""Creating, changing or deleting an EvictionRequest needs permission for its requester name.
 
-That is the permission ``request`` on the resource ``evictionrequesters`` of the group
-``lifecycle.k8s.io``, for the requester's full name or for ``<domain>/*``, in the namespace of the
-EvictionRequest. Changing an annotation of the domain usher.dev is the same: it says, for instance,
-until when the eviction may take. So is changing the owner references or the finalizers, which say
-when the request is deleted; but whoever collects garbage or empties a namespace may change these
-and delete requests, and so may controllers. From a request that is being deleted anybody who may
-update it can take finalizers away, and deleting it again changes nothing.
+This is the verb ``request`` on ``evictionrequesters.lifecycle.k8s.io``, for the full name or
+``<domain>/*``, in the request's namespace. It covers the intent, usher.dev annotations, owner
+references and finalizers. Controllers, the garbage collector and the namespace controller may
+delete requests and change their owners and finalizers. Once a request is being deleted, any user
+with update permission may remove its finalizers.
 
-Why: a namespace editor could withdraw the request that drains a node, or ask in another's name. An
-owner that does not exist would have the garbage collector do it, a deadline that is over the
-controller.
-Source: Usher's own guard, after ``signers`` in certificates.k8s.io.
-Admitted: intent Withdrawn by the drainer whose name the request has
-Refused: the same by anybody else; an owner reference or a deadline added by anybody else
+Why: a namespace editor could otherwise impersonate a requester, or cancel a node drain by
+withdrawing its request, adding a missing owner or setting a past deadline.
+Source: Usher's own guard, modelled on ``signers`` in certificates.k8s.io.
+Admitted: intent Withdrawn, set by a user with permission for the requester name
+Refused: a withdrawal, an owner reference or a deadline from any other user
 Example:
     # spec.requester: Forbidden: 'system:serviceaccount:ops:drainer' may not create a request of
     # 'nodes.acme.io/drain' in namespace 'db'; a Role with this rule grants it: {apiGroups:
@@ -54,17 +51,17 @@ _VERBS = {
 }
 
 
-def _asks(
+def _lookups(
     new: EvictionRequest, *, old: EvictionRequest | None, context: Context
 ) -> Iterator[Question]:
-    if _speaks(new, old, context):
+    if _needs_permission(new, old, context):
         yield may_request(new.spec.requester, context.namespace)
 
 
 def _check(
     new: EvictionRequest, *, old: EvictionRequest | None, context: Context
 ) -> Iterator[FieldError]:
-    if not _speaks(new, old, context):
+    if not _needs_permission(new, old, context):
         return
     permission = may_request(new.spec.requester, context.namespace)
     if not context.facts.permits(permission):
@@ -76,12 +73,15 @@ def _check(
         )
 
 
-def _speaks(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
-    """Whether the write says something in the requester's name."""
+def _needs_permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
+    """Whether the write needs permission for the requester name."""
     caller = context.caller
     if caller.is_superuser:
         return False
-    if old is None or (context.operation == Operation.UPDATE and _wish(new) != _wish(old)):
+    if old is None or (
+        context.operation == Operation.UPDATE
+        and _intent_and_annotations(new) != _intent_and_annotations(old)
+    ):
         return True
     if caller.is_collector or caller.is_controller:
         return False
@@ -90,8 +90,7 @@ def _speaks(new: EvictionRequest, old: EvictionRequest | None, context: Context)
     return any(changed_ownership(new.metadata, old.metadata))
 
 
-def _wish(request: EvictionRequest) -> tuple[str, dict[str, str]]:
-    """What the requester wants: its intent, and what the controller goes by beside it."""
+def _intent_and_annotations(request: EvictionRequest) -> tuple[str, dict[str, str]]:
     annotations = request.metadata.annotations.items()
     return request.spec.intent, {
         name: value for name, value in annotations if name.startswith(ANNOTATION_PREFIX)
@@ -118,7 +117,7 @@ RULE: Rule[EvictionRequest] = Rule(
     create=_check,
     update=_check,
     delete=_check,
-    asks=_asks,
+    asks=_lookups,
     guard=True,
     outcome=Outcome.FORBIDDEN,
 )

@@ -1,7 +1,7 @@
-"""Requesters should stay in ``status.requesters``; where room is short, Withdrawn ones go first.
+"""Requesters should stay in ``status.requesters``; a full list drops Withdrawn ones first.
 
-Why: the list is the record of who asked. One who is dropped with intent Eviction while a Withdrawn
-one stays can see the eviction canceled under their feet.
+Why: the list records who requested the eviction. Dropping an active requester can cancel an
+eviction that it still needs.
 Source: ``requesters`` in v1alpha1/types.go, which asks for it; Usher's own guard.
 Admitted: a requester turned from Eviction to Withdrawn
 Refused: a requester removed from a list of three

@@ -1,15 +1,14 @@
-"""An entry of ``status.responders`` may be changed only by those who may respond under its name.
+"""Changing an entry of ``status.responders`` needs permission for that responder's name.
 
-That is the permission ``respond`` on the resource ``evictionresponders`` of the group
-``lifecycle.k8s.io``, for the responder's full name or for ``<domain>/*``, in the namespace of the
-Eviction. Only the entries that change count. Controllers initialise entries and set ``startTime``
-when they make a responder Active, and respond as the default evictor.
+This is the verb ``respond`` on ``evictionresponders.lifecycle.k8s.io``, for the full name or
+``<domain>/*``, in the Eviction's namespace. Only changed entries are checked. Controllers may
+initialize entries, set ``startTime`` and respond as the default evictor.
 
-Why: natively anyone with ``evictions/status`` can finish other people's responders, or keep one
-Active for ever.
-Source: Usher's own guard, after ``signers`` in certificates.k8s.io.
+Why: in Kubernetes, any user with access to ``evictions/status`` can complete another responder's
+turn or keep it Active forever.
+Source: Usher's own guard, modelled on ``signers`` in certificates.k8s.io.
 Admitted: a heartbeat of db.acme.io/failover by an account that may respond under that name
-Refused: a completionTime of db.acme.io/failover by anybody else
+Refused: a completionTime of db.acme.io/failover by any other user
 Example:
     # status.responders[0]: Forbidden: 'system:serviceaccount:db:operator' may not respond as
     # 'db.acme.io/failover' in namespace 'db'; a Role with this rule grants it: {apiGroups:
@@ -43,13 +42,13 @@ from rules.reports import Report
 from rules.rule import Context, Outcome, Rule
 
 
-def _asks(new: Eviction, *, old: Eviction, context: Context) -> Iterator[Question]:
-    for report in _foreign(context):
+def _lookups(new: Eviction, *, old: Eviction, context: Context) -> Iterator[Question]:
+    for report in _reports_to_authorize(context):
         yield may_respond(report.new.name, context.namespace)
 
 
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:
-    for report in _foreign(context):
+    for report in _reports_to_authorize(context):
         permission = may_respond(report.new.name, context.namespace)
         if not context.facts.permits(permission):
             yield forbidden(
@@ -59,19 +58,21 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
             )
 
 
-def _foreign(context: Context) -> Iterator[Report]:
-    """The changed entries which the caller may not change for what it is."""
+def _reports_to_authorize(context: Context) -> Iterator[Report]:
+    """The changed entries for which the caller needs the ``respond`` permission."""
     if context.caller.is_superuser:
         return
     for report in context.reports:
         if not report.changed:
             continue
         is_evictors_own = report.new.name == EVICTOR and context.caller.is_evictor
-        if not (is_evictors_own or (context.caller.is_controller and _only_starts(report))):
+        if not (
+            is_evictors_own or (context.caller.is_controller and _only_sets_start_time(report))
+        ):
             yield report
 
 
-def _only_starts(report: Report) -> bool:
+def _only_sets_start_time(report: Report) -> bool:
     """Whether nothing changes but the ``startTime``, or the entry is new and has nothing else."""
     new = report.new
     return replace(report.stored, name=new.name, start_time=new.start_time) == new
@@ -83,7 +84,7 @@ RULE: Rule[Eviction] = Rule(
     reads=("status.responders", "status.targetResponders"),
     judges=("status.responders",),
     update_status=_check,
-    asks=_asks,
+    asks=_lookups,
     guard=True,
     outcome=Outcome.FORBIDDEN,
 )

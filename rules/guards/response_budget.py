@@ -1,7 +1,6 @@
-"""A pod should not register more responders than the configured worst case allows.
+"""A pod should not have more responders than the ``response-budget`` setting allows.
 
-Each responder that stays silent holds the eviction for 20 minutes. The configuration key
-``response-budget`` says how many of them a drain may have to wait for.
+Each unresponsive responder delays the eviction by 20 minutes.
 
 Why: a node cannot be drained faster than its slowest pod.
 Source: Usher's own guard; 20 minutes is the heartbeat deadline of the API.

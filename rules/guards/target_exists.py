@@ -1,10 +1,10 @@
-"""An EvictionRequest should name a pod that exists and that can be evicted.
+"""An EvictionRequest should target a pod that exists and can be evicted.
 
-That is: a pod which is not terminal, belongs to no PodGroup, mirrors no static pod and is not
-controlled by a DaemonSet. A name and a UID of two pods are the matter of ``target-pair``.
+The pod should not be finished, a mirror pod, or part of a PodGroup or DaemonSet. ``target-pair``
+covers a name and UID that belong to different pods.
 
-Why: the controller declares a request for a pod that it cannot find, or that is in a PodGroup,
-invalid; mirror pods and those of a DaemonSet come back at once.
+Why: the controller marks requests for missing and PodGroup pods as invalid. Mirror pods and
+DaemonSet pods are recreated immediately.
 Source: Usher's own guard.
 Admitted: a request for a running pod, with its UID
 Refused: a request for a pod that is gone
@@ -33,7 +33,7 @@ from rules.rule import Context, Enforcement, Rule
 _NAME = Path("spec.target.pod.name")
 
 
-def _asks(new: EvictionRequest, *, old: None, context: Context) -> Iterator[Question]:
+def _lookups(new: EvictionRequest, *, old: None, context: Context) -> Iterator[Question]:
     if (lookup := lawful_target(new.spec.target.pod, context.namespace)) is not None:
         yield lookup
 
@@ -45,18 +45,18 @@ def _check(new: EvictionRequest, *, old: None, context: Context) -> Iterator[Fie
     if named is None and bearer is None:
         detail = f"should be a pod of namespace '{context.namespace}', which has none of that name"
         yield invalid(_NAME, lookup.name, detail)
-    elif named is not None and named.uid == lookup.uid and (obstacle := _obstacle(named)):
+    elif named is not None and named.uid == lookup.uid and (obstacle := _unmet_requirement(named)):
         yield invalid(_NAME, lookup.name, f"should be a pod that {obstacle}")
 
 
-def _obstacle(live: LivePod) -> str:
-    """What the pod should be and is not; empty if nothing stands in the way."""
+def _unmet_requirement(live: LivePod) -> str:
+    """Describe the requirement that the pod fails; "" if it can be evicted."""
     if live.is_terminal:
         return "still runs; its phase is Succeeded or Failed"
     if live.is_grouped:
         return "belongs to no PodGroup; evict the group instead"
     if live.is_mirror:
-        return "no kubelet made from a file; remove the file on its node instead"
+        return "is not a static pod; remove its manifest from the node instead"
     if live.is_daemon:
         return "no DaemonSet controls, which would replace it on the same node"
     return ""
@@ -67,7 +67,7 @@ RULE: Rule[EvictionRequest] = Rule(
     doc=__doc__,
     reads=("spec.target",),
     create=_check,
-    asks=_asks,
+    asks=_lookups,
     guard=True,
     enforcement=Enforcement.WARN,
 )

@@ -1,12 +1,10 @@
-"""The name and the UID of a target must belong to one pod, when an object is created with it.
+"""The name and UID of a new object's target must belong to the same pod.
 
-A pod of that name that has another UID refuses the write, and so does a pod of another name that
-has that UID. Where there is neither, nothing is known to be wrong: ``target-exists`` warns. A
-controller may make an Eviction for a pod that has been replaced: its requesters are to be told that
-it is gone.
+If no pod has either, ``target-exists`` warns instead. A controller may create an Eviction for a pod
+that was replaced, to tell its requesters that it is gone.
 
-Why: some look at the name, others at the UID. Whoever may evict one pod could have another one
-evicted, and a pod that lives could be declared gone by looking for it under a name that no pod has.
+Why: some clients use the name and others the UID. A mismatch would let permission for one pod evict
+another, or let a running pod be reported as gone.
 Source: Usher's own guard.
 Admitted: a target with the name and the UID of one pod
 Refused: a target with the name of one pod and the UID of another; the UID of a pod under a name
@@ -36,7 +34,7 @@ from rules.rule import Context, Rule
 _FIELD = Path("spec.target.pod")
 
 
-def _asks(new: Eviction | EvictionRequest, *, old: None, context: Context) -> Iterator[Question]:
+def _lookups(new: Eviction | EvictionRequest, *, old: None, context: Context) -> Iterator[Question]:
     if (lookup := lawful_target(new.spec.target.pod, context.namespace)) is not None:
         yield lookup
 
@@ -45,7 +43,7 @@ def _check(new: Eviction | EvictionRequest, *, old: None, context: Context) -> I
     if (lookup := lawful_target(new.spec.target.pod, context.namespace)) is None:
         return
     named, bearer = context.facts.target(lookup)
-    if bearer is None and _is_controllers(new, context):
+    if bearer is None and _is_eviction_by_controller(new, context):
         return
     if named is not None and named.uid != lookup.uid:
         detail = f"must be '{named.uid}', the UID of the pod that has this name now"
@@ -57,14 +55,15 @@ def _check(new: Eviction | EvictionRequest, *, old: None, context: Context) -> I
         yield invalid(_FIELD.child("name"), lookup.name, detail)
 
 
-def _is_controllers(new: Eviction | EvictionRequest, context: Context) -> bool:
-    """Whether a controller makes an Eviction.
-
-    It may be for a pod that has been replaced: its requesters are to be told that it is gone.
-    """
+def _is_eviction_by_controller(new: Eviction | EvictionRequest, context: Context) -> bool:
     return isinstance(new, Eviction) and context.caller.is_controller
 
 
 RULE: Rule[Eviction | EvictionRequest] = Rule(
-    name="target-pair", doc=__doc__, reads=("spec.target",), create=_check, asks=_asks, guard=True
+    name="target-pair",
+    doc=__doc__,
+    reads=("spec.target",),
+    create=_check,
+    asks=_lookups,
+    guard=True,
 )

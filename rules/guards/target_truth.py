@@ -1,12 +1,9 @@
-"""``TargetEvicted`` may turn True only when the target is gone, replaced, or terminal.
+"""``TargetEvicted`` may become True only when the target is gone, replaced or finished.
 
-Looked up in the cluster in the moment of the write, by the UID of the target: under which name the
-pod lives makes no difference. No user is exempt, nor are superusers: an honest controller has seen
-what the API server will answer. Only Usher's own controller is not asked, where the chart registers
-the webhook: before it writes this it looks the pod up by itself.
+The webhook looks the pod up by UID during the write. Superusers are not exempt. The chart exempts
+only Usher's controller, which makes the same lookup itself.
 
-Why: requesters act on it. A node that is shut down because a live pod was declared gone takes that
-pod's data with it.
+Why: requesters act on this condition. Shutting down a node whose pod still runs can lose data.
 Source: Usher's own guard.
 Admitted: TargetEvicted True after the pod has been deleted
 Refused: TargetEvicted True while a pod with that UID runs
@@ -33,17 +30,17 @@ from rules.rule import Context, Outcome, Rule
 _FIELD = Path("status.conditions")
 
 
-def _asks(
+def _lookups(
     new: Eviction | EvictionRequest, *, old: Eviction | EvictionRequest, context: Context
 ) -> Iterator[Question]:
-    if (pod := _declared_gone(new, old)) is not None:
+    if (pod := _newly_evicted_target(new, old)) is not None:
         yield TargetLookup(context.namespace, pod.name, pod.uid)
 
 
 def _check(
     new: Eviction | EvictionRequest, *, old: Eviction | EvictionRequest, context: Context
 ) -> Iterator[FieldError]:
-    if (pod := _declared_gone(new, old)) is None:
+    if (pod := _newly_evicted_target(new, old)) is None:
         return
     bearer = context.facts.target(TargetLookup(context.namespace, pod.name, pod.uid)).bearer
     if bearer is not None and not bearer.pod.is_terminal:
@@ -56,7 +53,7 @@ def _check(
         )
 
 
-def _declared_gone(
+def _newly_evicted_target(
     new: Eviction | EvictionRequest, old: Eviction | EvictionRequest
 ) -> PodReference | None:
     """The pod that the write newly claims to be evicted."""
@@ -73,7 +70,7 @@ RULE: Rule[Eviction | EvictionRequest] = Rule(
     reads=("status.conditions", "spec.target"),
     judges=("status.conditions",),
     update_status=_check,
-    asks=_asks,
+    asks=_lookups,
     guard=True,
     outcome=Outcome.FORBIDDEN,
 )

@@ -1,1 +1,1 @@
-"""Rules about what every Kubernetes object carries: metadata and conditions."""
+"""Rules for object metadata and conditions."""

@@ -1,7 +1,8 @@
-"""Conditions must be well formed: a unique type, a status, a reason and a transition time.
+"""Conditions must have a unique type, a status, a reason and a transition time.
 
-Why: requesters wait for conditions, and generic tools read them. Unlike most rules this one judges
-unchanged conditions too, as Kubernetes does.
+As in Kubernetes, unchanged conditions are validated too.
+
+Why: requesters and generic tools read conditions.
 Source: apimachinery pkg/apis/meta/v1/validation, ``ValidateConditions``.
 Admitted: {type: TargetEvicted, status: "False", reason: AwaitingEviction, lastTransitionTime: …}
 Refused: {type: TargetEvicted, status: "false", reason: "awaiting eviction"}
@@ -32,39 +33,39 @@ def _check(
     for position in repeated([condition.type for condition in conditions]):
         yield duplicate(_FIELD.at(position), conditions[position].type)
     for position, condition in enumerate(conditions):
-        yield from _judge(position, condition)
+        yield from _validate(position, condition)
 
 
-def _judge(position: int, condition: Condition) -> Iterator[FieldError]:
+def _validate(position: int, condition: Condition) -> Iterator[FieldError]:
     if not condition.type:
-        yield required(_place(position, "type"))
+        yield required(_field_path(position, "type"))
     elif not formats.is_qualified_name(condition.type):
-        yield invalid(_place(position, "type"), condition.type, formats.QUALIFIED_NAME_HELP)
+        yield invalid(_field_path(position, "type"), condition.type, formats.QUALIFIED_NAME_HELP)
     if not condition.status:
-        yield required(_place(position, "status"))
+        yield required(_field_path(position, "status"))
     elif condition.status not in _STATUSES:
-        yield not_supported(_place(position, "status"), condition.status, _STATUSES)
+        yield not_supported(_field_path(position, "status"), condition.status, _STATUSES)
     if condition.observed_generation < 0:
-        field = _place(position, "observedGeneration")
+        field = _field_path(position, "observedGeneration")
         yield invalid(field, condition.observed_generation, "must be greater than or equal to 0")
     if condition.last_transition_time in (None, ZERO):
-        yield required(_place(position, "lastTransitionTime"))
+        yield required(_field_path(position, "lastTransitionTime"))
     if not condition.reason:
-        yield required(_place(position, "reason"))
+        yield required(_field_path(position, "reason"))
     else:
-        yield from _judge_reason(position, condition.reason)
+        yield from _validate_reason(position, condition.reason)
     if not formats.fits(condition.message, MAX_MESSAGE_BYTES):
-        yield too_long(_place(position, "message"), MAX_MESSAGE_BYTES, "bytes")
+        yield too_long(_field_path(position, "message"), MAX_MESSAGE_BYTES, "bytes")
 
 
-def _judge_reason(position: int, reason: str) -> Iterator[FieldError]:
+def _validate_reason(position: int, reason: str) -> Iterator[FieldError]:
     if not formats.is_condition_reason(reason):
-        yield invalid(_place(position, "reason"), reason, formats.CONDITION_REASON_HELP)
+        yield invalid(_field_path(position, "reason"), reason, formats.CONDITION_REASON_HELP)
     if not formats.fits(reason, MAX_REASON):
-        yield too_long(_place(position, "reason"), MAX_REASON, "bytes")
+        yield too_long(_field_path(position, "reason"), MAX_REASON, "bytes")
 
 
-def _place(position: int, field: str) -> Path:
+def _field_path(position: int, field: str) -> Path:
     return _FIELD.at(position).child(field)
 
 

@@ -1,8 +1,7 @@
-"""The annotation usher.dev/deadline of an EvictionRequest must hold an RFC 3339 time.
+"""The annotation usher.dev/deadline of an EvictionRequest must be an RFC 3339 timestamp.
 
-Why: the eviction ends then (``DeadlineExceeded``). A deadline that cannot be read would end
-nothing, and whoever set it would learn that when it is too late.
-Source: docs/adr/0045-deadlines-and-events.md (Usher's own).
+Why: the eviction fails with ``DeadlineExceeded`` at that time. An invalid value would be ignored.
+Source: Usher's own annotation.
 Admitted: usher.dev/deadline: "2026-07-01T12:30:00Z"
 Refused: usher.dev/deadline: 30m
 """

@@ -1,7 +1,6 @@
-"""Metadata must be what Kubernetes accepts: names, labels, annotations, owners, finalizers.
+"""Names, labels, annotations, owner references and finalizers must be valid in Kubernetes.
 
-Why: an API server judges metadata before any webhook sees it; these checks give the same answer
-to a manifest that has not met an API server yet.
+Why: the API server checks metadata itself. This rule gives the same result offline.
 Source: apimachinery pkg/api/validation/objectmeta.go and apiserver pkg/registry/rest.
 Admitted: {name: drain-web-0, labels: {acme.io/team: web}}
 Refused: {name: Drain_Web_0, labels: {acme.io/team: "web team"}}
@@ -36,17 +35,17 @@ def _create(new: _Object, *, old: None, context: Context) -> Iterator[FieldError
     if not formats.is_long_name(meta.name) and (meta.name or not meta.generate_name):
         yield invalid(_FIELD.child("name"), meta.name, formats.LONG_NAME_HELP)
     if meta.generate_name:
-        yield from _judge_segment(_FIELD.child("generateName"), meta.generate_name)
-    yield from _judge_content(meta)
+        yield from _validate_segment(_FIELD.child("generateName"), meta.generate_name)
+    yield from _validate_content(meta)
 
 
 def _update(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldError]:
     meta, stored = new.metadata, old.metadata
-    yield from _judge_kept_fields(meta, stored)
+    yield from _validate_kept_fields(meta, stored)
     if stored.deletion_timestamp is None:
-        yield from _judge_content(meta)
+        yield from _validate_content(meta)
         return
-    # Nothing may keep an object from going: while it is being deleted only new finalizers count.
+    # Invalid metadata must not block a deletion, so only new finalizers are rejected.
     added = sorted(set(meta.finalizers) - set(stored.finalizers))
     if added:
         detail = f"may not be added while the object is being deleted: {', '.join(added)}"
@@ -55,16 +54,16 @@ def _update(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldEr
 
 def _update_status(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldError]:
     # A status write takes everything else in metadata from the stored object.
-    yield from _judge_kept_fields(new.metadata, old.metadata)
+    yield from _validate_kept_fields(new.metadata, old.metadata)
 
 
-def _judge_kept_fields(meta: ObjectMeta, stored: ObjectMeta) -> Iterator[FieldError]:
+def _validate_kept_fields(meta: ObjectMeta, stored: ObjectMeta) -> Iterator[FieldError]:
     if not meta.name:
         yield required(_FIELD.child("name"), "name or generateName is required")
     else:
-        yield from _judge_segment(_FIELD.child("name"), meta.name)
+        yield from _validate_segment(_FIELD.child("name"), meta.name)
     if meta.generate_name:
-        yield from _judge_segment(_FIELD.child("generateName"), meta.generate_name)
+        yield from _validate_segment(_FIELD.child("generateName"), meta.generate_name)
     for attribute in _IMMUTABLE:
         value = getattr(meta, attribute)
         if value != getattr(stored, attribute):
@@ -73,12 +72,12 @@ def _judge_kept_fields(meta: ObjectMeta, stored: ObjectMeta) -> Iterator[FieldEr
         yield invalid(_FIELD.child("uid"), meta.uid, "field is immutable")
 
 
-def _judge_segment(path: Path, text: str) -> Iterator[FieldError]:
+def _validate_segment(path: Path, text: str) -> Iterator[FieldError]:
     if not formats.is_path_segment(text):
         yield invalid(path, text, formats.PATH_SEGMENT_HELP)
 
 
-def _judge_content(meta: ObjectMeta) -> Iterator[FieldError]:
+def _validate_content(meta: ObjectMeta) -> Iterator[FieldError]:
     if meta.namespace and not formats.is_short_name(meta.namespace):
         yield invalid(_FIELD.child("namespace"), meta.namespace, formats.SHORT_NAME_HELP)
     labels = _FIELD.child("labels")
@@ -87,12 +86,12 @@ def _judge_content(meta: ObjectMeta) -> Iterator[FieldError]:
             yield invalid(labels, key, formats.QUALIFIED_NAME_HELP)
         if not formats.is_label_value(value):
             yield invalid(labels, value, formats.LABEL_VALUE_HELP)
-    yield from _judge_annotations(_FIELD.child("annotations"), meta.annotations)
-    yield from _judge_owners(_FIELD.child("ownerReferences"), meta.owner_references)
-    yield from _judge_finalizers(_FIELD.child("finalizers"), meta.finalizers)
+    yield from _validate_annotations(_FIELD.child("annotations"), meta.annotations)
+    yield from _validate_owners(_FIELD.child("ownerReferences"), meta.owner_references)
+    yield from _validate_finalizers(_FIELD.child("finalizers"), meta.finalizers)
 
 
-def _judge_annotations(path: Path, annotations: dict[str, str]) -> Iterator[FieldError]:
+def _validate_annotations(path: Path, annotations: dict[str, str]) -> Iterator[FieldError]:
     size = 0
     for key, value in annotations.items():
         size += formats.byte_length(key) + formats.byte_length(value)
@@ -102,7 +101,7 @@ def _judge_annotations(path: Path, annotations: dict[str, str]) -> Iterator[Fiel
         yield too_long(path, _MAX_ANNOTATIONS, "bytes")
 
 
-def _judge_owners(path: Path, owners: tuple[OwnerReference, ...]) -> Iterator[FieldError]:
+def _validate_owners(path: Path, owners: tuple[OwnerReference, ...]) -> Iterator[FieldError]:
     for position, owner in enumerate(owners):
         place = path.at(position)
         if not owner.api_version:
@@ -119,7 +118,7 @@ def _judge_owners(path: Path, owners: tuple[OwnerReference, ...]) -> Iterator[Fi
         yield invalid(path, list(owners), "may have 'controller' true in one reference only")
 
 
-def _judge_finalizers(path: Path, finalizers: tuple[str, ...]) -> Iterator[FieldError]:
+def _validate_finalizers(path: Path, finalizers: tuple[str, ...]) -> Iterator[FieldError]:
     for position, finalizer in enumerate(finalizers):
         if not formats.is_qualified_name(finalizer):
             yield invalid(path, finalizer, formats.QUALIFIED_NAME_HELP)

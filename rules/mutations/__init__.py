@@ -1,1 +1,1 @@
-"""What Usher changes in a write, one module each: optional, idempotent, and audited."""
+"""The mutations, one per module. Each is optional, idempotent and audited."""

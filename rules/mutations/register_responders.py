@@ -1,14 +1,11 @@
-"""A new pod gets the responders that policies name for it.
+"""A new pod gets the responders of the policies that select it.
 
-They come behind the pod's own, which win where a name is in both. Among policies a ResponderPolicy
-of the namespace comes before a ClusterResponderPolicy, and equals come by name; the first to name a
-responder sets its priority. What does not fit into the ten places of a pod is left out. Pods of a
-PodGroup and mirror pods, which cannot be evicted, are left alone, and so is an annotation that
-cannot be read.
+The pod's own entries come first, then ResponderPolicies, then ClusterResponderPolicies, each by
+name. The first entry for a name sets its priority, and entries beyond the limit of ten are dropped.
+Mirror pods, PodGroup pods and pods with an unreadable annotation are skipped.
 
-Why: a platform team can see to it that the pods of others are moved with care, without a change to
-their charts.
-Source: docs/mutations.md (Usher's own).
+Why: a platform team can protect other teams' pods without changing their charts.
+Source: Usher's own mutation; see docs/policies.md.
 Before: a pod with the label app: db
 After: the same with spec.evictionResponders: [{name: db.acme.io/failover, priority: 10000}]
 """
@@ -32,16 +29,16 @@ _ANNOTATION: Final = ("metadata", "annotations", RESPONDERS_ANNOTATION)
 
 
 @dataclass(frozen=True, slots=True)
-class _Own:
+class _OwnResponders:
     """The responders that a pod declares itself, and where."""
 
     names: frozenset[str]
     written: list[Any]
-    """The entries as they are written."""
+    """The entries as parsed JSON."""
     in_field: bool
 
 
-def _asks(new: Pod, *, setting: Setting) -> Iterator[Question]:
+def _lookups(new: Pod, *, setting: Setting) -> Iterator[Question]:
     if not _is_eligible(new):
         return
     yield Policies(setting.namespace)
@@ -51,11 +48,11 @@ def _asks(new: Pod, *, setting: Setting) -> Iterator[Question]:
         yield NATIVE_RESPONDERS
 
 
-def _amend(new: Pod, document: Document, *, old: None, setting: Setting) -> Change | None:
-    own = _read_own(new, document) if _is_eligible(new) else None
+def _mutate(new: Pod, document: Document, *, old: None, setting: Setting) -> Change | None:
+    own = _own_responders(new, document) if _is_eligible(new) else None
     if own is None:
         return None
-    wanted = list(_wanted(new, own, setting))
+    wanted = list(_policy_entries(new, own, setting))
     room = max(MAX_POD_RESPONDERS - len(own.written), 0)
     added, left_out = wanted[:room], wanted[room:]
     if not added:
@@ -73,23 +70,22 @@ def _is_eligible(pod: Pod) -> bool:
     return pod.spec.scheduling_group is None and MIRROR_ANNOTATION not in pod.metadata.annotations
 
 
-def _read_own(pod: Pod, document: Document) -> _Own | None:
-    """What the pod declares itself; None if that cannot be read.
-
-    The field counts, and the annotation where the field is empty (ADR 33).
-    """
+def _own_responders(pod: Pod, document: Document) -> _OwnResponders | None:
+    """The pod's own responders from its field, or else its annotation; None if unreadable."""
     native, annotated = declarations(pod, Path())
     if native.responders:
         names = frozenset(responder.name for responder in native.responders)
-        return _Own(names, list(document["spec"]["evictionResponders"]), in_field=True)
+        return _OwnResponders(names, list(document["spec"]["evictionResponders"]), in_field=True)
     if annotated.problem is not None:
         return None
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION, "[]")
     names = frozenset(responder.name for responder in annotated.responders)
-    return _Own(names, load(text.encode()), in_field=False)
+    return _OwnResponders(names, load(text.encode()), in_field=False)
 
 
-def _wanted(pod: Pod, own: _Own, setting: Setting) -> Iterator[tuple[str, dict[str, Any]]]:
+def _policy_entries(
+    pod: Pod, own: _OwnResponders, setting: Setting
+) -> Iterator[tuple[str, dict[str, Any]]]:
     """The entries to add, each with the policy that names it."""
     facts, taken = setting.facts, set(own.names)
     namespace_labels = facts.labels(NamespaceLabels(setting.namespace))
@@ -115,6 +111,6 @@ MUTATION: Mutation[Pod] = Mutation(
     doc=__doc__,
     kind=Pod,
     operation=Operation.CREATE,
-    amend=_amend,
-    asks=_asks,
+    amend=_mutate,
+    asks=_lookups,
 )

@@ -1,10 +1,8 @@
-"""A status with too many requesters loses Withdrawn ones, the first in the list first.
+"""A status with more than 100 requesters loses its first Withdrawn ones.
 
-If too many are left that want the eviction, validation refuses the write. A list that the write
-does not change stays as it is, as validation leaves it alone too.
+If too many active requesters remain, validation rejects the write. An unchanged list is kept.
 
-Why: the API asks whoever writes the list to drop Withdrawn requesters when there is no room; a
-client that does not would have its whole report refused.
+Why: the API expects clients to trim the list, and would otherwise reject their whole update.
 Source: ``requesters`` in v1alpha1/types.go, which asks for it.
 Before: 101 requesters, 2 of them Withdrawn
 After: 100 requesters, the later one of the 2 among them
@@ -17,10 +15,10 @@ from rules.mutation import Change, Mutation, Setting
 from rules.patch import Document
 from rules.request import STATUS, Operation
 
-_WAY: Final = ("status", "requesters")
+_PATH: Final = ("status", "requesters")
 
 
-def _amend(new: Eviction, document: Document, *, old: Eviction, setting: Setting) -> Change | None:
+def _mutate(new: Eviction, document: Document, *, old: Eviction, setting: Setting) -> Change | None:
     requesters = new.status.requesters
     excess = len(requesters) - MAX_REQUESTERS
     if excess <= 0 or requesters == old.status.requesters:
@@ -36,7 +34,7 @@ def _amend(new: Eviction, document: Document, *, old: Eviction, setting: Setting
     written = document["status"]["requesters"]
     kept = [entry for position, entry in enumerate(written) if position not in set(dropped)]
     names = ", ".join(requesters[position].name for position in dropped)
-    return Change(_WAY, kept, f"{'.'.join(_WAY)}: dropped {names}")
+    return Change(_PATH, kept, f"{'.'.join(_PATH)}: dropped {names}")
 
 
 MUTATION: Mutation[Eviction] = Mutation(
@@ -45,5 +43,5 @@ MUTATION: Mutation[Eviction] = Mutation(
     kind=Eviction,
     operation=Operation.UPDATE,
     subresource=STATUS,
-    amend=_amend,
+    amend=_mutate,
 )

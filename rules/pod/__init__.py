@@ -1,1 +1,1 @@
-"""What pods and pod templates declare about their eviction."""
+"""Rules for the responders of pods and pod templates."""

@@ -1,8 +1,7 @@
-"""Reading the responders that a pod declares: in its field, and in its annotation.
+"""Reads a pod's responders from its spec field and from its annotation.
 
-Not a rule: what the rules about pods have in common. Natively the list is
-``spec.evictionResponders``; where pods do not have that field, the annotation
-:data:`rules.api.RESPONDERS_ANNOTATION` carries the same list as JSON. Both are judged alike.
+The annotation :data:`rules.api.RESPONDERS_ANNOTATION` holds the same list as JSON, for clusters
+without ``spec.evictionResponders``. The pod rules validate both alike.
 """
 
 from dataclasses import dataclass
@@ -16,7 +15,7 @@ _NATIVE = "spec.evictionResponders"
 
 @dataclass(frozen=True, slots=True)
 class Declaration:
-    """One list of responders that a pod declares, and where it stands."""
+    """A pod's list of responders, with its field path."""
 
     path: Path
     responders: tuple[EvictionResponder, ...]
@@ -25,12 +24,12 @@ class Declaration:
 
 
 def annotation_path(root: Path) -> Path:
-    """Where the annotation stands in a document whose pod is at ``root``."""
+    """The field path of the responders annotation, for a pod at ``root``."""
     return root.child("metadata").child("annotations").key(RESPONDERS_ANNOTATION)
 
 
 def declarations(pod: Pod | None, root: Path) -> tuple[Declaration, Declaration]:
-    """The native list and the annotated one of ``pod``; empty lists where it is None."""
+    """Return the pod's responders from its spec field and from its annotation."""
     native = Declaration(root.child(_NATIVE), pod.spec.eviction_responders if pod else ())
     path = annotation_path(root)
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION) if pod else None

@@ -1,10 +1,9 @@
-"""The responders of a pod may be set on creation only.
+"""A pod's responders can only be set when it is created.
 
-That holds for writes of ``pods/status``, too, by which annotations can be changed.
+This includes writes to ``pods/status``, which can change annotations.
 
-Why: an eviction that is under way has copied the list already; a later change would be ignored by
-some and seen by others. Change the pod template, so that new pods get the new list.
-Source: core/v1 types.go, ``evictionResponders``. (Natively ``spec`` as a whole is refused.)
+Why: a running eviction has already copied the list. Change the pod template instead.
+Source: core/v1 types.go, ``evictionResponders``. Kubernetes reports the error on ``spec``.
 Admitted: a pod created with responders
 Refused: a responder added to a pod that exists
 """

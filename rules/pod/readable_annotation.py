@@ -1,8 +1,7 @@
-"""The annotation usher.dev/eviction-responders must hold a JSON list of responders.
+"""The annotation usher.dev/eviction-responders must be a JSON list of responders.
 
-Why: where pods have no field ``spec.evictionResponders`` this annotation is what registers a
-responder; one that cannot be read would silently protect nothing.
-Source: docs/adr/0004-responders-annotation.md (Usher's own).
+Why: in CRD mode this annotation registers the responders. An unreadable one protects nothing.
+Source: Usher's own annotation.
 Admitted: usher.dev/eviction-responders: '[{"name": "db.acme.io/failover", "priority": 10000}]'
 Refused: usher.dev/eviction-responders: 'db.acme.io/failover'
 """
@@ -20,7 +19,9 @@ def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldErro
     _, stored = declarations(old, context.root)
     if annotated.problem is not None and annotated.problem != stored.problem:
         text = new.metadata.annotations[RESPONDERS_ANNOTATION]
-        yield invalid(annotated.path, text, f"must be a JSON list: {annotated.problem}")
+        cause = annotated.problem.removeprefix("must be valid JSON: ")
+        detail = "" if cause == "must be a list" else f": {cause}"
+        yield invalid(annotated.path, text, f"must be a JSON list{detail}")
 
 
 RULE: Rule[Pod] = Rule(

@@ -1,1 +1,1 @@
-"""What policies for responders must be."""
+"""Rules for ResponderPolicies and ClusterResponderPolicies."""

@@ -1,8 +1,7 @@
-"""Reading the policies that a cluster has.
+"""Decodes stored policies and skips those with invalid responders or selectors.
 
-Not a rule: it decides which policies count. One that the rules refuse can only be stored while the
-webhook and the definition were both out of work. It does nothing at all: half a policy would be
-hard to foresee, and an unlawful responder would get the pods refused.
+Such a policy can exist only if validation was bypassed. Applying part of it would be unpredictable,
+and an invalid responder would get the pods rejected.
 """
 
 from collections.abc import Iterable, Iterator
@@ -16,21 +15,21 @@ from rules.policy.selectors import judge_selector
 
 
 def read_policies(model: type[AnyPolicy], documents: Iterable[Any]) -> tuple[AnyPolicy, ...]:
-    """The lawful ones of ``documents``, all of one kind, by name."""
-    return tuple(sorted(_lawful(model, documents), key=lambda policy: policy.metadata.name))
+    """Decode the valid policies among ``documents``, sorted by name."""
+    return tuple(sorted(_valid_policies(model, documents), key=lambda policy: policy.metadata.name))
 
 
-def _lawful(model: type[AnyPolicy], documents: Iterable[Any]) -> Iterator[AnyPolicy]:
+def _valid_policies(model: type[AnyPolicy], documents: Iterable[Any]) -> Iterator[AnyPolicy]:
     for document in documents:
         try:
             policy = decode_model(model, document)
         except DecodeError:
             continue
-        if not _is_broken(policy):
+        if not _is_invalid(policy):
             yield policy
 
 
-def _is_broken(policy: AnyPolicy) -> bool:
+def _is_invalid(policy: AnyPolicy) -> bool:
     spec, path = policy.spec, Path("spec")
     selectors = (spec.pod_selector, getattr(spec, "namespace_selector", None))
     return any(walk(path, spec, None, updating=False)) or any(

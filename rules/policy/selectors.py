@@ -1,8 +1,8 @@
-"""A label selector must be one that Kubernetes can read: lawful keys, values and operators.
+"""A label selector must have valid keys, values and operators.
 
 In and NotIn need values; Exists and DoesNotExist may not have any.
 
-Why: nobody can say which pods an ill-formed selector means, so such a policy would do nothing.
+Why: a policy with an invalid selector would be ignored.
 Source: apimachinery pkg/apis/meta/v1/validation, ``ValidateLabelSelector``.
 Admitted: {matchLabels: {app: web}, matchExpressions: [{key: tier, operator: In, values: [db]}]}
 Refused: {matchExpressions: [{key: tier, operator: In}]}
@@ -31,7 +31,7 @@ def _check(new: AnyPolicy, *, old: AnyPolicy | None, context: Context) -> Iterat
 
 
 def judge_selector(path: Path, selector: LabelSelector) -> Iterator[FieldError]:
-    """Everything that is wrong with ``selector``, except for what its fields declare."""
+    """Yield the errors in ``selector`` that its field constraints do not cover."""
     labels = path.child("matchLabels")
     for key, value in selector.match_labels.items():
         if not formats.is_qualified_name(key):
@@ -39,10 +39,10 @@ def judge_selector(path: Path, selector: LabelSelector) -> Iterator[FieldError]:
         if not formats.is_label_value(value):
             yield invalid(labels.key(key), value, formats.LABEL_VALUE_HELP)
     for position, requirement in enumerate(selector.match_expressions):
-        yield from _judge_requirement(path.child("matchExpressions").at(position), requirement)
+        yield from _validate_requirement(path.child("matchExpressions").at(position), requirement)
 
 
-def _judge_requirement(path: Path, requirement: LabelRequirement) -> Iterator[FieldError]:
+def _validate_requirement(path: Path, requirement: LabelRequirement) -> Iterator[FieldError]:
     if requirement.key and not formats.is_qualified_name(requirement.key):
         yield invalid(path.child("key"), requirement.key, formats.QUALIFIED_NAME_HELP)
     values = path.child("values")

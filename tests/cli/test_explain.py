@@ -11,6 +11,7 @@ import yaml
 from cli.judgement.checks import CHECKS
 from cli.preflight.catalog import REASONS
 from cli.reference import entries
+from rules import FAMILIES
 from rules.catalog import GUARDS, RULES
 from rules.mutate import MUTATIONS
 from tests.cli.conftest import Usher
@@ -154,3 +155,11 @@ def test_markdown_of_one_rule(usher: Usher) -> None:
 def test_the_reference_is_fresh(usher: Usher) -> None:
     stored = (DOCS / "rules.md").read_text(encoding="utf-8")
     assert usher("explain", "-o", "markdown").stdout == stored, "run 'make docs'"
+
+
+@pytest.mark.parametrize("family", FAMILIES)
+def test_family_name_finds_its_rules_and_their_files(usher, family):
+    found = json.loads(usher("explain", family, "-o", "json").stdout)["rules"]
+    assert [rule["name"] for rule in found] == list(FAMILIES[family])
+    for rule, file in FAMILIES[family].items():
+        assert f'"{rule}"' in (DOCS.parent / "rules" / file).read_text(encoding="utf-8")

@@ -7,7 +7,7 @@ import pytest
 
 from rules.facts import WHO, Question
 from rules.field import Path
-from rules.guards.controller_fields import _asks
+from rules.guards.controller_fields import _lookups
 
 
 @pytest.mark.parametrize(
@@ -18,4 +18,4 @@ def test_who_writes_matters_for_the_fields_of_controllers(
 ) -> None:
     context: Any = SimpleNamespace(changed={Path(field)})
     nothing: Any = None
-    assert list(_asks(nothing, old=nothing, context=context)) == questions
+    assert list(_lookups(nothing, old=nothing, context=context)) == questions

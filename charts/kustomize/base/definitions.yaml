@@ -19,15 +19,15 @@ spec:
   scope: Cluster
   versions:
   - additionalPrinterColumns:
-    - description: The first that is registered.
+    - description: The first responder.
       jsonPath: .spec.responders[0].name
       name: Responder
       type: string
-    - description: Its priority.
+    - description: The priority of the first responder.
       jsonPath: .spec.responders[0].priority
       name: Priority
       type: integer
-    - description: How many pods there are that the policy is about.
+    - description: The number of pods that the policy selects.
       jsonPath: .status.matchedPods
       name: Matched Pods
       type: integer
@@ -38,8 +38,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Registers responders for new pods of many namespaces. Comes after every ResponderPolicy; equals come
-          by name. Pods that exist already are left alone.
+        description: Registers responders for new pods of many namespaces. Comes after every ResponderPolicy; policies of
+          one kind apply in name order. Existing pods are not changed.
         properties:
           apiVersion:
             description: 'The version of the API: usher.dev/v1alpha1.'
@@ -50,22 +50,22 @@ spec:
           metadata:
             type: object
           spec:
-            description: Which pods get which responders.
+            description: The pods to select and the responders to add to them.
             properties:
               namespaceSelector:
-                description: Labels of the namespaces in which pods are meant; all namespaces where it is missing.
+                description: Selects namespaces by label. Defaults to all namespaces.
                 properties:
                   matchExpressions:
-                    description: Conditions of other kinds.
+                    description: Set-based label requirements.
                     items:
                       description: One condition on one label.
                       properties:
                         key:
-                          description: The label.
+                          description: The label key.
                           type: string
                         operator:
-                          description: In and NotIn compare with values, Exists and DoesNotExist ask for the label itself.
-                            NotIn holds where the label is missing, too.
+                          description: In and NotIn compare with values, Exists and DoesNotExist test for the key. NotIn also
+                            matches a missing label.
                           enum:
                           - In
                           - NotIn
@@ -73,7 +73,7 @@ spec:
                           - DoesNotExist
                           type: string
                         values:
-                          description: What to compare with; none for Exists and DoesNotExist.
+                          description: The values for In and NotIn; empty for Exists and DoesNotExist.
                           items:
                             type: string
                           type: array
@@ -92,19 +92,19 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               podSelector:
-                description: Labels of the pods that the policy is about; {} means every pod. Required.
+                description: Selects pods by label; {} selects every pod. Required.
                 properties:
                   matchExpressions:
-                    description: Conditions of other kinds.
+                    description: Set-based label requirements.
                     items:
                       description: One condition on one label.
                       properties:
                         key:
-                          description: The label.
+                          description: The label key.
                           type: string
                         operator:
-                          description: In and NotIn compare with values, Exists and DoesNotExist ask for the label itself.
-                            NotIn holds where the label is missing, too.
+                          description: In and NotIn compare with values, Exists and DoesNotExist test for the key. NotIn also
+                            matches a missing label.
                           enum:
                           - In
                           - NotIn
@@ -112,7 +112,7 @@ spec:
                           - DoesNotExist
                           type: string
                         values:
-                          description: What to compare with; none for Exists and DoesNotExist.
+                          description: The values for In and NotIn; empty for Exists and DoesNotExist.
                           items:
                             type: string
                           type: array
@@ -131,14 +131,14 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               responders:
-                description: What is registered for these pods when they are created, within the 10 places that a pod has.
-                  A responder that the pod names itself, or a policy before this one, stays as it is.
+                description: Responders to add to new pods, up to 10 per pod. An entry with the same name in the pod or in
+                  an earlier policy takes precedence.
                 items:
                   description: A responder as a pod registers it.
                   properties:
                     name:
-                      description: Who responds, of the form <domain>/<name>, such as db.acme.io/failover. Domains below k8s.io
-                        and kubernetes.io are reserved. Unique in the list.
+                      description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover. Domains
+                        below k8s.io and kubernetes.io are reserved. Unique in the list.
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
@@ -147,8 +147,8 @@ spec:
                         reason: FieldValueInvalid
                         rule: '!self.matches(''^([^/]*[.])?(k8s[.]io|kubernetes[.]io)/'')'
                     priority:
-                      description: Its place in the order, from 1000 to 100000; higher ones act first, the pod's own controller
-                        has 10000. Required.
+                      description: The priority, from 1000 to 100000; higher ones act first, the pod's own controller has
+                        10000. Required.
                       format: int32
                       maximum: 100000
                       minimum: 0
@@ -180,16 +180,16 @@ spec:
                     description: Hold the pod while its current labels match; {} holds it until it ends.
                     properties:
                       matchExpressions:
-                        description: Conditions of other kinds.
+                        description: Set-based label requirements.
                         items:
                           description: One condition on one label.
                           properties:
                             key:
-                              description: The label.
+                              description: The label key.
                               type: string
                             operator:
-                              description: In and NotIn compare with values, Exists and DoesNotExist ask for the label itself.
-                                NotIn holds where the label is missing, too.
+                              description: In and NotIn compare with values, Exists and DoesNotExist test for the key. NotIn
+                                also matches a missing label.
                               enum:
                               - In
                               - NotIn
@@ -197,7 +197,7 @@ spec:
                               - DoesNotExist
                               type: string
                             values:
-                              description: What to compare with; none for Exists and DoesNotExist.
+                              description: The values for In and NotIn; empty for Exists and DoesNotExist.
                               items:
                                 type: string
                               type: array
@@ -252,15 +252,15 @@ spec:
             type: object
           status:
             default: {}
-            description: What has become of the policy. Written by the controller.
+            description: The observed state of the policy. Written by the controller.
             properties:
               matchedPods:
-                description: How many pods there are that the policy is about.
+                description: The number of pods that the policy selects.
                 format: int32
                 minimum: 0
                 type: integer
               observedGeneration:
-                description: The metadata.generation that this status speaks about. At least 1; never decreases and is never
+                description: The metadata.generation that this status describes. At least 1; never decreases and is never
                   removed.
                 format: int64
                 minimum: 1
@@ -312,15 +312,15 @@ spec:
       jsonPath: .spec.target.pod.name
       name: Target
       type: string
-    - description: AwaitingEviction, Succeeded, or why it has come to nothing.
+    - description: AwaitingEviction, Succeeded, or the reason for the failure.
       jsonPath: .status.conditions[?(@.type=="Failed")].reason
       name: Status
       type: string
-    - description: Who asks.
+    - description: The name of the requester.
       jsonPath: .spec.requester
       name: Requester
       type: string
-    - description: What the requester wants.
+    - description: Eviction or Withdrawn.
       jsonPath: .spec.intent
       name: Intent
       type: string
@@ -331,8 +331,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Somebody asks for a pod to be evicted gracefully. All requests for the same target share one Eviction;
-          deleting a request withdraws it.
+        description: Requests the graceful eviction of a pod. All requests for the same target share one Eviction; deleting
+          a request withdraws it.
         properties:
           apiVersion:
             description: 'The version of the API: lifecycle.k8s.io/v1alpha1.'
@@ -343,18 +343,18 @@ spec:
           metadata:
             type: object
           spec:
-            description: Who wants which target gone.
+            description: The target, the requester and its intent.
             properties:
               intent:
-                description: What the requester wants. Eviction asks for the target to go; Withdrawn no longer does. When
-                  every requester of a target has withdrawn, the eviction is canceled. Required.
+                description: Eviction requests the eviction; Withdrawn withdraws the request. When every requester of a target
+                  has withdrawn, the eviction is canceled. Required.
                 enum:
                 - Eviction
                 - Withdrawn
                 type: string
               requester:
-                description: Who asks, of the form <domain>/<name>, such as db.acme.io/failover. Domains below k8s.io and
-                  kubernetes.io are reserved. Required; can't be changed.
+                description: The requester's name, of the form <domain>/<name>, such as db.acme.io/failover. Domains below
+                  k8s.io and kubernetes.io are reserved. Required and immutable.
                 maxLength: 317
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                 type: string
@@ -366,7 +366,7 @@ spec:
                   reason: FieldValueInvalid
                   rule: '!self.matches(''^([^/]*[.])?(k8s[.]io|kubernetes[.]io)/'')'
               target:
-                description: What is to be evicted. Required; can't be changed.
+                description: The object to evict. Required and immutable.
                 properties:
                   pod:
                     description: A pod in the same namespace. Pods of a PodGroup can't be evicted this way.
@@ -411,13 +411,13 @@ spec:
               rule: has(self.intent) || (oldSelf.hasValue() && !has(oldSelf.value().intent))
           status:
             default: {}
-            description: What has become of the request. Written by the controller.
+            description: The observed state of the request. Written by the controller.
             properties:
               conditions:
-                description: How the eviction stands. TargetEvicted says whether the target is gone, Failed whether nobody
-                  tries any more. At most 100 entries. They may go back when the target is requested again.
+                description: TargetEvicted is True when the target is gone. Failed is True when the eviction ended without
+                  that. At most 100 entries. They can revert when the target is requested again.
                 items:
-                  description: One aspect of the state.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When status changed last.
@@ -425,16 +425,16 @@ spec:
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
-                      description: Why, in words for people. May be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                       type: string
                     observedGeneration:
-                      description: The metadata.generation that the condition speaks about.
+                      description: The metadata.generation that the condition describes.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
-                      description: Why, in one word for programs.
+                      description: A machine-readable reason in CamelCase.
                       maxLength: 1024
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
@@ -446,7 +446,7 @@ spec:
                       - Unknown
                       type: string
                     type:
-                      description: Which aspect, such as TargetEvicted. Unique in the list.
+                      description: The condition's type, such as TargetEvicted. Unique in the list.
                       maxLength: 317
                       pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
@@ -462,7 +462,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The metadata.generation that this status speaks about. At least 1; never decreases and is never
+                description: The metadata.generation that this status describes. At least 1; never decreases and is never
                   removed.
                 format: int64
                 minimum: 1
@@ -514,15 +514,15 @@ spec:
       jsonPath: .spec.target.pod.name
       name: Target
       type: string
-    - description: AwaitingEviction, Succeeded, or why it has come to nothing.
+    - description: AwaitingEviction, Succeeded, or the reason for the failure.
       jsonPath: .status.conditions[?(@.type=="Failed")].reason
       name: Status
       type: string
-    - description: Whose turn it is, or was last.
+    - description: The current or last responder.
       jsonPath: .status.responders[0].name
       name: Active Responder
       type: string
-    - description: Whose turn comes then.
+    - description: The next responder to become Active.
       jsonPath: .status.targetResponders[?(@.state=="Inactive")].name
       name: Next Responder
       type: string
@@ -530,7 +530,7 @@ spec:
       jsonPath: .status.responders[0]['completionTime','expectedCompletionTime']
       name: Responder Finish
       type: string
-    - description: The first of those who want the eviction.
+    - description: The first requester with intent Eviction.
       jsonPath: .status.requesters[?(@.intent=="Eviction")].name
       name: Requesters
       type: string
@@ -543,7 +543,7 @@ spec:
       name: Responder Heartbeat
       priority: 1
       type: date
-    - description: What the responder says.
+    - description: The latest message.
       jsonPath: .status.responders[0].message
       name: Responder Status Message
       priority: 1
@@ -551,9 +551,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: The one process that evicts a target. The controller creates it for the EvictionRequests of a target.
-          Responders act one after another, highest priority first; each reports in its own entry of status.responders while
-          its state is Active, and one that stays silent for 20 minutes is passed over.
+        description: Tracks the eviction of one target. The controller creates it for the EvictionRequests of a target. Responders
+          act one after another, highest priority first; each reports in its own entry of status.responders while its state
+          is Active, and one that sends no heartbeat for 20 minutes is interrupted.
         properties:
           apiVersion:
             description: 'The version of the API: lifecycle.k8s.io/v1alpha1.'
@@ -564,10 +564,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: What the eviction is about.
+            description: The target of the eviction.
             properties:
               target:
-                description: What is to be evicted. Required; can't be changed.
+                description: The object to evict. Required and immutable.
                 properties:
                   pod:
                     description: A pod in the same namespace. Pods of a PodGroup can't be evicted this way.
@@ -598,13 +598,13 @@ spec:
             type: object
           status:
             default: {}
-            description: How far the eviction has come. Written by the controller, except for the entries of responders.
+            description: The progress of the eviction. Written by the controller, except for the entries of responders.
             properties:
               conditions:
-                description: How the eviction stands. TargetEvicted says whether the target is gone, Failed whether nobody
-                  tries any more. At most 100 entries. Either of them is final once it is True.
+                description: TargetEvicted is True when the target is gone. Failed is True when the eviction ended without
+                  that. At most 100 entries. Either of them is final once it is True.
                 items:
-                  description: One aspect of the state.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When status changed last.
@@ -612,16 +612,16 @@ spec:
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
-                      description: Why, in words for people. May be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                       type: string
                     observedGeneration:
-                      description: The metadata.generation that the condition speaks about.
+                      description: The metadata.generation that the condition describes.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
-                      description: Why, in one word for programs.
+                      description: A machine-readable reason in CamelCase.
                       maxLength: 1024
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
@@ -633,7 +633,7 @@ spec:
                       - Unknown
                       type: string
                     type:
-                      description: Which aspect, such as TargetEvicted. Unique in the list.
+                      description: The condition's type, such as TargetEvicted. Unique in the list.
                       maxLength: 317
                       pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
@@ -649,26 +649,26 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The metadata.generation that this status speaks about. At least 1; never decreases and is never
+                description: The metadata.generation that this status describes. At least 1; never decreases and is never
                   removed.
                 format: int64
                 minimum: 1
                 type: integer
               requesters:
-                description: Everybody who asked, also those who have withdrawn. Where there is no room for all, those who
-                  have withdrawn go first.
+                description: All requesters, including withdrawn ones. A full list drops withdrawn requesters first.
                 items:
-                  description: Somebody who asked for the eviction.
+                  description: A requester of the eviction.
                   properties:
                     intent:
-                      description: What they want now. Eviction asks for the target to go; Withdrawn no longer does. When
-                        every requester of a target has withdrawn, the eviction is canceled.
+                      description: Eviction requests the eviction; Withdrawn withdraws the request. When every requester of
+                        a target has withdrawn, the eviction is canceled.
                       enum:
                       - Eviction
                       - Withdrawn
                       type: string
                     name:
-                      description: Who asked, of the form <domain>/<name>, such as db.acme.io/failover. Unique in the list.
+                      description: The requester's name, of the form <domain>/<name>, such as db.acme.io/failover. Unique
+                        in the list.
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
@@ -683,14 +683,14 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               responders:
-                description: 'What each target responder reports: as many entries as targetResponders, with the same names.
-                  An entry changes only while its responder is Active.'
+                description: 'The responders'' reports: as many entries as targetResponders, with the same names. An entry
+                  changes only while its responder is Active.'
                 items:
-                  description: What one responder reports.
+                  description: One responder's progress report.
                   properties:
                     completionTime:
                       description: When the responder stopped working on the eviction, whether or not the target is gone.
-                        The present when set; set once.
+                        Must be the current time when set; set once.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
@@ -700,17 +700,18 @@ spec:
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     heartbeatTime:
-                      description: When the responder last showed life. The present when set; leave at least 20 seconds between
-                        two.
+                      description: The responder's last heartbeat. Must be the current time when set; leave at least 20 seconds
+                        between heartbeats.
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
-                      description: What people should know. At most 4000 characters.
+                      description: A human-readable progress message. At most 4000 characters.
                       maxLength: 4000
                       type: string
                     name:
-                      description: Who reports, of the form <domain>/<name>, such as db.acme.io/failover. Unique in the list.
+                      description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover. Unique
+                        in the list.
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
@@ -760,27 +761,27 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               targetResponders:
-                description: Who responds, with priority and state. At most one is Active. The names are fixed once they are
-                  set.
+                description: The responders, with priority and state. At most one is Active. The names are fixed once they
+                  are set.
                 items:
-                  description: A responder's place in the order, and its state.
+                  description: A responder's priority and state.
                   properties:
                     name:
-                      description: Who responds, of the form <domain>/<name>, such as db.acme.io/failover. Unique in the list.
+                      description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover. Unique
+                        in the list.
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
                     priority:
-                      description: Higher ones act first; equal ones in the order of their domains, read from the top. From
-                        1000 to 100000; the pod's own controller takes 10000, imperative-eviction.k8s.io/evictor has 100.
-                        Required; can't be changed.
+                      description: Higher priorities act first; ties sort by domain, from right to left. From 1000 to 100000;
+                        the pod's own controller takes 10000, imperative-eviction.k8s.io/evictor has 100. Required and immutable.
                       format: int32
                       maximum: 100000
                       minimum: 0
                       type: integer
                     state:
-                      description: Inactive waits for its turn. Active acts. Interrupted stayed silent. Canceled was stopped
-                        because nobody wants the eviction any more. Completed has reported a completionTime.
+                      description: 'Inactive: waiting for its turn. Active: working. Interrupted: its heartbeat timed out.
+                        Canceled: all requesters withdrew. Completed: it reported a completionTime.'
                       enum:
                       - Inactive
                       - Active
@@ -847,7 +848,7 @@ spec:
                 == size(self.targetResponders) && sets.contains(self.responders.map(x, x.name), self.targetResponders.map(x,
                 x.name))) : !has(self.responders) || size(self.responders) == 0'
             - fieldPath: .targetResponders
-              message: must start with the highest priority 'Active' and everybody else 'Inactive' (rule responder-states)
+              message: must start with the highest priority 'Active' and all others 'Inactive' (rule responder-states)
               reason: FieldValueInvalid
               rule: (has(oldSelf.targetResponders) && size(oldSelf.targetResponders) > 0) || !has(self.targetResponders) ||
                 size(self.targetResponders) == 0 || (self.targetResponders.all(n, (has(n.state) && n.state in ['Active', 'Inactive']))
@@ -883,7 +884,7 @@ spec:
                 || self.targetResponders.exists(a, (has(a.state) && a.state in ['Active'])) || !oldSelf.targetResponders.exists(a,
                 (has(a.state) && a.state in ['Active']) && oldSelf.targetResponders.exists(o, o.priority < a.priority))
             - fieldPath: .targetResponders
-              message: may not move when nobody is 'Active' any more (rule responder-states)
+              message: may not change when no entry is 'Active' (rule responder-states)
               reason: FieldValueInvalid
               rule: '((has(oldSelf.targetResponders) && size(oldSelf.targetResponders) > 0) && has(self.targetResponders)
                 && self.targetResponders == oldSelf.targetResponders) || !(((has(oldSelf.targetResponders) && size(oldSelf.targetResponders)
@@ -947,15 +948,15 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The first that is registered.
+    - description: The first responder.
       jsonPath: .spec.responders[0].name
       name: Responder
       type: string
-    - description: Its priority.
+    - description: The priority of the first responder.
       jsonPath: .spec.responders[0].priority
       name: Priority
       type: integer
-    - description: How many pods there are that the policy is about.
+    - description: The number of pods that the policy selects.
       jsonPath: .status.matchedPods
       name: Matched Pods
       type: integer
@@ -966,8 +967,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Registers responders for new pods of its namespace. Comes before every ClusterResponderPolicy; equals
-          come by name. Pods that exist already are left alone.
+        description: Registers responders for new pods of its namespace. Comes before every ClusterResponderPolicy; policies
+          of one kind apply in name order. Existing pods are not changed.
         properties:
           apiVersion:
             description: 'The version of the API: usher.dev/v1alpha1.'
@@ -978,22 +979,22 @@ spec:
           metadata:
             type: object
           spec:
-            description: Which pods get which responders.
+            description: The pods to select and the responders to add to them.
             properties:
               podSelector:
-                description: Labels of the pods that the policy is about; {} means every pod. Required.
+                description: Selects pods by label; {} selects every pod. Required.
                 properties:
                   matchExpressions:
-                    description: Conditions of other kinds.
+                    description: Set-based label requirements.
                     items:
                       description: One condition on one label.
                       properties:
                         key:
-                          description: The label.
+                          description: The label key.
                           type: string
                         operator:
-                          description: In and NotIn compare with values, Exists and DoesNotExist ask for the label itself.
-                            NotIn holds where the label is missing, too.
+                          description: In and NotIn compare with values, Exists and DoesNotExist test for the key. NotIn also
+                            matches a missing label.
                           enum:
                           - In
                           - NotIn
@@ -1001,7 +1002,7 @@ spec:
                           - DoesNotExist
                           type: string
                         values:
-                          description: What to compare with; none for Exists and DoesNotExist.
+                          description: The values for In and NotIn; empty for Exists and DoesNotExist.
                           items:
                             type: string
                           type: array
@@ -1020,14 +1021,14 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               responders:
-                description: What is registered for these pods when they are created, within the 10 places that a pod has.
-                  A responder that the pod names itself, or a policy before this one, stays as it is.
+                description: Responders to add to new pods, up to 10 per pod. An entry with the same name in the pod or in
+                  an earlier policy takes precedence.
                 items:
                   description: A responder as a pod registers it.
                   properties:
                     name:
-                      description: Who responds, of the form <domain>/<name>, such as db.acme.io/failover. Domains below k8s.io
-                        and kubernetes.io are reserved. Unique in the list.
+                      description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover. Domains
+                        below k8s.io and kubernetes.io are reserved. Unique in the list.
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
@@ -1036,8 +1037,8 @@ spec:
                         reason: FieldValueInvalid
                         rule: '!self.matches(''^([^/]*[.])?(k8s[.]io|kubernetes[.]io)/'')'
                     priority:
-                      description: Its place in the order, from 1000 to 100000; higher ones act first, the pod's own controller
-                        has 10000. Required.
+                      description: The priority, from 1000 to 100000; higher ones act first, the pod's own controller has
+                        10000. Required.
                       format: int32
                       maximum: 100000
                       minimum: 0
@@ -1069,16 +1070,16 @@ spec:
                     description: Hold the pod while its current labels match; {} holds it until it ends.
                     properties:
                       matchExpressions:
-                        description: Conditions of other kinds.
+                        description: Set-based label requirements.
                         items:
                           description: One condition on one label.
                           properties:
                             key:
-                              description: The label.
+                              description: The label key.
                               type: string
                             operator:
-                              description: In and NotIn compare with values, Exists and DoesNotExist ask for the label itself.
-                                NotIn holds where the label is missing, too.
+                              description: In and NotIn compare with values, Exists and DoesNotExist test for the key. NotIn
+                                also matches a missing label.
                               enum:
                               - In
                               - NotIn
@@ -1086,7 +1087,7 @@ spec:
                               - DoesNotExist
                               type: string
                             values:
-                              description: What to compare with; none for Exists and DoesNotExist.
+                              description: The values for In and NotIn; empty for Exists and DoesNotExist.
                               items:
                                 type: string
                               type: array
@@ -1141,15 +1142,15 @@ spec:
             type: object
           status:
             default: {}
-            description: What has become of the policy. Written by the controller.
+            description: The observed state of the policy. Written by the controller.
             properties:
               matchedPods:
-                description: How many pods there are that the policy is about.
+                description: The number of pods that the policy selects.
                 format: int32
                 minimum: 0
                 type: integer
               observedGeneration:
-                description: The metadata.generation that this status speaks about. At least 1; never decreases and is never
+                description: The metadata.generation that this status describes. At least 1; never decreases and is never
                   removed.
                 format: int64
                 minimum: 1

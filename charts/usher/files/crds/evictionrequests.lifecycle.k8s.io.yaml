@@ -26,15 +26,15 @@ spec:
       jsonPath: .spec.target.pod.name
     - name: Status
       type: string
-      description: AwaitingEviction, Succeeded, or why it has come to nothing.
+      description: AwaitingEviction, Succeeded, or the reason for the failure.
       jsonPath: .status.conditions[?(@.type=="Failed")].reason
     - name: Requester
       type: string
-      description: Who asks.
+      description: The name of the requester.
       jsonPath: .spec.requester
     - name: Intent
       type: string
-      description: What the requester wants.
+      description: Eviction or Withdrawn.
       jsonPath: .spec.intent
     - name: Age
       type: date
@@ -43,8 +43,8 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: Somebody asks for a pod to be evicted gracefully. All requests for the same target
-          share one Eviction; deleting a request withdraws it.
+        description: Requests the graceful eviction of a pod. All requests for the same target share one
+          Eviction; deleting a request withdraws it.
         properties:
           apiVersion:
             type: string
@@ -56,11 +56,11 @@ spec:
             type: object
           spec:
             type: object
-            description: Who wants which target gone.
+            description: The target, the requester and its intent.
             properties:
               target:
                 type: object
-                description: What is to be evicted. Required; can't be changed.
+                description: The object to evict. Required and immutable.
                 properties:
                   pod:
                     type: object
@@ -98,16 +98,15 @@ spec:
                   message: domain names *.k8s.io, *.kubernetes.io are reserved; use your own domain (rule
                     unreserved-domains)
                   reason: FieldValueInvalid
-                description: Who asks, of the form <domain>/<name>, such as db.acme.io/failover. Domains
-                  below k8s.io and kubernetes.io are reserved. Required; can't be changed.
+                description: The requester's name, of the form <domain>/<name>, such as db.acme.io/failover.
+                  Domains below k8s.io and kubernetes.io are reserved. Required and immutable.
               intent:
                 type: string
                 enum:
                 - Eviction
                 - Withdrawn
-                description: What the requester wants. Eviction asks for the target to go; Withdrawn no
-                  longer does. When every requester of a target has withdrawn, the eviction is canceled.
-                  Required.
+                description: Eviction requests the eviction; Withdrawn withdraws the request. When every
+                  requester of a target has withdrawn, the eviction is canceled. Required.
             x-kubernetes-validations:
             - rule: has(self.target) || (oldSelf.hasValue() && !has(oldSelf.value().target))
               message: target must be set (rule required-fields)
@@ -126,13 +125,13 @@ spec:
               optionalOldSelf: true
           status:
             type: object
-            description: What has become of the request. Written by the controller.
+            description: The observed state of the request. Written by the controller.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: One aspect of the state.
+                  description: A standard Kubernetes condition.
                   required:
                   - type
                   - status
@@ -143,7 +142,7 @@ spec:
                       type: string
                       maxLength: 317
                       pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
-                      description: Which aspect, such as TargetEvicted. Unique in the list.
+                      description: The condition's type, such as TargetEvicted. Unique in the list.
                     status:
                       type: string
                       enum:
@@ -155,7 +154,7 @@ spec:
                       type: integer
                       format: int64
                       minimum: 0
-                      description: The metadata.generation that the condition speaks about.
+                      description: The metadata.generation that the condition describes.
                     lastTransitionTime:
                       type: string
                       format: date-time
@@ -165,24 +164,24 @@ spec:
                       type: string
                       maxLength: 1024
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
-                      description: Why, in one word for programs.
+                      description: A machine-readable reason in CamelCase.
                     message:
                       type: string
                       maxLength: 32768
-                      description: Why, in words for people. May be empty.
+                      description: A human-readable explanation. May be empty.
                 maxItems: 100
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
-                description: How the eviction stands. TargetEvicted says whether the target is gone, Failed
-                  whether nobody tries any more. At most 100 entries. They may go back when the target
-                  is requested again.
+                description: TargetEvicted is True when the target is gone. Failed is True when the eviction
+                  ended without that. At most 100 entries. They can revert when the target is requested
+                  again.
               observedGeneration:
                 type: integer
                 format: int64
                 minimum: 1
-                description: The metadata.generation that this status speaks about. At least 1; never
-                  decreases and is never removed.
+                description: The metadata.generation that this status describes. At least 1; never decreases
+                  and is never removed.
             x-kubernetes-validations:
             - rule: '!has(oldSelf.observedGeneration) || has(self.observedGeneration)'
               message: may not be removed once set (rule kept-fields)

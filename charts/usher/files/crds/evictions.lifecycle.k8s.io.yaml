@@ -26,15 +26,15 @@ spec:
       jsonPath: .spec.target.pod.name
     - name: Status
       type: string
-      description: AwaitingEviction, Succeeded, or why it has come to nothing.
+      description: AwaitingEviction, Succeeded, or the reason for the failure.
       jsonPath: .status.conditions[?(@.type=="Failed")].reason
     - name: Active Responder
       type: string
-      description: Whose turn it is, or was last.
+      description: The current or last responder.
       jsonPath: .status.responders[0].name
     - name: Next Responder
       type: string
-      description: Whose turn comes then.
+      description: The next responder to become Active.
       jsonPath: .status.targetResponders[?(@.state=="Inactive")].name
     - name: Responder Finish
       type: string
@@ -42,7 +42,7 @@ spec:
       jsonPath: .status.responders[0]['completionTime','expectedCompletionTime']
     - name: Requesters
       type: string
-      description: The first of those who want the eviction.
+      description: The first requester with intent Eviction.
       jsonPath: .status.requesters[?(@.intent=="Eviction")].name
     - name: Age
       type: date
@@ -55,16 +55,16 @@ spec:
       jsonPath: .status.responders[0].heartbeatTime
     - name: Responder Status Message
       type: string
-      description: What the responder says.
+      description: The latest message.
       priority: 1
       jsonPath: .status.responders[0].message
     schema:
       openAPIV3Schema:
         type: object
-        description: The one process that evicts a target. The controller creates it for the EvictionRequests
+        description: Tracks the eviction of one target. The controller creates it for the EvictionRequests
           of a target. Responders act one after another, highest priority first; each reports in its own
-          entry of status.responders while its state is Active, and one that stays silent for 20 minutes
-          is passed over.
+          entry of status.responders while its state is Active, and one that sends no heartbeat for 20
+          minutes is interrupted.
         properties:
           apiVersion:
             type: string
@@ -76,13 +76,13 @@ spec:
             type: object
           spec:
             type: object
-            description: What the eviction is about.
+            description: The target of the eviction.
             required:
             - target
             properties:
               target:
                 type: object
-                description: What is to be evicted. Required; can't be changed.
+                description: The object to evict. Required and immutable.
                 properties:
                   pod:
                     type: object
@@ -110,14 +110,14 @@ spec:
                   reason: FieldValueInvalid
           status:
             type: object
-            description: How far the eviction has come. Written by the controller, except for the entries
+            description: The progress of the eviction. Written by the controller, except for the entries
               of responders.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: One aspect of the state.
+                  description: A standard Kubernetes condition.
                   required:
                   - type
                   - status
@@ -128,7 +128,7 @@ spec:
                       type: string
                       maxLength: 317
                       pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
-                      description: Which aspect, such as TargetEvicted. Unique in the list.
+                      description: The condition's type, such as TargetEvicted. Unique in the list.
                     status:
                       type: string
                       enum:
@@ -140,7 +140,7 @@ spec:
                       type: integer
                       format: int64
                       minimum: 0
-                      description: The metadata.generation that the condition speaks about.
+                      description: The metadata.generation that the condition describes.
                     lastTransitionTime:
                       type: string
                       format: date-time
@@ -150,29 +150,28 @@ spec:
                       type: string
                       maxLength: 1024
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
-                      description: Why, in one word for programs.
+                      description: A machine-readable reason in CamelCase.
                     message:
                       type: string
                       maxLength: 32768
-                      description: Why, in words for people. May be empty.
+                      description: A human-readable explanation. May be empty.
                 maxItems: 100
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
-                description: How the eviction stands. TargetEvicted says whether the target is gone, Failed
-                  whether nobody tries any more. At most 100 entries. Either of them is final once it
-                  is True.
+                description: TargetEvicted is True when the target is gone. Failed is True when the eviction
+                  ended without that. At most 100 entries. Either of them is final once it is True.
               observedGeneration:
                 type: integer
                 format: int64
                 minimum: 1
-                description: The metadata.generation that this status speaks about. At least 1; never
-                  decreases and is never removed.
+                description: The metadata.generation that this status describes. At least 1; never decreases
+                  and is never removed.
               requesters:
                 type: array
                 items:
                   type: object
-                  description: Somebody who asked for the eviction.
+                  description: A requester of the eviction.
                   required:
                   - name
                   - intent
@@ -181,27 +180,27 @@ spec:
                       type: string
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
-                      description: Who asked, of the form <domain>/<name>, such as db.acme.io/failover.
+                      description: The requester's name, of the form <domain>/<name>, such as db.acme.io/failover.
                         Unique in the list.
                     intent:
                       type: string
                       enum:
                       - Eviction
                       - Withdrawn
-                      description: What they want now. Eviction asks for the target to go; Withdrawn no
-                        longer does. When every requester of a target has withdrawn, the eviction is canceled.
+                      description: Eviction requests the eviction; Withdrawn withdraws the request. When
+                        every requester of a target has withdrawn, the eviction is canceled.
                   x-kubernetes-map-type: atomic
                 maxItems: 100
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
-                description: Everybody who asked, also those who have withdrawn. Where there is no room
-                  for all, those who have withdrawn go first.
+                description: All requesters, including withdrawn ones. A full list drops withdrawn requesters
+                  first.
               targetResponders:
                 type: array
                 items:
                   type: object
-                  description: A responder's place in the order, and its state.
+                  description: A responder's priority and state.
                   required:
                   - name
                   - state
@@ -210,16 +209,16 @@ spec:
                       type: string
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
-                      description: Who responds, of the form <domain>/<name>, such as db.acme.io/failover.
+                      description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover.
                         Unique in the list.
                     priority:
                       type: integer
                       format: int32
                       maximum: 100000
                       minimum: 0
-                      description: Higher ones act first; equal ones in the order of their domains, read
-                        from the top. From 1000 to 100000; the pod's own controller takes 10000, imperative-eviction.k8s.io/evictor
-                        has 100. Required; can't be changed.
+                      description: Higher priorities act first; ties sort by domain, from right to left.
+                        From 1000 to 100000; the pod's own controller takes 10000, imperative-eviction.k8s.io/evictor
+                        has 100. Required and immutable.
                     state:
                       type: string
                       enum:
@@ -228,9 +227,9 @@ spec:
                       - Interrupted
                       - Canceled
                       - Completed
-                      description: Inactive waits for its turn. Active acts. Interrupted stayed silent.
-                        Canceled was stopped because nobody wants the eviction any more. Completed has
-                        reported a completionTime.
+                      description: 'Inactive: waiting for its turn. Active: working. Interrupted: its
+                        heartbeat timed out. Canceled: all requesters withdrew. Completed: it reported
+                        a completionTime.'
                   x-kubernetes-map-type: atomic
                   x-kubernetes-validations:
                   - rule: has(self.priority) || (oldSelf.hasValue() && !has(oldSelf.value().priority))
@@ -256,13 +255,13 @@ spec:
                 - rule: size(self.filter(a, (has(a.state) && a.state in ['Active']))) <= 1
                   message: may not have more than one 'Active' entry (rule responder-states)
                   reason: FieldValueInvalid
-                description: Who responds, with priority and state. At most one is Active. The names are
-                  fixed once they are set.
+                description: The responders, with priority and state. At most one is Active. The names
+                  are fixed once they are set.
               responders:
                 type: array
                 items:
                   type: object
-                  description: What one responder reports.
+                  description: One responder's progress report.
                   required:
                   - name
                   properties:
@@ -270,7 +269,7 @@ spec:
                       type: string
                       maxLength: 317
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
-                      description: Who reports, of the form <domain>/<name>, such as db.acme.io/failover.
+                      description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover.
                         Unique in the list.
                     startTime:
                       type: string
@@ -281,8 +280,8 @@ spec:
                       type: string
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                      description: When the responder last showed life. The present when set; leave at
-                        least 20 seconds between two.
+                      description: The responder's last heartbeat. Must be the current time when set;
+                        leave at least 20 seconds between heartbeats.
                     expectedCompletionTime:
                       type: string
                       format: date-time
@@ -293,11 +292,11 @@ spec:
                       format: date-time
                       pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       description: When the responder stopped working on the eviction, whether or not
-                        the target is gone. The present when set; set once.
+                        the target is gone. Must be the current time when set; set once.
                     message:
                       type: string
                       maxLength: 4000
-                      description: What people should know. At most 4000 characters.
+                      description: A human-readable progress message. At most 4000 characters.
                   x-kubernetes-validations:
                   - rule: '!has(oldSelf.startTime) || (has(self.startTime) && int(self.startTime) == int(oldSelf.startTime))'
                     message: may not be changed or removed once set (rule set-once-fields)
@@ -338,8 +337,8 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
-                description: 'What each target responder reports: as many entries as targetResponders,
-                  with the same names. An entry changes only while its responder is Active.'
+                description: 'The responders'' reports: as many entries as targetResponders, with the
+                  same names. An entry changes only while its responder is Active.'
             x-kubernetes-validations:
             - rule: '!has(oldSelf.observedGeneration) || has(self.observedGeneration)'
               message: may not be removed once set (rule kept-fields)
@@ -378,8 +377,7 @@ spec:
                 c.type in ['Failed', 'TargetEvicted'] && (has(c.status) && c.status == 'True'))) || self.targetResponders.exists(a,
                 (has(a.state) && a.state in ['Active']) && self.targetResponders.all(n, !has(n.priority)
                 || !has(a.priority) || n.priority <= a.priority))))
-              message: must start with the highest priority 'Active' and everybody else 'Inactive' (rule
-                responder-states)
+              message: must start with the highest priority 'Active' and all others 'Inactive' (rule responder-states)
               reason: FieldValueInvalid
               fieldPath: .targetResponders
             - rule: '((has(oldSelf.targetResponders) && size(oldSelf.targetResponders) > 0) && has(self.targetResponders)
@@ -426,7 +424,7 @@ spec:
                 || oldSelf.targetResponders.all(o, (has(o.state) && o.state in [''Canceled'', ''Completed'',
                 ''Interrupted'']))) || oldSelf.targetResponders.all(o, self.targetResponders.exists(n,
                 n.name == o.name && (has(n.state) ? has(o.state) && n.state == o.state : !has(o.state))))))'
-              message: may not move when nobody is 'Active' any more (rule responder-states)
+              message: may not change when no entry is 'Active' (rule responder-states)
               reason: FieldValueInvalid
               fieldPath: .targetResponders
             - rule: ((has(oldSelf.targetResponders) && size(oldSelf.targetResponders) > 0) && has(self.targetResponders)

@@ -19,15 +19,15 @@ spec:
     additionalPrinterColumns:
     - name: Responder
       type: string
-      description: The first that is registered.
+      description: The first responder.
       jsonPath: .spec.responders[0].name
     - name: Priority
       type: integer
-      description: Its priority.
+      description: The priority of the first responder.
       jsonPath: .spec.responders[0].priority
     - name: Matched Pods
       type: integer
-      description: How many pods there are that the policy is about.
+      description: The number of pods that the policy selects.
       jsonPath: .status.matchedPods
     - name: Age
       type: date
@@ -37,7 +37,7 @@ spec:
       openAPIV3Schema:
         type: object
         description: Registers responders for new pods of its namespace. Comes before every ClusterResponderPolicy;
-          equals come by name. Pods that exist already are left alone.
+          policies of one kind apply in name order. Existing pods are not changed.
         properties:
           apiVersion:
             type: string
@@ -49,13 +49,13 @@ spec:
             type: object
           spec:
             type: object
-            description: Which pods get which responders.
+            description: The pods to select and the responders to add to them.
             required:
             - podSelector
             properties:
               podSelector:
                 type: object
-                description: Labels of the pods that the policy is about; {} means every pod. Required.
+                description: Selects pods by label; {} selects every pod. Required.
                 properties:
                   matchLabels:
                     type: object
@@ -73,7 +73,7 @@ spec:
                       properties:
                         key:
                           type: string
-                          description: The label.
+                          description: The label key.
                         operator:
                           type: string
                           enum:
@@ -81,16 +81,16 @@ spec:
                           - NotIn
                           - Exists
                           - DoesNotExist
-                          description: In and NotIn compare with values, Exists and DoesNotExist ask for
-                            the label itself. NotIn holds where the label is missing, too.
+                          description: In and NotIn compare with values, Exists and DoesNotExist test
+                            for the key. NotIn also matches a missing label.
                         values:
                           type: array
                           items:
                             type: string
                           x-kubernetes-list-type: atomic
-                          description: What to compare with; none for Exists and DoesNotExist.
+                          description: The values for In and NotIn; empty for Exists and DoesNotExist.
                     x-kubernetes-list-type: atomic
-                    description: Conditions of other kinds.
+                    description: Set-based label requirements.
                 x-kubernetes-map-type: atomic
               responders:
                 type: array
@@ -110,7 +110,7 @@ spec:
                         message: domain names *.k8s.io, *.kubernetes.io are reserved; use your own domain
                           (rule unreserved-domains)
                         reason: FieldValueInvalid
-                      description: Who responds, of the form <domain>/<name>, such as db.acme.io/failover.
+                      description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover.
                         Domains below k8s.io and kubernetes.io are reserved. Unique in the list.
                     priority:
                       type: integer
@@ -121,15 +121,14 @@ spec:
                       - rule: self < 0 || self >= 1000
                         message: must be at least 1000 (rule unreserved-priorities)
                         reason: FieldValueInvalid
-                      description: Its place in the order, from 1000 to 100000; higher ones act first,
-                        the pod's own controller has 10000. Required.
+                      description: The priority, from 1000 to 100000; higher ones act first, the pod's
+                        own controller has 10000. Required.
                 maxItems: 10
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
-                description: What is registered for these pods when they are created, within the 10 places
-                  that a pod has. A responder that the pod names itself, or a policy before this one,
-                  stays as it is.
+                description: Responders to add to new pods, up to 10 per pod. An entry with the same name
+                  in the pod or in an earlier policy takes precedence.
               wait:
                 type: object
                 description: Delays the eviction of the selected pods with Usher's built-in wait responder.
@@ -160,7 +159,7 @@ spec:
                           properties:
                             key:
                               type: string
-                              description: The label.
+                              description: The label key.
                             operator:
                               type: string
                               enum:
@@ -168,16 +167,16 @@ spec:
                               - NotIn
                               - Exists
                               - DoesNotExist
-                              description: In and NotIn compare with values, Exists and DoesNotExist ask
-                                for the label itself. NotIn holds where the label is missing, too.
+                              description: In and NotIn compare with values, Exists and DoesNotExist test
+                                for the key. NotIn also matches a missing label.
                             values:
                               type: array
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
-                              description: What to compare with; none for Exists and DoesNotExist.
+                              description: The values for In and NotIn; empty for Exists and DoesNotExist.
                         x-kubernetes-list-type: atomic
-                        description: Conditions of other kinds.
+                        description: Set-based label requirements.
                     x-kubernetes-map-type: atomic
                   minAge:
                     type: string
@@ -214,19 +213,19 @@ spec:
                     description: Hold the pod until one of these maintenance windows is open.
           status:
             type: object
-            description: What has become of the policy. Written by the controller.
+            description: The observed state of the policy. Written by the controller.
             properties:
               observedGeneration:
                 type: integer
                 format: int64
                 minimum: 1
-                description: The metadata.generation that this status speaks about. At least 1; never
-                  decreases and is never removed.
+                description: The metadata.generation that this status describes. At least 1; never decreases
+                  and is never removed.
               matchedPods:
                 type: integer
                 format: int32
                 minimum: 0
-                description: How many pods there are that the policy is about.
+                description: The number of pods that the policy selects.
             x-kubernetes-validations:
             - rule: '!has(oldSelf.observedGeneration) || has(self.observedGeneration)'
               message: may not be removed once set (rule kept-fields)
