@@ -1,0 +1,13 @@
+"""Compatibility with the released versions, checked against what their own code produced.
+
+Files under released/ never change. Routes are checked in tests/webhook/test_routes.py and chart
+values in tests/chart/test_released_values.py.
+"""
+
+from pathlib import Path
+
+import pytest
+
+RELEASED = Path(__file__).parent / "released"
+
+every_release = pytest.mark.parametrize("release", ["364830d", "8649b1b"])

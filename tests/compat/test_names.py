@@ -3,11 +3,8 @@
 If this fails after a move or a rename, add an alias to the package's `_compat.py`.
 """
 
-from pathlib import Path
-
+from tests.compat import RELEASED
 from tests.compat.names import problems
-
-RELEASED = Path(__file__).parent / "released"
 
 
 def broken(release):
@@ -18,3 +15,8 @@ def broken(release):
 def test_every_name_of_8649b1b_works():
     found = broken("8649b1b")
     assert not found, "\n".join(f"{name} {problem}" for name, problem in found.items())
+
+
+def test_every_name_of_364830d_works_or_is_a_listed_exception():
+    lines = (RELEASED / "364830d" / "exceptions.txt").read_text().splitlines()
+    assert set(broken("364830d")) == {line for line in lines if line and line[0] != "#"}

@@ -1,0 +1,63 @@
+"""Released flags, environment variables, configuration keys, health routes and metrics."""
+
+import click
+import pytest
+
+from cli.configuration import configurable_options
+from cli.main import usher
+from tests.compat import RELEASED, every_release
+from tools.generate import metrics
+from webhook.metrics import Metrics
+
+
+def released_flags(release):
+    """Yield a context and a flag, which ends in `=` if it takes a value."""
+    for line in (RELEASED / release / "flags.txt").read_text().splitlines():
+        path, flags = line.split(": ")
+        command = usher
+        for name in path.split()[1:]:
+            command = command.get_command(click.Context(command), name)
+        for flag in flags.split():
+            yield click.Context(command, info_name=path, **command.context_settings), flag
+
+
+@every_release
+def test_every_flag_is_accepted(release):
+    for ctx, flag in released_flags(release):
+        arguments = [flag[:-1], "value"] if flag.endswith("=") else [flag]
+        values, _, (option, *_) = ctx.command.make_parser(ctx).parse_args(arguments)
+        takes_value = values[option.name] in ("value", ["value"])
+        assert takes_value == flag.endswith("="), (ctx.info_name, flag)
+
+
+@every_release
+def test_every_configuration_key_and_variable_is_read(release, monkeypatch):
+    for ctx, flag in released_flags(release):
+        key = flag.removeprefix("--").removesuffix("=")
+        if key.startswith(("-", "no-")) or key in ("help", "version", "config"):
+            continue
+        options = {key: option for _, key, option in configurable_options(ctx.command)}
+        with monkeypatch.context() as patch:
+            patch.setenv(f"USHER_{key.upper().replace('-', '_')}", "value")
+            assert options[key].resolve_envvar_value(ctx) == "value", (ctx.info_name, key)
+
+
+@every_release
+def test_every_metric_keeps_its_type_and_labels(release):
+    families = (*metrics.webhook(), *metrics.controller(), *metrics.certificates())
+    current = {family.name: family for family in families}
+    for line in (RELEASED / release / "metrics.txt").read_text().splitlines():
+        name, kind, *labels = line.split()
+        assert current[name].kind == kind, name
+        assert set(labels) <= set(current[name].labels), name
+
+
+def test_counters_exist_before_the_first_request():
+    samples = {s.name: s.value for family in Metrics().registry.collect() for s in family.samples}
+    assert samples["usher_webhook_requests_total"] == 0
+    assert samples["usher_webhook_worker_starts_total"] == 1
+
+
+@pytest.mark.parametrize("path", ["/livez", "/readyz", "/metrics"])
+def test_health_routes(site, path):
+    assert site.health(path).status == 200
