@@ -1,4 +1,4 @@
-"""Dumps of ``kubectl get … -o yaml|json`` as all that the controller can see."""
+"""Read ``kubectl get -o yaml|json`` output as a controller snapshot."""
 
 import re
 from typing import Any, Final, NamedTuple
@@ -13,7 +13,7 @@ from rules.decode import DecodeError, decode_model
 from rules.texts import printable
 
 COMMAND: Final = "kubectl get pods,evictions,evictionrequests -o yaml"
-"""What makes such a dump."""
+"""The command that produces a dump."""
 _LISTS: Final = {
     ("", "Pod"): "pods",
     (GROUP, "Eviction"): "evictions",
@@ -31,25 +31,22 @@ _begins_an_object = re.compile(r'\s*(\{\s*"(apiVersion|kind|items|metadata)"|[^{
 
 
 def is_dump(beginning: bytes) -> bool:
-    """Whether a file that begins so holds objects, or YAML; a recording holds neither."""
+    """Tell a dump from JSON lines of snapshots, by the first bytes of the file."""
     text = beginning.decode(encoding_of(beginning), "replace").removeprefix(BOM)
     return _begins_an_object(text) is not None
 
 
 class Dump(NamedTuple):
-    """What a dump holds."""
+    """The relevant objects of a dump."""
 
     value: dict[str, Any]
     """The lists of a snapshot, as JSON."""
     due: tuple[tuple[str, str], ...]
-    """What there is to plan: how, and for which object (``namespace/name``)."""
+    """Each sync to plan, with the ``namespace/name`` of its object."""
 
 
 def read_dump(name: str, data: bytes) -> Dump:
-    """The objects in the content ``data`` of the file ``name``; other kinds are left alone.
-
-    Raises InputError.
-    """
+    """Parse a dump, ignoring unrelated kinds. Raises InputError."""
     value: dict[str, Any] = {}
     due: list[tuple[str, str]] = []
     for manifest in valid_manifests(name, data):

@@ -1,4 +1,4 @@
-"""Recordings: JSON lines of admission requests, and of the answers to them."""
+"""Read JSON lines: recorded admission reviews, snapshots and exports."""
 
 import re
 from codecs import BOM_UTF8
@@ -26,13 +26,13 @@ etcd's limit with their managedFields."""
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One line that is not blank, or the lines of one value that was written for people."""
+    """One JSON value: a single line, or several if it is indented."""
 
     file: str
     number: int
-    """That of the first one, counted from 1."""
+    """The first line number, counted from 1."""
     data: bytes
-    """Without the rest of what is longer than :data:`MAX_LINE`."""
+    """The content, truncated just above :data:`MAX_LINE`."""
 
     def load(self) -> Any:
         """The JSON value of the line, without nulls. Raises DecodeError."""
@@ -91,13 +91,13 @@ def read_lines(name: str, file: IO[bytes]) -> Iterator[Line]:
 
 
 _BRACKETS: Final = (b"{", b"[")
-"""What the first line holds of a value that goes on in the next ones."""
+"""The first line of an indented value."""
 _INSIDE: Final = (b" ", b"\t", b"}", b"]")
-"""How these begin; a bracket ends the value."""
+"""The first character of its other lines. A bracket ends the value."""
 
 
 def _numbered(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
-    """The lines of ``file`` that are not blank, without what makes them too long."""
+    """Yield the non-blank lines as UTF-8 with their numbers, truncating overlong ones."""
     number = 0
     while data := file.readline(MAX_LINE + 1):
         if number == 0 and (encoding := encoding_of(data)) != "utf-8":
@@ -115,20 +115,17 @@ def _numbered(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
 
 
 class Recorded(NamedTuple):
-    """A request, and what it is to be judged by."""
+    """A recorded request with its time and cluster state."""
 
     review: Any
     """The AdmissionReview."""
     now: datetime
     facts: Facts = NO_FACTS
-    """What the cluster said at that time."""
+    """The results of the guards' cluster lookups."""
 
 
 def read_recorded(line: Line, now: datetime) -> Recorded:
-    """The request of a line: to be judged at its own instant, or at ``now`` if it has none.
-
-    Raises DecodeError.
-    """
+    """Decode a recorded request, with ``now`` as its default time. Raises DecodeError."""
     value = line.load()
     if not isinstance(value, dict) or "review" not in value:
         return Recorded(value, now)
@@ -138,7 +135,7 @@ def read_recorded(line: Line, now: datetime) -> Recorded:
 
 
 def _read_instant(text: Any) -> datetime:
-    """The instant with its fraction, which times of the API don't have."""
+    """Parse a timestamp, keeping the fractional seconds that API timestamps drop."""
     if not isinstance(text, str):
         text = ""
     try:
@@ -154,7 +151,7 @@ _fraction: Final = re.compile(r"\.(\d{1,6})").search
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What an answer decides: the parts that do not depend on anybody's wording."""
+    """The parts of an admission response that do not depend on wording."""
 
     uid: str
     allowed: bool

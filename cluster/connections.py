@@ -1,4 +1,4 @@
-"""Connections to the API server: whom they trust, and how they notice that nobody is there."""
+"""TLS trust and TCP keepalive for connections to the API server."""
 
 import socket
 import ssl
@@ -6,14 +6,13 @@ from typing import Final, NamedTuple
 
 import aiohttp
 
-_MOST: Final = 100
-"""Connections at a time. Our own choice: one for each watch, and one for each worker."""
+_MAX_CONNECTIONS: Final = 100
+"""Our own choice: enough for one connection per watch and per worker."""
 _IDLE_SECONDS: Final = 20
 _PROBE_SECONDS: Final = 10
 _PROBES: Final = 2
 _DEAD_SECONDS: Final = _IDLE_SECONDS + _PROBES * _PROBE_SECONDS
-"""After which a connection is dead whose peer does not even acknowledge. Our own choice: client-go
-knows it after 45 s by HTTP/2, which has pings of its own."""
+"""How soon a dead peer is detected. client-go takes 45 s, using HTTP/2 pings."""
 _TCP_OPTIONS: Final = {
     "TCP_KEEPIDLE": _IDLE_SECONDS,
     "TCP_KEEPINTVL": _PROBE_SECONDS,
@@ -21,29 +20,28 @@ _TCP_OPTIONS: Final = {
     # The same for what is on its way; Linux would try for a quarter of an hour. In milliseconds.
     "TCP_USER_TIMEOUT": _DEAD_SECONDS * 1000,
 }
-"""By their names in the socket module: not each system has all of them."""
+"""Looked up by name, because not every platform has all of them."""
 
 
 class Trust(NamedTuple):
-    """Whom a connection trusts, and who it says it is. Equal ones make equal connections."""
+    """TLS settings. Connections can be reused while these stay equal."""
 
     authorities: str | None
     """CA certificates, in PEM; None means those of the system."""
     is_verified: bool = True
-    """Whether the API server's certificate is looked at."""
+    """Whether to verify the API server's certificate."""
     certificate_file: str | None = None
     """A client certificate, in PEM."""
     key_file: str | None = None
     """Its private key."""
     identity: bytes = b""
-    """What is in the two files."""
+    """The content of both files, to detect rotation."""
 
 
 def context_of(trust: Trust) -> ssl.SSLContext:
-    """A TLS context that accepts what Go's programs accept, and no more. Raises SSLError.
+    """Build a TLS context that accepts the same certificates as Go. Raises SSLError.
 
-    A context is never changed: whoever trusts others makes a new one, and connections that stand go
-    on.
+    Contexts are never modified: new settings get a new one, and open connections are unaffected.
     """
     context = ssl.create_default_context(cadata=trust.authorities)
     # Since 3.13 Python refuses CAs that lack key identifiers, as some of EKS and RKE do. Go takes
@@ -59,8 +57,8 @@ def context_of(trust: Trust) -> ssl.SSLContext:
 
 
 def make_connector() -> aiohttp.TCPConnector:
-    """What opens and keeps connections; it must be closed. Needs a running event loop."""
-    return aiohttp.TCPConnector(limit=_MOST, socket_factory=_make_socket)
+    """Create the connection pool. It needs a running event loop and must be closed."""
+    return aiohttp.TCPConnector(limit=_MAX_CONNECTIONS, socket_factory=_make_socket)
 
 
 def _make_socket(address: aiohttp.AddrInfoType) -> socket.socket:

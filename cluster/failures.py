@@ -1,7 +1,4 @@
-"""What can go wrong between the controller and the API server; each kind is handled in its own way.
-
-Messages are the API server's own, as far as it sent one.
-"""
+"""The ways in which an API request can fail. Messages are the API server's, if it sent one."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -20,7 +17,7 @@ class ClusterFailure(Exception):  # noqa: N818 - each kind below says what faile
 
 
 class Conflict(ClusterFailure):
-    """409: the object is not, or no longer, what the request took it for."""
+    """409: the object already exists, has changed, or fails a precondition."""
 
 
 class Missing(ClusterFailure):
@@ -28,30 +25,30 @@ class Missing(ClusterFailure):
 
 
 class Gone(ClusterFailure):
-    """410: the version to go on from is too old; list again."""
+    """410: the resource version is too old, so the client must list again."""
 
 
 @dataclass
 class Denied(ClusterFailure):
-    """403 by the API server's authorizer: who asks may not do this."""
+    """403 from the authorizer: an RBAC permission is missing."""
 
     permission: str
-    """What was asked for: verb, resource and API group, as a Role would grant it."""
+    """The verb, resource and API group of the request."""
     is_terminating: bool = False
     """The namespace is being deleted: nothing new may be made there. No permission is missing."""
 
     @property
     def explanation(self) -> str:
-        """What is wrong, and who can mend it where; without the API server's own words."""
+        """The cause and its remedy, without the API server's message."""
         return f"the permission to {self.permission} is missing; a Role has to grant it"
 
 
 class Unauthenticated(Denied):
-    """401: the API server does not know who asks, even after credentials were read again."""
+    """401: the credentials were rejected, even after reloading them."""
 
     @property
     def explanation(self) -> str:
-        """What is wrong, and who can mend it where; without the API server's own words."""
+        """The likely causes, without the API server's message."""
         return (
             f"the API server does not accept the credentials (401) for {self.permission}; "
             "the token or certificate has expired, was revoked, or is another cluster's"
@@ -59,31 +56,31 @@ class Unauthenticated(Denied):
 
 
 class BusySource(StrEnum):
-    """Who says that it is too early."""
+    """The origin of a 429 response."""
 
     BUDGET = auto()
     """A PodDisruptionBudget refuses an eviction."""
     ADMISSION = auto()
     """A webhook or a policy refuses: an operator that moves the pod by itself, perhaps."""
     SERVER = auto()
-    """The API server has too much to do. It has not looked at the request."""
+    """The API server is overloaded and did not process the request."""
 
 
 @dataclass
 class Busy(ClusterFailure):
-    """429: later."""
+    """429: retry later."""
 
     retry_after: float | None = None
     """In seconds, where the API server said so."""
     causes: Sequence[str] = ()
-    """Why, one message each: the disruption budgets that refuse an eviction."""
+    """One message per PDB that blocks the eviction."""
     source: BusySource = BusySource.SERVER
 
 
 class Refused(ClusterFailure):
-    """Another 4xx: the request as it is will hardly ever succeed.
+    """Any other 4xx, for which a retry is unlikely to help.
 
-    403 by a webhook, a policy or a quota is one: no Role helps against it.
+    This includes a 403 from a webhook, policy or quota, which no RBAC permission fixes.
     """
 
 
@@ -100,8 +97,8 @@ class Unreachable(ClusterFailure):
 
 
 class Untrusted(Unreachable):
-    """No CA that is known has signed the API server's certificate, or it is another server's."""
+    """The API server's certificate has an unknown CA or the wrong name."""
 
 
 class Silent(Unreachable):
-    """A watch told nothing at all, not even its end: something on the way swallows it."""
+    """A watch timed out without any data, probably because a proxy buffers it."""

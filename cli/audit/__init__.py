@@ -1,1 +1,1 @@
-"""What is stored in a cluster, judged as it stands, and reports about it."""
+"""Validate the objects stored in a cluster, for ``usher audit``."""

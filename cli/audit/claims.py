@@ -1,6 +1,6 @@
-"""Who says of a pod that it is gone, and it is there: on that word nodes are shut down.
+"""Find objects that report a running pod as evicted.
 
-What is stored may be older than the guard that would have refused it.
+Tools shut nodes down based on that condition, and a stored object may predate the guard.
 """
 
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ from rules.states import is_true
 
 
 def claimed_pod(manifest: Manifest) -> str:
-    """The UID of the pod that the object says is evicted; "" if it says that of none."""
+    """Return the UID of the pod that the object reports as evicted, or ""."""
     claim = _read(manifest)
     if claim is None or not is_true(claim.status.conditions, ConditionType.TARGET_EVICTED):
         return ""
@@ -29,11 +29,11 @@ def claimed_pod(manifest: Manifest) -> str:
 
 
 def untruths(manifest: Manifest, pod: NamedPod, terms: Terms) -> Iterator[Finding]:
-    """What the guard ``target-truth`` says of that claim; ``pod`` is the one that it is about."""
+    """Run the ``target-truth`` guard on that report, against the live ``pod``."""
     claim = _read(manifest)
     if claim is None:
         return
-    # The guard judges whoever turns the condition True; so let it have turned just now.
+    # The guard checks the transition to True, so simulate that transition.
     request = Request(
         operation=Operation.UPDATE,
         now=terms.now,

@@ -15,9 +15,9 @@ from cluster.resources import Resource
 from rules.texts import cut
 
 NAME: Final = "usher-audit"
-"""Of each report."""
+"""The name of every report."""
 LABELS: Final = {"app.kubernetes.io/managed-by": NAME}
-"""By which they are found again."""
+"""Labels that select the reports of earlier runs."""
 MAX_RESULTS: Final = 500
 """Results of one report; etcd takes objects of 1.5 MiB. Our own choice."""
 _MAX_MESSAGE: Final = 1024
@@ -26,14 +26,14 @@ _SOURCE: Final = "usher"
 
 
 class ReportApi(NamedTuple):
-    """A version of the API, and what reports are called there."""
+    """The resources and kinds of one report API."""
 
     namespaced: Resource
     namespaced_kind: str
     cluster_wide: Resource
     cluster_wide_kind: str
     extra: dict[str, Any]
-    """What a report has beside what all versions have."""
+    """Top-level fields that only this API has."""
 
 
 def _api(group: str, version: str, prefix: str, extra: dict[str, Any]) -> ReportApi:
@@ -46,7 +46,7 @@ APIS: Final = (
     _api("openreports.io", "v1alpha1", "", {"source": _SOURCE}),
     _api("wgpolicyk8s.io", "v1alpha2", "Policy", {}),
 )
-"""Those that are written, the first that a cluster has."""
+"""The supported report APIs, in order of preference."""
 
 
 class Write(NamedTuple):
@@ -58,7 +58,7 @@ class Write(NamedTuple):
 
 
 def policy_reports(report: Report, api: ReportApi) -> Iterator[Write]:
-    """The reports that say what ``report`` does, also of namespaces where all is well."""
+    """Build one report per namespace, including namespaces without findings."""
     by_namespace: defaultdict[str, list[DocumentReport]] = defaultdict(list)
     for document in report.documents:
         by_namespace[document.object.namespace].append(document)
@@ -83,7 +83,7 @@ def _summary(documents: Sequence[DocumentReport]) -> dict[str, int]:
 
 
 def _counted(documents: Sequence[DocumentReport]) -> Iterator[tuple[DocumentReport, Finding]]:
-    """The findings that nobody has accepted."""
+    """Yield the findings that are not suppressed."""
     for document in documents:
         for finding in document.findings:
             if finding.suppressed is None:

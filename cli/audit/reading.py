@@ -1,4 +1,4 @@
-"""Reads everything stored that has rules, a page at a time, and keeps the findings only."""
+"""List and validate stored objects page by page, keeping only the findings."""
 
 import re
 from collections import defaultdict
@@ -26,8 +26,7 @@ from rules.facts import LivePod, NamedPod
 from webhook.review import plural
 
 _may_declare = re.compile(rb"usher|evict|respon", re.IGNORECASE).search
-"""Whether a pod or a template may list responders, misspelt ones included. Most have nothing of the
-kind, and need not be read whole."""
+"""A quick test for responders, misspelled or not. Most pods fail it and are never fully decoded."""
 
 
 class _Kind(NamedTuple):
@@ -57,29 +56,29 @@ class _Pod(ApiType):
 
 
 class _Claim(NamedTuple):
-    """An object that says that its pod is gone."""
+    """An object that reports its pod as evicted."""
 
     kind: _Kind
     key: Key
     position: int
-    """Of its report among those of its kind."""
+    """The index of its report among those of its kind."""
 
 
 class Stored:
-    """What is stored in one namespace, or in all (""), and what was found in it."""
+    """An audit of one namespace, or of all if the namespace is empty."""
 
     def __init__(self, cluster: Cluster, namespace: str, terms: Terms, count: Count) -> None:
-        """``count`` is told how many objects were looked at."""
+        """``count`` receives progress updates."""
         self._cluster = cluster
         self._namespace = namespace
         self._terms = terms
         self._count = count
         self._found: defaultdict[_Kind, list[DocumentReport]] = defaultdict(list)
         self._claims: defaultdict[str, list[_Claim]] = defaultdict(list)
-        """By the UID of the pod. Read before the pods: one that is there then was there before."""
+        """By pod UID. Pods are listed later, so a pod that still exists disproves the claim."""
 
     async def judge(self) -> list[FileReport]:
-        """A report about each kind of which something is stored. Raises ClusterFailure."""
+        """Return a report for each kind that has objects. Raises ClusterFailure."""
         for known, shape in SHAPES.items():
             kind = _Kind(*known)
             if self._namespace and kind.resource == CLUSTER_POLICIES:
@@ -87,7 +86,7 @@ class Stored:
             try:
                 async for page in self._cluster.encoded_pages(kind.resource, self._namespace):
                     for item in page.items:
-                        await self._look(kind, shape, item)
+                        await self._audit_item(kind, shape, item)
                     self._count(advance=len(page.items))
             except Missing:
                 if kind.group == GROUP:
@@ -96,13 +95,13 @@ class Stored:
             FileReport(str(kind.resource), tuple(reports)) for kind, reports in self._found.items()
         ]
 
-    async def _look(self, kind: _Kind, shape: Shape, item: Raw) -> None:
+    async def _audit_item(self, kind: _Kind, shape: Shape, item: Raw) -> None:
         if kind.resource == PODS:
-            await self._compare(read(_Pod, item))
+            await self._check_claims(read(_Pod, item))
         if shape.model is Pod and not _may_declare(bytes(item)):
             return
         manifest = _manifest(kind, load(bytes(item)))
-        if shape.root and _is_made_from_another(manifest.value):
+        if shape.root and _has_audited_owner(manifest.value):
             return
         report = judge(manifest, self._terms, alone=False)
         if not (report.findings or _has_rules(manifest, shape)):
@@ -112,8 +111,8 @@ class Stored:
             self._claims[uid].append(_Claim(kind, key, len(self._found[kind])))
         self._found[kind].append(report)
 
-    async def _compare(self, pod: _Pod) -> None:
-        """Find out who says that ``pod`` is gone."""
+    async def _check_claims(self, pod: _Pod) -> None:
+        """Add a finding to each object that reports the running ``pod`` as evicted."""
         if pod.status.phase in TERMINAL_PHASES:
             return
         named = NamedPod(pod.metadata.name, LivePod(pod.metadata.uid))
@@ -127,19 +126,19 @@ class Stored:
 
 
 def _manifest(kind: _Kind, value: dict[str, Any]) -> Manifest:
-    """The object; items of a list don't say what they are."""
+    """Wrap a list item, adding the apiVersion and kind that the API server omits."""
     api_version = "/".join(filter(None, (kind.group, kind.version)))
     value = {**value, "apiVersion": api_version, "kind": kind.name}
     return Manifest(Document(1, value, lambda: NOWHERE, ()), value, ())
 
 
 def _has_rules(manifest: Manifest, shape: Shape) -> bool:
-    """Whether there was anything to judge: a pod that lists no responders does not count."""
+    """Whether any rule applies. None does to a pod without responders."""
     return shape.model is not Pod or any(declared(manifest.value, shape.root))
 
 
-def _is_made_from_another(value: dict[str, Any]) -> bool:
-    """Whether the template is a copy of one that is judged: a Deployment's in its ReplicaSets."""
+def _has_audited_owner(value: dict[str, Any]) -> bool:
+    """Whether the template is a copy of its owner's, as in a Deployment's ReplicaSet."""
     for owner in value["metadata"].get("ownerReferences", ()):
         group, _, version = owner["apiVersion"].rpartition("/")
         if owner.get("controller") and (group, version, owner["kind"]) in SHAPES:

@@ -1,1 +1,1 @@
-"""Tables of cases: a write, who makes it, and which rules are expected to refuse it."""
+"""Read and run the test cases of ``usher test``."""

@@ -1,4 +1,4 @@
-"""Judges a case, and compares with what is expected."""
+"""Validate test cases, and compare the findings with the expected ones."""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -28,17 +28,17 @@ from rules.request import User
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """How a case came out."""
+    """The result of one case."""
 
     name: str
     faults: tuple[str, ...]
-    """What is not as expected; empty for a case that came out right."""
+    """The unmet expectations. Empty if the case passed."""
 
 
 def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> Iterator[Result]:
-    """Judge every case of a table that stands in ``folder``; ``now`` is for those that name none.
+    """Run every case, with paths relative to ``folder`` and ``now`` as the default time.
 
-    Raises InputError for files that cannot be read.
+    Raises InputError for an unreadable file.
     """
     authorizer = _authorizer(table, folder)
     for case in table.cases:
@@ -77,7 +77,7 @@ def _stored(case: Case, folder: Path) -> StoredObjects:
 
 
 def _parts(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
-    """The objects that a case names, or holds itself."""
+    """Yield a case's inline object, or the objects at its path."""
     if not isinstance(given, str):
         value = given if nulls else load(json.dumps(given).encode())
         yield Manifest(Document(1, value, lambda: Place(1, 1)), value, ())
@@ -93,7 +93,7 @@ def _parts(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
 def _faults(case: Case, reports: Sequence[DocumentReport], terms: Terms) -> Iterator[str]:
     findings = [finding for report in reports for finding in report.findings]
     if all(report.skipped for report in reports):
-        yield "nothing was judged: no object is of a kind with rules"
+        yield "nothing was validated: no object is of a kind with rules"
     unanswered = {guard for report in reports for guard in report.unanswered}
     if asked := unanswered.intersection(case.denied):
         given = [flag for flag, it in ((USER, terms.user), (RBAC, terms.authorizer)) if it]

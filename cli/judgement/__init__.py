@@ -1,1 +1,1 @@
-"""From objects to findings: what rules and checks say about manifests, and where."""
+"""Validate manifests offline, and locate each finding in its file."""

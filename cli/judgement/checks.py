@@ -1,7 +1,6 @@
-"""What the command line itself checks, before and beside the rules.
+"""Checks that apply to files only, in addition to the admission rules.
 
-The rules judge requests; these checks are about files: what an API server would refuse while it
-reads a request, and what would not do what its author wants.
+They cover what an API server rejects while decoding, and declarations that would have no effect.
 """
 
 from typing import Any, Final
@@ -25,17 +24,17 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
 
         The text is UTF-8, or UTF-16 with a byte order mark.
 
-        Why: kubectl would stop at it. Other documents of the file are judged all the same.
-        Source: docs/ci.md (Usher's own).
+        Why: kubectl would stop at it. Other documents of the file are still validated.
+        Source: docs/validate-and-audit.md (Usher's own).
         Admitted: one object a document, documents separated by '---'
         Refused: a file that was cut off half-way; tabs for indentation; a Helm template
         """,
         Enforcement.DENY,
     ),
     JSON_VALUES: (
-        """A YAML document must mean one JSON object, and every reader must agree on which.
+        """A YAML document must convert to exactly one JSON object.
 
-        Why: the API knows JSON only. Repeated keys, keys that are no text, tags, NaN, cyclic or
+        Why: the API uses JSON. Duplicate keys, non-string keys, tags, NaN, cyclic or
         exploding aliases and more than 100 levels are dropped, changed or refused on the way.
         Source: sigs.k8s.io/yaml, and the strict decoding of API servers.
         Admitted: anchors, aliases and merge keys
@@ -56,7 +55,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
     KNOWN_KIND: (
         """An object must name its apiVersion and kind, and lifecycle.k8s.io has two kinds.
 
-        Why: a misspelt kind or group would pass unjudged. Kinds of other groups are skipped.
+        Why: a misspelt kind or group would skip validation. Kinds of other groups are skipped.
         Source: v1alpha1/register.go.
         Admitted: {apiVersion: lifecycle.k8s.io/v1alpha1, kind: EvictionRequest}
         Refused: {apiVersion: lifecycle.k8s.io/v1alpha1, kind: EvictionRequst}
@@ -64,9 +63,9 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         Enforcement.DENY,
     ),
     KNOWN_FIELDS: (
-        """An object should have no fields, and no annotations of Usher, that nobody knows.
+        """An object should have no unknown fields and no unknown usher.dev annotations.
 
-        Of a pod only what looks like a list of responders is looked at.
+        In pods, only responder lists are checked.
 
         Why: API servers drop unknown fields, so a misspelt one has no effect. With --strict this is
         an error, as with fieldValidation=Strict.
@@ -77,20 +76,20 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         Enforcement.WARN,
     ),
     STORED_OBJECT: (
-        """A change needs exactly one stored object that it changes.
+        """An update must match exactly one stored object.
 
-        Why: most rules compare. Objects are matched by kind, namespace and name; if both sides
+        Why: updates need both. Objects are matched by kind, namespace and name; if both sides
         have a single one, those two are compared.
-        Source: docs/ci.md (Usher's own).
+        Source: docs/validate-and-audit.md (Usher's own).
         Admitted: --old with an object of the same kind, namespace and name
         Refused: --old without it, or with two of them
         """,
         Enforcement.DENY,
     ),
     FITTING_PATCH: (
-        """A patch must fit the object that it changes.
+        """A patch must apply cleanly to the stored object.
 
-        Why: an API server refuses it, whatever would come of it.
+        Why: an API server rejects such a patch before admission.
         Source: RFC 6902; RFC 7386; sigs.k8s.io/structured-merge-diff.
         Admitted: {op: add, path: /metadata/labels/team, value: db}, where there are labels
         Refused: {op: remove, path: /spec/priority}, where there is none
@@ -98,31 +97,31 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         Enforcement.DENY,
     ),
     GIVEN_NAMESPACE: (
-        """An object must belong to the namespace that --namespace names, or to none.
+        """An object should have the namespace given by --namespace, or none.
 
-        Why: kubectl refuses to write it elsewhere than the flag says.
+        Why: kubectl rejects a mismatch. With --strict this is an error.
         Source: k8s.io/cli-runtime, RequireNamespace.
         Admitted: --namespace db and an object of 'db', or one without a namespace
         Refused: --namespace db and an object of 'web'
         """,
-        Enforcement.DENY,
+        Enforcement.WARN,
     ),
     EFFECTIVE_RESPONDERS: (
         """Responders should be declared where the cluster looks for them: in pods or templates.
 
-        Why: nobody asks the responders that a Deployment's own metadata lists. API servers that do
+        Why: responders in a Deployment's own metadata have no effect. API servers that do
         not know spec.evictionResponders drop it (--mode crd), and those that do are not told to
         read the annotation (--mode native). Declare both to serve both.
-        Source: docs/ci.md (Usher's own).
+        Source: docs/validate-and-audit.md (Usher's own).
         Admitted: the annotation usher.dev/eviction-responders in spec.template.metadata
         Refused: the same in metadata of a Deployment; --mode crd and spec.evictionResponders alone
         """,
         Enforcement.WARN,
     ),
     SOUND_RBAC: (
-        """A manifest of --rbac must be one that an API server takes, and stand there once.
+        """Each role and binding in --rbac must be valid and appear only once.
 
-        Why: whoever judges by half of the roles refuses too much, or by a wrong one too little.
+        Why: a missing or invalid role would make the identity guards decide wrongly.
         Source: pkg/apis/rbac/validation.
         Admitted: a RoleBinding to a Role or a ClusterRole
         Refused: a ClusterRoleBinding to a Role; a rule without verbs

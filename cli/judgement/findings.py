@@ -1,4 +1,4 @@
-"""What ``usher validate`` finds: findings, by document, by file, and their sum."""
+"""The results of a validation run, by file and document."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -11,7 +11,7 @@ from rules.texts import counted
 
 
 class Severity(StrEnum):
-    """How bad a finding is."""
+    """What a cluster would do with the write."""
 
     ERROR = "error"
     """The API server or the webhook would refuse the write."""
@@ -23,15 +23,14 @@ class Severity(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing that is wrong, and where."""
+    """One violation or warning, with its position."""
 
     rule: str
     """Id of the rule or of the check; ``usher explain`` knows both."""
     message: str
     severity: Severity
     line: int
-    """Counted from 1; the nearest enclosing line for a field that is missing. 0: it stands in a
-    cluster and not in a file."""
+    """Counted from 1. A missing field has its parent's line; an object from a cluster has 0."""
     column: int
     """Counted from 1, in code points."""
     field: str = ""
@@ -39,9 +38,9 @@ class Finding:
     type: str = ""
     """The cause type that an API server would report, "" where there is none."""
     broken: bool = False
-    """Whether the input could not be judged, as opposed to judged and refused."""
+    """Whether the input could not be validated at all, as opposed to being denied."""
     suppressed: str | None = None
-    """Why somebody has accepted it, see :mod:`cli.judgement.suppressions`; None if nobody has."""
+    """The reason from an ignore annotation, or None if it is not suppressed."""
 
     @property
     def text(self) -> str:
@@ -50,7 +49,7 @@ class Finding:
 
 
 class ObjectName(NamedTuple):
-    """Which object a document holds; "" for what it does not say."""
+    """The identity of an object. Missing parts are empty."""
 
     api_version: str = ""
     kind: str = ""
@@ -63,12 +62,12 @@ class ObjectName(NamedTuple):
 
 
 NAMELESS: Final = ObjectName()
-"""The name of what is no object, or does not say which."""
+"""The identity of a document that is not an object."""
 
 
 @dataclass(frozen=True, slots=True)
 class DocumentReport:
-    """What was found in one object."""
+    """The findings for one object."""
 
     number: int
     """The document in its file, counted from 1; empty documents do not count."""
@@ -79,16 +78,16 @@ class DocumentReport:
     """Whether it is of a kind that has no rules."""
     findings: tuple[Finding, ...] = ()
     unanswered: tuple[str, ...] = ()
-    """The guards that were left out, because nobody answered what they ask."""
+    """The guards that were skipped for lack of a user, RBAC or a cluster."""
     ignores_status: bool = False
-    """Whether it has a status that was not judged."""
+    """Whether it has a status that was not validated."""
     template: str = ""
-    """The template of which Helm has rendered it, as Helm names it; else ""."""
+    """The Helm template that produced it, if any."""
 
 
 @dataclass(frozen=True, slots=True)
 class FileReport:
-    """What was found in one file."""
+    """The findings for one file."""
 
     name: str
     documents: tuple[DocumentReport, ...] = ()
@@ -96,29 +95,29 @@ class FileReport:
 
 @dataclass(frozen=True, slots=True)
 class Notice:
-    """What the verdicts of a run do not cover."""
+    """A remark about what the run did not check."""
 
     message: str
     is_warning: bool = False
-    """Whether it counts as a warning; else nobody has to do anything about it."""
+    """Whether it counts as a warning, or is only informational."""
 
 
 @dataclass(slots=True)
 class Report:
-    """What a whole run found."""
+    """The results of a whole run."""
 
     now: datetime
-    """The instant that the rules took for the present."""
+    """The time that the rules used as the current time."""
     files: list[FileReport] = field(default_factory=list)
     notices: list[Notice] = field(default_factory=list)
     left_out: tuple[str, ...] = ()
-    """The files and directories that were passed over."""
+    """The files and directories that were excluded."""
     fails_on_warnings: bool = False
     """Whether a warning is a failure."""
     units: tuple[str, str] = ("file", "document")
-    """What its files and their documents are; in a cluster they are kinds and objects."""
+    """The nouns for the summary. A cluster audit uses "kind" and "object"."""
     rules_url: str = ""
-    """Where the reference of rules is published, which has a heading for each; "" if nowhere."""
+    """The URL of the rule reference, if it is published."""
 
     @property
     def documents(self) -> Iterator[DocumentReport]:
@@ -136,7 +135,7 @@ class Report:
         )
 
     def count(self, severity: Severity) -> int:
-        """How many findings are that bad, apart from suppressed ones."""
+        """Count the unsuppressed findings of a severity."""
         notices = sum(notice.is_warning for notice in self.notices)
         return (notices if severity == Severity.WARNING else 0) + sum(
             finding.severity == severity and finding.suppressed is None
@@ -144,7 +143,7 @@ class Report:
         )
 
     def is_failure(self, finding: Finding) -> bool:
-        """Whether the run fails for it."""
+        """Whether the finding fails the run."""
         if finding.suppressed is not None:
             return False
         return finding.severity == Severity.ERROR or (
@@ -153,7 +152,7 @@ class Report:
 
     @property
     def suppressed(self) -> int:
-        """How many findings somebody has accepted."""
+        """The number of suppressed findings."""
         return sum(finding.suppressed is not None for _, _, finding in self.findings)
 
     @property
@@ -163,7 +162,7 @@ class Report:
 
     @property
     def unanswered(self) -> set[str]:
-        """The guards that were left out of the judgement of some object."""
+        """The guards that were skipped for at least one object."""
         return {guard for document in self.documents for guard in document.unanswered}
 
     @property
@@ -187,7 +186,6 @@ class Report:
 
     @property
     def exit_code(self) -> int:
-        """How the command must end, see :mod:`cli.exits`."""
         if any(finding.broken for _, _, finding in self.findings):
             return BAD_INPUT
         if self.count(Severity.ERROR) or (self.fails_on_warnings and self.count(Severity.WARNING)):

@@ -1,4 +1,4 @@
-"""From an object, and the stored one that it changes, to findings: the one way to the rules."""
+"""Turn a manifest into an admission request, run the rules, and collect the findings."""
 
 import dataclasses
 from collections.abc import Iterable, Iterator
@@ -55,7 +55,7 @@ _UID: Final = "spec.target.pod.uid"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Terms:
-    """What a run judges by, the same for every object."""
+    """The validation settings of a run."""
 
     now: datetime
     policy: Policy = Policy()
@@ -63,42 +63,42 @@ class Terms:
     """None: UPDATE for what ``stored`` holds, CREATE for the rest."""
     subresource: str = ""
     user: User | None = None
-    """None: nobody says who writes."""
+    """The user who writes, if known."""
     authorizer: Authorizer | None = None
-    """Knows what ``user`` may do; None: nobody does."""
+    """Evaluates the permissions of ``user``, if RBAC manifests were given."""
     namespace: str = ""
-    """Where objects belong that do not say it."""
+    """The namespace of objects that do not specify one."""
     is_namespace_given: bool = False
-    """Whether objects of other namespaces are refused, as kubectl does for its flag."""
+    """Whether to report objects in other namespaces, which kubectl's flag rejects."""
     mode: str = "auto"
     strict: bool = False
     stored: StoredObjects = _NOTHING_STORED
     standing: bool = False
-    """Judge objects as they stand in a cluster, status and all; nobody writes them."""
+    """Validate objects as stored, including their status, instead of as writes."""
     patch: PatchType | None = None
-    """How what is read changes what is stored; None: it is the new object itself."""
+    """The patch type of the input, or None for whole objects."""
     field_manager: str = ""
-    """Who applies patches."""
+    """The field manager for server-side apply."""
     fills_uids: bool = False
-    """Whether Usher fills in the UIDs of targets where the objects are going."""
+    """Whether the target cluster runs the mutation that fills in target UIDs."""
 
 
 def report_unsound(manifest: Manifest) -> DocumentReport:
-    """The report about an object that is not judged, only read."""
+    """Report an object's parsing and type errors, without running the rules."""
     return report_on(manifest, _read(manifest)[1])
 
 
 def judge(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
-    """The report about one object; ``alone`` unless the run has others."""
+    """Validate one object. ``alone`` means that the run has no other."""
     try:
         if terms.patch is not None and not manifest.problems:
-            # Schemas take longer to load than a manifest to judge.
+            # Schemas take longer to load than a manifest takes to validate.
             from cli.patching.patched import patched  # noqa: PLC0415
 
             manifest = patched(
                 manifest, terms.stored, terms.patch, terms.field_manager, terms.subresource
             )
-        report = _judge(manifest, terms, alone=alone)
+        report = _validate(manifest, terms, alone=alone)
         return dataclasses.replace(
             report, findings=(*_other_namespace(manifest, terms), *report.findings)
         )
@@ -120,33 +120,35 @@ def _other_namespace(manifest: Manifest, terms: Terms) -> Iterator[Finding]:
         )
 
 
-def _judge(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
-    """The same. Raises NoSingleMatch."""
+def _validate(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
+    """Validate a whole object, after any patch. Raises NoSingleMatch."""
     new, findings = _read(manifest)
     if findings:
         return report_on(manifest, findings)
     if manifest.shape is None:
-        return _judge_foreign(manifest, terms)
+        return _validate_other_kind(manifest, terms)
     if terms.subresource and manifest.shape.model is Pod:
         return report_on(manifest, (), skipped=True)
     stored = _stored(manifest, terms, alone=alone)
     if stored is not None and not stored.sound:
         return report_on(manifest, [])
-    return _judge_known(manifest, new, stored.manifest if stored is not None else None, terms)
+    return _validate_known_kind(
+        manifest, new, stored.manifest if stored is not None else None, terms
+    )
 
 
 def _stored(manifest: Manifest, terms: Terms, *, alone: bool) -> Stored | None:
-    """What the object changes, if it changes something. Raises NoSingleMatch."""
+    """Find the stored object that the manifest updates, if any. Raises NoSingleMatch."""
     stored = terms.stored.find(manifest, alone=alone)
     if stored is None and (terms.operation == Operation.UPDATE or terms.subresource):
         raise NoSingleMatch(f"--old must hold the object that this one changes: {manifest.name}")
     return stored
 
 
-def _judge_known(
+def _validate_known_kind(
     manifest: Manifest, new: Judged | None, old: Manifest | None, terms: Terms
 ) -> DocumentReport:
-    """The report about an object of a kind that has rules."""
+    """Validate an object of a kind that has rules."""
     shape = manifest.shape
     assert shape is not None  # noqa: S101 - judge() has looked
     if terms.operation != Operation.DELETE:
@@ -157,7 +159,7 @@ def _judge_known(
     unanswered: tuple[str, ...] = ()
     if new is not None and (shape.model is not Pod or old is not None or _declares(new)):
         request = _request(manifest, new, old, shape, terms)
-        violations, unanswered = _ask_rules(request, terms)
+        violations, unanswered = _run_rules(request, terms)
         findings += (_finding(manifest, each, request, terms) for each in violations)
     return report_on(
         manifest,
@@ -167,8 +169,8 @@ def _judge_known(
     )
 
 
-def _judge_foreign(manifest: Manifest, terms: Terms) -> DocumentReport:
-    """The report about an object of any other kind: on the pods that it will make, if any."""
+def _validate_other_kind(manifest: Manifest, terms: Terms) -> DocumentReport:
+    """Validate the pod templates and responder annotations in any other kind."""
     findings = list(misplaced(manifest, mode=terms.mode, strict=terms.strict))
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
         message = "skipped: a manifest is an object, not a single value"
@@ -187,7 +189,7 @@ def _judge_foreign(manifest: Manifest, terms: Terms) -> DocumentReport:
             shape = Shape(Pod, root)
             findings += _unknown_in_pod(manifest, root, strict=terms.strict)
             request = _request(manifest, pod, None, shape, terms)
-            violations, _ = _ask_rules(request, terms)
+            violations, _ = _run_rules(request, terms)
             findings += (_finding(manifest, each, request, terms) for each in violations)
     for mention in inherited_annotations(manifest) if not terms.subresource else ():
         found = list(_annotation_findings(manifest, mention, terms))
@@ -201,7 +203,7 @@ def _annotation_findings(manifest: Manifest, mention: Mention, terms: Terms) -> 
     pod = decode_model(Pod, {"metadata": {"annotations": {mention.key: mention.value}}})
     root = Path("template")
     request = _request(manifest, pod, None, Shape(Pod, root), terms)
-    violations, _ = _ask_rules(request, terms)
+    violations, _ = _run_rules(request, terms)
     for violation in violations:
         error = violation.error
         path = Path(mention.path + error.field.partition(annotation_path(root))[2])
@@ -221,7 +223,7 @@ def _may_lose_responders(manifest: Manifest) -> bool:
 
 
 def _read(manifest: Manifest) -> tuple[Judged | None, list[Finding]]:
-    """What is to be judged in the object, or why it cannot be; neither for kinds without rules."""
+    """Return the decoded object or its errors. Kinds without rules are not decoded."""
     shape = manifest.shape
     if shape is not None or manifest.value is None or _may_lose_responders(manifest):
         found = list(json_problems(manifest))
@@ -245,7 +247,7 @@ def _wrong_type(manifest: Manifest, error: DecodeError) -> Finding:
 
 
 def _declares(judged: Judged) -> bool:
-    """Whether a pod lists responders, anywhere; without them there is nothing to judge."""
+    """Whether a pod declares responders, in its spec or in the annotation."""
     return isinstance(judged, Pod) and bool(
         judged.spec.eviction_responders or RESPONDERS_ANNOTATION in judged.metadata.annotations
     )
@@ -259,7 +261,7 @@ def _unknown_fields(manifest: Manifest, shape: Shape, *, strict: bool) -> Iterat
 
 
 def _unknown_in_pod(manifest: Manifest, root: Path, *, strict: bool) -> Iterator[Finding]:
-    """Of a pod only the responders are known here."""
+    """Report unknown fields in a pod's responders. The rest of the pod is not checked."""
     for path, responders in declared(manifest.value, root):
         for position, responder in enumerate(responders):
             paths = unknown_fields(EvictionResponder, responder, path.at(position))
@@ -282,13 +284,13 @@ def _request(
     if not shape.root:
         new = _in_namespace(new, namespace)
         stored = _in_namespace(stored, namespace) if stored is not None else None
-    going = terms.operation == Operation.DELETE
+    is_delete = terms.operation == Operation.DELETE
     written = Operation.CREATE if old is None else Operation.UPDATE
     return Request(
-        operation=Operation.DELETE if going else written,
+        operation=Operation.DELETE if is_delete else written,
         now=terms.now,
-        object=None if going else new,
-        old_object=new if going else stored,
+        object=None if is_delete else new,
+        old_object=new if is_delete else stored,
         subresource=terms.subresource,
         name=manifest.name.name,
         namespace=namespace,
@@ -304,8 +306,8 @@ def _in_namespace(judged: Judged, namespace: str) -> Judged:
     return replace(judged, metadata=replace(judged.metadata, namespace=namespace))
 
 
-def _ask_rules(request: Request, terms: Terms) -> tuple[list[Violation], tuple[str, ...]]:
-    """What the request breaks, and the guards that nobody answers."""
+def _run_rules(request: Request, terms: Terms) -> tuple[list[Violation], tuple[str, ...]]:
+    """Return the violations, and the guards that were skipped for lack of cluster state."""
     inquiry = Inquiry(request, terms.policy)
     facts = NO_FACTS
     if terms.user is not None and terms.authorizer is not None:
@@ -313,7 +315,7 @@ def _ask_rules(request: Request, terms: Terms) -> tuple[list[Violation], tuple[s
     verdict = inquiry.verdict(facts)
     if not terms.standing:
         return list(verdict.violations), verdict.unanswered
-    # Guards about who writes have nobody to judge.
+    # A stored object has no writer, so identity guards do not apply.
     unanswered = tuple(name for name in verdict.unanswered if USER not in NEEDS[name])
     return [*verdict.violations, *judge_standing(request, terms.policy)], unanswered
 
@@ -329,7 +331,7 @@ def _finding(manifest: Manifest, violation: Violation, request: Request, terms: 
 
 
 def _ignores_status(judged: Judged | None, terms: Terms) -> bool:
-    """Whether the object has a status that does not count in this run."""
+    """Whether the object has a status that this run does not validate."""
     if terms.standing or terms.subresource or terms.operation == Operation.DELETE:
         return False
     return isinstance(judged, Eviction | EvictionRequest) and (

@@ -1,4 +1,4 @@
-"""Objects that were meant to have rules, by the look of them, and would pass unjudged."""
+"""Detect a mistyped apiVersion or kind, which would otherwise skip validation."""
 
 from collections.abc import Iterator
 from difflib import get_close_matches
@@ -20,12 +20,12 @@ _OWN_KINDS: Final = frozenset(
     {kind for group, _, kind in SHAPES if group in _API_VERSIONS} - {"Eviction"}
 )
 """Kinds that no other group has; ``policy`` has an Eviction, too."""
-_SAME_WORD: Final = 0.8
-"""How much of two groups must agree for one to be a slip of the other."""
+_TYPO_SIMILARITY: Final = 0.8
+"""The similarity at which an API group counts as a typo of one of ours."""
 
 
 def misnamed(manifest: Manifest) -> Iterator[Finding]:
-    """Why the object cannot be of the kind that it names; nothing for kinds of others."""
+    """Report a wrong or missing apiVersion or kind. Unrelated kinds give no finding."""
     (group, _), kind = manifest.group_version, manifest.name.kind
     if not isinstance(manifest.value, dict):
         yield from _not_an_object(manifest)
@@ -46,9 +46,9 @@ def misnamed(manifest: Manifest) -> Iterator[Finding]:
 
 
 def _unknown_in(manifest: Manifest, group: str) -> Finding:
-    """What is wrong with an object of a group that has rules for all its kinds."""
+    """Report an unknown version or kind in one of Usher's API groups."""
     if manifest.name.api_version != _API_VERSIONS[group]:
-        message = f"must be '{_API_VERSIONS[group]}', the only version there is"
+        message = f"must be '{_API_VERSIONS[group]}', the only supported version"
         return broken_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     kind = manifest.name.kind
     kinds = [known for of, _, known in SHAPES if of == group]
@@ -60,11 +60,11 @@ def _unknown_in(manifest: Manifest, group: str) -> Finding:
 
 
 def _meant_group(group: str, kind: str) -> str:
-    """The group of Usher's that ``group`` was meant to be, "" for another's."""
+    """Return the API group that ``group`` is a typo of, or ""."""
     of_kind = {g for g, _, k in SHAPES if k == kind and g in _API_VERSIONS}
     if kind in _OWN_KINDS and len(of_kind) == 1:
         return of_kind.pop()
-    return next(iter(get_close_matches(group, of_kind, cutoff=_SAME_WORD)), "")
+    return next(iter(get_close_matches(group, of_kind, cutoff=_TYPO_SIMILARITY)), "")
 
 
 def _not_an_object(manifest: Manifest) -> Iterator[Finding]:

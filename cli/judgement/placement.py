@@ -1,7 +1,7 @@
-"""Where an object lists responders, and what is written in the wrong place or misspelt there.
+"""Find responder declarations, including misplaced and misspelled ones.
 
-Nobody reads such a list, and the pod goes without help: the worst that a manifest can do here
-without breaking a rule. So every kind is searched, also those that have no rules.
+Such a declaration breaks no rule, but the pod is then evicted without its responders. So every kind
+is searched, including those without rules.
 """
 
 import re
@@ -36,35 +36,32 @@ _ANNOTATIONS: Final = (
     CALL_TIME_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
 )
-"""Those of Usher that objects other than its Lease have."""
+"""Usher's annotations, except those on its Lease."""
 _LEASE: Final = "Lease"
-_ALIKE: Final = 0.85
-"""How much of two names must agree for one to be a slip of the other; ``targetResponders``, a
-field of Evictions, agrees with :data:`FIELD` by 0.7."""
-_UNREAD: Final = "managedFields"
-"""Names fields, and declares nothing."""
+_TYPO_SIMILARITY: Final = 0.85
+"""The similarity that makes a key a typo. The real field ``targetResponders`` scores 0.7."""
+_MANAGED_FIELDS: Final = "managedFields"
+"""Skipped: it lists field names, not declarations."""
 _is_placeholder = re.compile(r"\{\{|\$[({]|^[?*]").search
 """Matches template variables, and the wildcard patterns of policy engines."""
-_worth_a_look = re.compile("usher|evict|respon", re.IGNORECASE).search
+_is_candidate_key = re.compile("usher|evict|respon", re.IGNORECASE).search
 
 
 class Mention(NamedTuple):
-    """A key that is, or was meant to be, one of Usher's."""
+    """A key that is one of Usher's or looks like one."""
 
     key: str
     parent: Path
-    """Where the map stands that has the key."""
+    """The path of the mapping that contains the key."""
     value: Any = None
 
     @property
     def path(self) -> Path:
-        """Where the value stands."""
         is_map = self.parent.endswith(("annotations", "labels"))
         return self.parent.key(self.key) if is_map else self.parent.child(self.key)
 
     @property
     def is_annotation(self) -> bool:
-        """Whether it stands among annotations."""
         return self.parent.endswith("annotations")
 
 
@@ -75,7 +72,7 @@ class _TemplatePath(Path):
 
 
 def pod_roots(manifest: Manifest) -> tuple[Path, ...]:
-    """Where the object has a pod, or templates of pods, whatever its kind."""
+    """Return the paths of the pod or pod templates in an object of any kind."""
     shape = manifest.shape
     if shape is not None:
         return (shape.root,) if shape.model is Pod else ()
@@ -83,7 +80,7 @@ def pod_roots(manifest: Manifest) -> tuple[Path, ...]:
 
 
 def _templates(value: Any, steps: tuple[Step, ...]) -> Iterator[Path]:
-    """Wherever there is a ``spec`` with containers."""
+    """Yield the path of every mapping that has ``spec.containers``."""
     if isinstance(value, list):
         for position, item in enumerate(value):
             yield from _templates(item, (*steps, position))
@@ -101,16 +98,16 @@ def _templates(value: Any, steps: tuple[Step, ...]) -> Iterator[Path]:
 
 def mentions(value: Any) -> tuple[Mention, ...]:
     """The keys in ``value``, at any depth, that look like Usher's."""
-    return tuple(_search(value, Path())) if _is_worth_it(value) else ()
+    return tuple(_search(value, Path())) if _has_candidate_key(value) else ()
 
 
-def _is_worth_it(value: Any) -> bool:
-    """The same question, answered without making a path for every value of every file."""
+def _has_candidate_key(value: Any) -> bool:
+    """Check quickly for any matching key, without building paths."""
     pending: list[Any] = [[value]]
     while pending:
         part = pending.pop()
         if type(part) is dict:
-            if _worth_a_look(" ".join(part)):
+            if _is_candidate_key(" ".join(part)):
                 return True
             part = part.values()
         pending += [item for item in part if type(item) is dict or type(item) is list]
@@ -123,9 +120,9 @@ def _search(value: Any, path: Path) -> Iterator[Mention]:
             yield from _search(item, path.at(position))
     elif isinstance(value, dict):
         for key, item in value.items():
-            if _worth_a_look(key):
+            if _is_candidate_key(key):
                 yield Mention(key, path, item)
-            if isinstance(item, dict | list) and key != _UNREAD:
+            if isinstance(item, dict | list) and key != _MANAGED_FIELDS:
                 yield from _search(item, path.child(key))
 
 
@@ -145,21 +142,20 @@ def inherited_annotations(manifest: Manifest) -> Iterator[Mention]:
 
 
 def misplaced(manifest: Manifest, *, mode: str, strict: bool) -> Iterator[Finding]:
-    """Findings about responders that are declared where nobody looks for them.
+    """Report responders that are declared where they have no effect.
 
-    ``mode`` is where the cluster looks: ``crd``, ``native``, or ``auto`` for not known. ``strict``
-    makes errors of unknown fields.
+    ``mode`` is ``crd``, ``native``, or ``auto`` if unknown. ``strict`` makes unknown fields errors.
     """
     found = mentions(manifest.value)
     if found:
         roots = pod_roots(manifest)
-        yield from _unread(manifest, found, roots, strict=strict)
+        yield from _ineffective(manifest, found, roots, strict=strict)
         for root in roots if mode != "auto" else ():
-            yield from _in_the_other_place(manifest, root, mode)
+            yield from _wrong_for_mode(manifest, root, mode)
 
 
 def declared(value: Any, root: Path) -> Iterator[tuple[Path, list[Any]]]:
-    """The lists of responders in a pod, or pod template, that can be read."""
+    """Yield the parseable responder lists of the pod or template at ``root``."""
     try:
         pod = at(value, root)
     except KeyError:
@@ -172,19 +168,19 @@ def declared(value: Any, root: Path) -> Iterator[tuple[Path, list[Any]]]:
         try:
             annotated = load(text.encode())
         except DecodeError:
-            return  # a rule tells why
+            return  # The readable-annotation rule reports it.
         if isinstance(annotated, list):
             yield annotation_path(root), annotated
 
 
-def _member(value: Any, *way: str) -> Any:
-    """What stands at the end of ``way`` in ``value``; None if there is no such thing."""
-    for name in way:
+def _member(value: Any, *keys: str) -> Any:
+    """Return a nested value, or None if it is missing."""
+    for name in keys:
         value = value.get(name) if isinstance(value, dict) else None
     return value
 
 
-def _in_the_other_place(manifest: Manifest, root: Path, mode: str) -> Iterator[Finding]:
+def _wrong_for_mode(manifest: Manifest, root: Path, mode: str) -> Iterator[Finding]:
     """A warning where all responders are declared in the place that the cluster does not read."""
     native, annotation = root.child(NATIVE), annotation_path(root)
     paths = [path for path, _ in declared(manifest.value, root)]
@@ -199,24 +195,24 @@ def _in_the_other_place(manifest: Manifest, root: Path, mode: str) -> Iterator[F
     )
 
 
-def _unread(
+def _ineffective(
     manifest: Manifest, found: tuple[Mention, ...], roots: tuple[Path, ...], *, strict: bool
 ) -> Iterator[Finding]:
-    """About those of the mentions ``found`` that stand where nobody reads them."""
+    """Report the mentions that are misspelled, misplaced or unknown."""
     paths = {mention.path for mention in found}
     right = {annotation_path(root) for root in roots} | {root.child(NATIVE) for root in roots}
     for mention in found:
         if mention.path in right:
             continue
-        if _is_slip(mention, roots):
+        if _is_typo(mention, roots):
             severity = Severity.ERROR if strict and not mention.is_annotation else Severity.WARNING
             meant = RESPONDERS_ANNOTATION if mention.is_annotation else FIELD
-            message = f"has no effect: nobody reads this; did you mean '{meant}'?"
+            message = f"has no effect: unknown key; did you mean '{meant}'?"
             yield finding_at(
                 manifest, checks.KNOWN_FIELDS, message, mention.path, severity=severity
             )
         elif mention.key in (RESPONDERS_ANNOTATION, FIELD):
-            yield from _elsewhere(manifest, mention, roots, in_pods=bool(paths & right))
+            yield from _outside_pods(manifest, mention, roots, in_pods=bool(paths & right))
         elif _is_unknown(manifest, mention):
             names = [name.removeprefix(ANNOTATION_PREFIX) for name in _ANNOTATIONS]
             hint = nearest(mention.key.removeprefix(ANNOTATION_PREFIX), names)
@@ -226,8 +222,8 @@ def _unread(
             )
 
 
-def _is_slip(mention: Mention, roots: tuple[Path, ...]) -> bool:
-    """Whether somebody wanted to list responders, and has mistyped the key."""
+def _is_typo(mention: Mention, roots: tuple[Path, ...]) -> bool:
+    """Whether the key is a misspelling of the responder field or annotation."""
     key = mention.key
     if key in (RESPONDERS_ANNOTATION, FIELD, *_ANNOTATIONS):
         return False
@@ -238,7 +234,7 @@ def _is_slip(mention: Mention, roots: tuple[Path, ...]) -> bool:
 
 
 def _is_alike(key: str, name: str) -> bool:
-    return SequenceMatcher(None, key.lower(), name.lower()).ratio() >= _ALIKE
+    return SequenceMatcher(None, key.lower(), name.lower()).ratio() >= _TYPO_SIMILARITY
 
 
 def _is_unknown(manifest: Manifest, mention: Mention) -> bool:
@@ -250,30 +246,30 @@ def _is_unknown(manifest: Manifest, mention: Mention) -> bool:
     )
 
 
-def _elsewhere(
+def _outside_pods(
     manifest: Manifest, mention: Mention, roots: tuple[Path, ...], *, in_pods: bool
 ) -> Iterator[Finding]:
-    """About responders that stand where no pod is; nothing if a pod of the object has some, too."""
+    """Report responders outside a pod, unless one of the object's pods declares some too."""
     if in_pods:
         return
     severity = Severity.WARNING
     if roots:
         root = roots[0]
         place = annotation_path(root) if mention.key != FIELD else root.child(NATIVE)
-        message = f"has no effect here: only pods are asked for responders; move it to {place}"
+        message = f"has no effect here: only pods have responders; move it to {place}"
     elif mention.parent == "metadata.annotations" or mention.parent in ("", "spec"):
         # Perhaps an operator passes it on, or something sets it on every object of a release.
         severity = Severity.NOTE
-        message = "has no effect by itself: only pods are asked for responders"
+        message = "has no effect by itself: only pods have responders"
     else:
-        return  # a template of pods that looks like none: whoever made the kind knows
+        return  # Probably an operator's own form of pod template.
     yield finding_at(
         manifest, checks.EFFECTIVE_RESPONDERS, message, mention.path, severity=severity
     )
 
 
 def at(value: Any, path: Path) -> Mapping[str, Any]:
-    """What stands at ``path`` in ``value``, a path that :func:`pod_roots` has found."""
+    """Return the pod or template at a path from :func:`pod_roots`."""
     for step in path.steps if isinstance(path, _TemplatePath) else filter(None, path.split(".")):
         value = value[step]
     found: Mapping[str, Any] = value

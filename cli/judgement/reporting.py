@@ -1,4 +1,4 @@
-"""From what is wrong with an object to findings, with the place where it stands."""
+"""Build findings with file positions and escaped text."""
 
 from collections.abc import Iterator, Sequence
 
@@ -11,7 +11,7 @@ from rules.texts import printable
 
 
 def report_unreadable(part: Unreadable) -> DocumentReport:
-    """The report about a part of a file that is no document."""
+    """Report a part of a file that could not be parsed."""
     finding = Finding(
         rule=checks.READABLE_FILE,
         message=printable(part.message),
@@ -31,7 +31,7 @@ def report_on(
     unanswered: tuple[str, ...] = (),
     ignores_status: bool = False,
 ) -> DocumentReport:
-    """The report about one object, its findings in the order of their places."""
+    """Build an object's report, with its findings in file order."""
     ordered = sorted(findings, key=lambda finding: (finding.line, finding.column))
     return DocumentReport(
         number=manifest.document.number,
@@ -46,7 +46,7 @@ def report_on(
 
 
 def json_problems(manifest: Manifest) -> Iterator[Finding]:
-    """Why the text of the object does not mean one JSON value to every reader."""
+    """Report YAML with no unambiguous JSON equivalent, such as duplicate keys."""
     for problem in manifest.problems:
         yield Finding(
             rule=checks.JSON_VALUES,
@@ -60,7 +60,7 @@ def json_problems(manifest: Manifest) -> Iterator[Finding]:
 
 
 def broken_at(manifest: Manifest, rule: str, message: str, path: Path = Path()) -> Finding:
-    """A finding about an object that cannot be judged."""
+    """Build an error that prevents validation (exit code 2)."""
     return finding_at(manifest, rule, message, path, severity=Severity.ERROR, broken=True)
 
 

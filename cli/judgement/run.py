@@ -1,4 +1,4 @@
-"""From files to reports: what the commands share that judge manifests."""
+"""Read and validate whole files, for ``usher validate`` and ``usher audit``."""
 
 from collections.abc import Iterable
 
@@ -13,7 +13,7 @@ from cluster.files.documents import Unreadable
 
 
 def judge_file(source: Source, terms: Terms, *, is_only: bool) -> FileReport:
-    """The report about a file; ``is_only`` if the run was given this one, by its name."""
+    """Validate a file. ``is_only`` means that it is the only one on the command line."""
     parts = list(read_parts(source, nulls=terms.patch == PatchType.MERGE))
     judged = [part for part in parts if isinstance(part, Manifest) and part.shape is not None]
     alone = is_only and len(judged) == 1
@@ -29,9 +29,9 @@ def judge_file(source: Source, terms: Terms, *, is_only: bool) -> FileReport:
 
 
 def read_stored(sources: Iterable[Source], report: Report, *, is_file: bool) -> StoredObjects:
-    """The stored objects in ``sources``; what is wrong with them goes into the report.
+    """Read the objects of ``--old``, and add their errors to ``report``.
 
-    ``is_file`` if they were named as one file: then a single object in it may have any name.
+    ``is_file`` means that --old named one file, whose single object may then have any name.
     """
     objects: list[Stored] = []
     for source in sources:

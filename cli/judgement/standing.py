@@ -1,8 +1,7 @@
-"""Judges a status as it stands, without the write that has made it.
+"""Validate a stored status, without knowing the write that produced it.
 
-An API server judges writes: a time must have been the present then, and what does not change may
-stay. What is left for a stored status are the limits of its fields, what Kubernetes judges of
-unchanged objects, and the order of its times.
+Rules about transitions and the current time cannot apply. What remains are field limits, the rules
+that Kubernetes applies to unchanged objects, and the order of timestamps.
 """
 
 from collections.abc import Iterator
@@ -19,7 +18,7 @@ _STATUS = Path("status")
 
 
 def judge_standing(request: Request, policy: Policy) -> Iterator[Violation]:
-    """What is wrong with the status of the object that ``request`` creates."""
+    """Yield the violations in the status of the request's object."""
     stored = request.object
     if not isinstance(stored, Eviction | EvictionRequest) or stored.status == type(stored)().status:
         return
@@ -40,7 +39,7 @@ def _violation(name: str, error: FieldError, policy: Policy) -> Violation:
 
 
 def _times_out_of_order(status: EvictionStatus) -> Iterator[tuple[str, FieldError]]:
-    """Of each report; rules/eviction judges these times only when they are written."""
+    """Check each responder's timestamps. The rules check them only when they change."""
     for position, report in enumerate(status.responders):
         times = {
             ("heartbeatTime", heartbeat_times.RULE.name): report.heartbeat_time,

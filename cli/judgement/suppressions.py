@@ -1,8 +1,7 @@
-"""Findings that somebody has accepted: an annotation names the rule, and says why.
+"""Suppress findings with the annotation ``ignore.usher.dev/RULE: "reason"``.
 
-``ignore.usher.dev/response-budget: "three copies, each knows its place"`` on an object takes the
-findings of that guard about it out of the count. They are reported as suppressed all the same. What
-an API server refuses cannot be accepted.
+Suppressed findings are still reported, but do not fail the run. Kubernetes' own rules cannot be
+suppressed.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,7 +24,7 @@ _KNOWN: Final = (*GUARDS, checks.KNOWN_FIELDS, checks.EFFECTIVE_RESPONDERS)
 
 
 def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Finding]:
-    """``findings`` about an object, the accepted ones marked, and what is wrong with the marks."""
+    """Mark the suppressed findings, and add a warning for each invalid ignore annotation."""
     accepted = _accepted(manifest)
     for finding in findings:
         reason = accepted.get(finding.rule) if finding.rule in _KNOWN else None
@@ -33,7 +32,7 @@ def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Findin
         yield replace(finding, suppressed=reason) if can_be else finding
     for rule in accepted:
         if rule not in _KNOWN:
-            message = f"'{rule}' is no guard that can be ignored{nearest(rule, _KNOWN)}"
+            message = f"'{rule}' is not a guard that can be ignored{nearest(rule, _KNOWN)}"
             path = _ANNOTATIONS.key(PREFIX + rule)
             yield finding_at(
                 manifest, checks.KNOWN_FIELDS, message, path, severity=Severity.WARNING
@@ -41,7 +40,7 @@ def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Findin
 
 
 def _accepted(manifest: Manifest) -> dict[str, str]:
-    """Rule → why its findings about the object are accepted."""
+    """Map each ignored rule to the reason given."""
     return {
         key.removeprefix(PREFIX): printable(str(reason).strip()) or _NO_REASON
         for key, reason in manifest.annotations.items()

@@ -1,4 +1,4 @@
-"""What to say of guards that are left out, because nobody answers what they ask."""
+"""Explain which guards were skipped offline, and which input they need."""
 
 from collections import defaultdict
 from collections.abc import Container, Mapping
@@ -21,15 +21,15 @@ NEEDS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
         "target-exists": (_CLUSTER,),
     }
 )
-"""Guard → what it takes to judge it."""
+"""The input that each guard needs."""
 
 
 def left_out(unanswered: Container[str], given: Container[str]) -> str:
-    """A line about the guards ``unanswered`` and what each lacks beside what is ``given``."""
+    """List the skipped guards, grouped by the input that is missing from ``given``."""
     by_need: defaultdict[str, list[str]] = defaultdict(list)
     for guard, needs in NEEDS.items():
         if guard in unanswered:
             lacking = [need for need in needs if need not in given] or needs
             by_need[" and ".join(lacking)].append(guard)
-    named = (f"{', '.join(guards)} (for want of {need})" for need, guards in by_need.items())
-    return f"guards left out: {'; '.join(named)}"
+    named = (f"{', '.join(guards)} (missing {need})" for need, guards in by_need.items())
+    return f"guards skipped: {'; '.join(named)}"

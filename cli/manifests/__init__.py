@@ -1,1 +1,1 @@
-"""From files to objects: YAML and JSON, with the place of every value."""
+"""Find manifest files, and read the Kubernetes objects in them."""

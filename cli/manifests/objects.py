@@ -1,4 +1,4 @@
-"""From documents to the objects in them: one each, or the items of a List."""
+"""Extract Kubernetes objects from documents, unpacking Lists."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
@@ -24,12 +24,12 @@ class Manifest:
     value: Any
     """The object as a JSON value, without nulls."""
     problems: tuple[Problem, ...]
-    """What is wrong with the text of this object; the steps of each lead from the object on."""
+    """The object's YAML errors, with paths relative to the object."""
     item: int | None = None
     """Its place in the ``items`` of a List, counted from 0; None outside of Lists."""
 
     def locate(self, path: str) -> Place:
-        """Where the field ``path`` of the object stands, or the nearest value around it."""
+        """Return the position of the field ``path``, or of its nearest existing parent."""
         return locate(locate(self.document.place, self._prefix), path)
 
     @property
@@ -38,7 +38,7 @@ class Manifest:
 
     @cached_property
     def name(self) -> ObjectName:
-        """What the object calls itself."""
+        """The object's apiVersion, kind, namespace and name."""
         return ObjectName(
             api_version=_text(self.value, "apiVersion"),
             kind=_text(self.value, "kind"),
@@ -52,7 +52,7 @@ class Manifest:
 
     @property
     def annotations(self) -> dict[str, Any]:
-        """Those of the object itself."""
+        """The object's top-level annotations."""
         metadata = self._metadata
         found = metadata.get("annotations") if isinstance(metadata, dict) else None
         return found if isinstance(found, dict) else {}
@@ -65,15 +65,12 @@ class Manifest:
 
     @cached_property
     def shape(self) -> Shape | None:
-        """What is judged in an object of this kind; None for kinds without rules."""
+        """The model and pod template path for this kind, or None if it has no rules."""
         return SHAPES.get((*self.group_version, self.name.kind))
 
 
 def read_parts(source: Source, *, nulls: bool = False) -> Iterator[Manifest | Unreadable]:
-    """Every object in the file that ``source`` names, and what cannot be read of it, in order.
-
-    With ``nulls`` members that are null stay in their objects.
-    """
+    """Yield a file's objects and unreadable parts, in order. ``nulls`` keeps null fields."""
     try:
         data = source.read()
     except OSError as error:
@@ -88,7 +85,7 @@ def read_parts(source: Source, *, nulls: bool = False) -> Iterator[Manifest | Un
 def read_manifests(
     name: str, data: bytes, *, nulls: bool = False
 ) -> Iterator[Manifest | Unreadable]:
-    """The same for the content ``data`` of the file ``name``."""
+    """Like :func:`read_parts`, for content that was already read."""
     for document in read_documents(name, data, nulls=nulls):
         if isinstance(document, Unreadable):
             yield document
@@ -123,7 +120,7 @@ def _objects(document: Document) -> Iterator[Manifest]:
 
 
 def _problems_by_item(problems: Iterable[Problem]) -> defaultdict[int, list[Problem]]:
-    """The problems of each item; what is wrong with the List itself is told with the first."""
+    """Group a List's errors by item. Errors in the List itself go to the first item."""
     found: defaultdict[int, list[Problem]] = defaultdict(list)
     for problem in problems:
         match problem.steps:

@@ -1,4 +1,4 @@
-"""From the paths of a command line to files and their bytes."""
+"""Expand command-line paths into input files."""
 
 import errno
 import os
@@ -18,10 +18,10 @@ from rules.texts import printable
 STANDARD_INPUT: Final = "-"
 _SUFFIXES: Final = (".yaml", ".yml", ".json")
 _DEPENDENCIES: Final = "node_modules"
-"""Where npm keeps what others have written."""
+"""npm's directory of third-party packages."""
 _CHART: Final = "Chart.yaml"
 _TEMPLATES: Final = "templates"
-"""Beside a Chart.yaml: what Helm makes manifests of, and no YAML itself."""
+"""Skipped beside a Chart.yaml, because Helm templates are not valid YAML."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,16 +31,16 @@ class Source:
     path: str
     """``-`` for standard input."""
     failure: OSError | None = None
-    """Why it is known already that nothing can be read there: a directory that keeps others out."""
+    """An error from the directory search, raised when the source is opened."""
 
     @property
     def name(self) -> str:
-        """What to call it in a report; printable, whatever bytes a file system allows."""
+        """The name for reports, with unprintable bytes escaped."""
         return "<stdin>" if self.path == STANDARD_INPUT else _printable(self.path)
 
     @contextmanager
     def open(self) -> Iterator[IO[bytes]]:
-        """Its content, to be read from front to back. Raises OSError."""
+        """Open the file for sequential reading. Raises OSError."""
         if self.failure is not None:
             raise self.failure
         if self.path != STANDARD_INPUT:
@@ -73,7 +73,7 @@ class Source:
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """The files to read, and what was passed over on the way to them."""
+    """The files to read, and the paths that were excluded."""
 
     files: tuple[Source, ...] = ()
     left_out: tuple[str, ...] = ()
@@ -81,36 +81,35 @@ class Sources:
 
 
 class NoManifests(InputError):  # noqa: N818 - says what is the case, as LookupError does
-    """There is nothing at a path, or only a directory without manifests."""
+    """A path does not exist, or is a directory without manifests."""
 
 
 def find_sources(paths: Iterable[str]) -> list[Source]:
-    """The files that ``paths`` name: files, directories with all below them, ``-``; in order.
+    """Expand files, directories (recursively) and ``-`` into sources, in order.
 
-    Raises NoManifests for a path that does not exist and for a directory without manifests, and
-    InputError for one that cannot be looked at.
+    Raises NoManifests, or InputError for an inaccessible path.
     """
     return list(search(paths).files)
 
 
 def search(paths: Iterable[str], excluded: Sequence[str] = ()) -> Sources:
-    """The same, without what the patterns ``excluded`` fit, and with what was left out.
+    """Like :func:`find_sources`, but skip and record the paths that match ``excluded``.
 
-    A pattern without a slash fits the name of a file or directory, any other one the end of a path
-    from one of its names on; ``*`` stands for slashes, too. Raises errors as above.
+    A pattern without a slash matches a file or directory name. Other patterns match the end of a
+    path. ``*`` also matches slashes.
     """
     files: list[Source] = []
     left_out: list[str] = []
     for path in dict.fromkeys(paths):
         if path != STANDARD_INPUT and any(
-            _fits(str(part), excluded) for part in (path, *Path(path).parents)
+            _matches(str(part), excluded) for part in (path, *Path(path).parents)
         ):
             left_out.append(_printable(path))
         elif path != STANDARD_INPUT and is_directory(path):
             inside, outside = _search_below(path, excluded)
             if not inside:
                 suffixes = ", ".join(f"*{suffix}" for suffix in _SUFFIXES)
-                but = f", but for what is left out: {', '.join(outside)}" if outside else ""
+                but = f", except in excluded paths: {', '.join(outside)}" if outside else ""
                 raise NoManifests(
                     f"{_printable(path)}: no {suffixes} in this directory or below{but}"
                 )
@@ -132,7 +131,7 @@ def is_directory(path: str) -> bool:
 
 
 def _search_below(directory: str, excluded: Sequence[str]) -> tuple[list[Source], list[str]]:
-    """The manifests in ``directory`` and below, and what was left out there, both in order."""
+    """Return the sorted manifests and excluded paths below ``directory``."""
     found: dict[str, Source] = {}
     left_out: list[str] = []
 
@@ -149,19 +148,19 @@ def _search_below(directory: str, excluded: Sequence[str]) -> tuple[list[Source]
             or folder == _DEPENDENCIES
             or (is_chart and folder == _TEMPLATES)
             or Path(parent, folder).is_symlink()  # which may lead back to here
-            or _fits(str(Path(parent, folder)), excluded)
+            or _matches(str(Path(parent, folder)), excluded)
         ]
         folders[:] = [folder for folder in folders if folder not in unread]
         left_out += (_printable(str(Path(parent, folder))) for folder in unread)
         for path in (str(Path(parent, name)) for name in names if name.endswith(_SUFFIXES)):
-            if _fits(path, excluded):
+            if _matches(path, excluded):
                 left_out.append(_printable(path))
             else:
                 found[path] = Source(path)
     return [found[path] for path in sorted(found)], sorted(left_out)
 
 
-def _fits(path: str, patterns: Iterable[str]) -> bool:
+def _matches(path: str, patterns: Iterable[str]) -> bool:
     plain = Path(path).as_posix()
     return any(
         fnmatchcase(plain, pattern) or fnmatchcase(plain, f"*/{pattern}")

@@ -1,4 +1,4 @@
-"""The stored objects of ``--old``: which of them does a manifest change?"""
+"""Match manifests to the stored objects of ``--old``."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -11,12 +11,12 @@ _Key: TypeAlias = tuple[str, str, str]
 
 
 class NoSingleMatch(ValueError):  # noqa: N818 - says what is the case, as LookupError does
-    """No stored object, or more than one, could be the one that a manifest changes."""
+    """A manifest matches no stored object, or several."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """A stored object; ``sound`` unless something in it could not be read."""
+    """A stored object. ``sound`` is false if it has parsing or type errors."""
 
     manifest: Manifest
     sound: bool
@@ -34,11 +34,10 @@ class StoredObjects:
             self._named[_key(stored.manifest)].append(stored)
 
     def find(self, manifest: Manifest, *, alone: bool) -> Stored | None:
-        """What ``manifest`` changes; None if nothing is stored of that name.
+        """Return the stored object that ``manifest`` updates, or None. Raises NoSingleMatch.
 
-        A namespace counts only where both name one, because a manifest may leave it to kubectl.
-        ``alone`` says that there is no other manifest, in a file that was named: then the single
-        stored object of such a file is the one, whatever its name. Raises NoSingleMatch.
+        Namespaces are compared only if both objects have one. If the manifest is ``alone`` and
+        --old is a file with one object, the two match whatever their names are.
         """
         if not manifest.name.name:
             return None  # generateName: an object that does not exist yet

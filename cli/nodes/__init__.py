@@ -1,1 +1,1 @@
-"""What ``usher nodes`` reads and how it shows what follows from it."""
+"""Show zone health and simulate node failures, for ``usher nodes``."""

@@ -1,4 +1,4 @@
-"""The pods of failed nodes that a PodDisruptionBudget would keep there, as things stand."""
+"""Find the pods on failed nodes whose eviction a PDB currently blocks."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
@@ -31,7 +31,7 @@ class GuardedObject(PodObject):
 
     @property
     def guarded(self) -> GuardedPod:
-        """What its budgets depend on; one that is being deleted needs to leave no node."""
+        """The fields for a PDB check. Terminating pods need no eviction and are not checked."""
         is_ready = is_true(self.status.conditions, READY)
         metadata = self.metadata
         return GuardedPod(metadata.namespace, metadata.labels, self.status.phase, is_ready)
@@ -51,7 +51,7 @@ def refusals(
     pods: Iterable[tuple[NodePod, GuardedPod]],
     budgets: Iterable[DisruptionBudget],
 ) -> Iterator[Refusal]:
-    """Those of the ``pods`` that have to leave an unhealthy node and would not get away."""
+    """Yield the pods that must leave an unhealthy node but are blocked by a PDB."""
     known = list(budgets)
     for place, pod in pods:
         node = nodes.get(place.node)

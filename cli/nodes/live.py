@@ -31,24 +31,22 @@ from rules.texts import printable
 
 _USER_AGENT: Final = "usher-nodes"
 _PAGE: Final = "docs/node-health.md"
-"""Has a role with all that is needed."""
+"""The page with the RBAC role for this command."""
 
 
 @dataclass(frozen=True, slots=True)
 class Live:
-    """A cluster as it stands."""
+    """The current state of a cluster."""
 
     dump: Dump
     now: datetime
-    """By the clock of the API server, which nodes and budgets go by."""
+    """The API server's time."""
 
 
 def read_live(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]) -> Live:
-    """The nodes, pods and requests of ``requester`` in the cluster, and the controller's budgets.
+    """Read the cluster, with the rate limit state from the first of ``leases`` that exists.
 
-    The first of ``leases`` that there is has these. ``kubeconfig`` None means the service account
-    of the pod around us. What may be missing is said on standard error. Raises InputError,
-    ClusterError.
+    Missing optional data is reported on standard error. Raises InputError or ClusterError.
     """
     return run(_read(kubeconfig, requester, leases), page=_PAGE)
 
@@ -56,15 +54,15 @@ def read_live(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Ke
 async def _read(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]) -> Live:
     found = Found(requester)
     async with connect(kubeconfig, _USER_AGENT) as cluster:
-        await _all(cluster, NODES, found.node)
+        await _for_each(cluster, NODES, found.node)
         if not found.nodes:
             raise ClusterError("the cluster has no nodes: there is nothing to show")
-        await _all(cluster, PODS, found.pod)
+        await _for_each(cluster, PODS, found.pod)
         try:
-            await _all(cluster, EVICTION_REQUESTS, found.request)
+            await _for_each(cluster, EVICTION_REQUESTS, found.request)
         except Missing:
-            _say(
-                f"the API {API_VERSION} is not served, so that nobody has been asked to leave; "
+            _warn(
+                f"the API {API_VERSION} is not served, so there are no eviction requests; "
                 "to have it: usher crds | kubectl apply --server-side -f -"
             )
         await _disruption_budgets(cluster, found)
@@ -72,8 +70,8 @@ async def _read(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[
         return Live(found.live(state), cluster.time.now())
 
 
-async def _all(cluster: Cluster, resource: Resource, take: Callable[[Any], None]) -> None:
-    """Give all objects to ``take``, page by page: whole ones would need much memory."""
+async def _for_each(cluster: Cluster, resource: Resource, take: Callable[[Any], None]) -> None:
+    """Pass each object to ``take``, page by page to limit memory use."""
     with counting(f"reading {resource.name}") as count:
         async for page in cluster.pages(resource):
             for item in page.items:
@@ -87,33 +85,33 @@ async def _all(cluster: Cluster, resource: Resource, take: Callable[[Any], None]
 
 async def _disruption_budgets(cluster: Cluster, found: Found) -> None:
     try:
-        await _all(cluster, DISRUPTION_BUDGETS, found.disruption_budget)
+        await _for_each(cluster, DISRUPTION_BUDGETS, found.disruption_budget)
         found.know_disruption_budgets()
     except Denied as denied:
-        _say(f"which budgets would refuse is not known: {explained(denied, page=_PAGE)}")
+        _warn(f"cannot check PodDisruptionBudgets: {explained(denied, page=_PAGE)}")
 
 
 async def _budgets(cluster: Cluster, leases: Sequence[Key]) -> StoredBudgets | None:
-    """What zones may spend, as the controller stored it last; None: nobody knows."""
+    """Return the zones' rate limit state from the controller's Lease, or None if unknown."""
     try:
         key, lease = await find_lease(cluster, leases)
     except InputError as error:
-        _say(f"budgets are not known: {error.message}, if one runs")
+        _warn(f"budgets are not known: {error.message}, if one runs")
         return None
     except Denied as denied:
-        _say(f"budgets are not known: {explained(denied, page=_PAGE)}")
+        _warn(f"budgets are not known: {explained(denied, page=_PAGE)}")
         return None
     name = "/".join(key)
     stored = (lease["metadata"].get("annotations") or {}).get(BUDGETS)
     if stored is None:
-        _say(f"the Lease {name} has no budgets: does a controller run with --node-health?")
+        _warn(f"the Lease {name} has no budgets: does a controller run with --node-health?")
         return None
     try:
         return decode_model(StoredBudgets, load(stored.encode()))
     except DecodeError as error:
-        _say(printable(f"the budgets in the Lease {name} can't be read: {error}"))
+        _warn(printable(f"the budgets in the Lease {name} can't be read: {error}"))
         return None
 
 
-def _say(what: str) -> None:
+def _warn(what: str) -> None:
     click.echo(what, err=True)

@@ -1,4 +1,4 @@
-"""What there is to show: how the zones stand, and what would happen from now on."""
+"""The current zone states and the simulated evictions that ``usher nodes`` prints."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,17 +12,16 @@ from controller.node_health.planning.zones import Zone
 
 @dataclass(frozen=True, slots=True)
 class Outlook:
-    """The answer of ``usher nodes``."""
+    """The input of the text, JSON and SVG renderers."""
 
     now: datetime
     plan: NodeHealthPlan
-    """At :attr:`now`."""
+    """The plan at :attr:`now`."""
     course: Course
     knows_pods: bool
     is_simulated: bool
-    """Whether a timeline says what happens to nodes; else nothing more happens to them."""
+    """Whether a timeline was given. Otherwise nodes keep their current state."""
     budgets: Mapping[Zone, float] | None = None
-    """What each zone has saved up at :attr:`now`, from 0 to 1 node, as a controller has told; None:
-    that is not known, and each zone is taken to be good for one."""
+    """Each zone's rate limit tokens at :attr:`now`, from 0 to 1. If None, 1 is assumed."""
     refusals: tuple[Refusal, ...] | None = None
-    """The pods that PodDisruptionBudgets would keep on failed nodes; None: these are not known."""
+    """The pods on failed nodes that PDBs block, or None if the PDBs are unknown."""

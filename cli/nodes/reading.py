@@ -1,4 +1,4 @@
-"""From dumps of a cluster and a timeline's file to what is planned with."""
+"""Build the node health planner's input from Kubernetes objects."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -23,29 +23,28 @@ from rules.decode import DecodeError, decode_model, load
 from rules.texts import printable
 
 DEFAULT_TOLERATION: Final = timedelta(seconds=300)
-"""What API servers give to pods that say nothing about failed nodes (the admission plugin
-DefaultTolerationSeconds)."""
+"""The toleration that the DefaultTolerationSeconds admission plugin gives to pods."""
 _DUMP_HELP: Final = "make one with 'kubectl get nodes,pods -A -o json'"
 
 
 @dataclass(frozen=True, slots=True)
 class Dump:
-    """A cluster, as somebody has dumped it or as it stands."""
+    """The cluster state, from a file or from the API server."""
 
     snapshot: NodeHealthSnapshot
     knows_pods: bool
-    """Else each node is taken to have one pod with the default tolerations."""
+    """If false, each node is assumed to run one pod with the default tolerations."""
     knows_budgets: bool = False
-    """Whether the snapshot has the budgets of a controller."""
+    """Whether the snapshot has the controller's rate limit state."""
     refusals: tuple[Refusal, ...] | None = None
-    """The pods that PodDisruptionBudgets would keep on failed nodes; None: these are not known."""
+    """The pods on failed nodes that PDBs block, or None if the PDBs are unknown."""
 
 
 class Found:
-    """What has been read until now, each object cut down at once. Raises DecodeError."""
+    """Collects objects, keeping only the needed fields. Its methods raise DecodeError."""
 
     def __init__(self, requester: str) -> None:
-        """``requester``: whose EvictionRequests count."""
+        """Only the EvictionRequests of ``requester`` are kept."""
         self.nodes: dict[str, Node] = {}
         self._requester = requester
         self._pods: list[NodePod] = []
@@ -54,29 +53,29 @@ class Found:
         self._requests: dict[str, OwnRequest] = {}
 
     def node(self, value: Any) -> None:
-        """Take a node, as the API serves it."""
+        """Add a node."""
         node = Node.of(decode_model(NodeObject, value))
         self.nodes[node.name] = node
 
     def pod(self, value: Any) -> None:
-        """Take a pod."""
+        """Add a pod."""
         pod = decode_model(GuardedObject, value)
         place = NodePod.of(pod)
         self._pods.append(place)
         self._guarded.append((place, pod.guarded))
 
     def disruption_budget(self, value: Any) -> None:
-        """Take a PodDisruptionBudget."""
+        """Add a PDB."""
         self.know_disruption_budgets().append(decode_model(DisruptionBudget, value))
 
     def know_disruption_budgets(self) -> list[DisruptionBudget]:
-        """Those that were taken; from now on it is known that there are no others."""
+        """Mark the PDBs as known, even if there are none, and return them."""
         if self._guards is None:
             self._guards = []
         return self._guards
 
     def request(self, value: Any) -> None:
-        """Take an EvictionRequest, if it is one that the controller makes for a node's sake."""
+        """Add an EvictionRequest if the controller created it for a failed node."""
         request = decode_model(EvictionRequest, value)
         own = OwnRequest.of(request)
         is_ours = request.spec.requester == self._requester
@@ -84,7 +83,7 @@ class Found:
             self._requests[own.pod_uid] = own
 
     def dump(self) -> Dump:
-        """All of it, as somebody has dumped it."""
+        """Return the state read from files, assuming default pods if there are none."""
         pods = self._pods or [_guessed(node) for node in self.nodes.values()]
         return Dump(
             self._snapshot(pods, StoredBudgets()),
@@ -93,7 +92,7 @@ class Found:
         )
 
     def live(self, state: StoredBudgets | None) -> Dump:
-        """All of it, as it stands; ``state`` is what the controller has told, None: nothing."""
+        """Return the state of a live cluster, with the controller's rate limit ``state`` if known."""
         snapshot = self._snapshot(self._pods, state or StoredBudgets())
         return Dump(
             snapshot,
@@ -114,10 +113,7 @@ class Found:
 
 
 def read_dump(paths: Iterable[str], requester: str) -> Dump:
-    """The nodes, pods and requests of ``requester`` in the files; other kinds are left alone.
-
-    Raises InputError.
-    """
+    """Read nodes, pods, PDBs and the requests of ``requester`` from files. Raises InputError."""
     found = Found(requester)
     for source in find_sources(paths):
         for value in track(_objects(source), f"reading {source.name}"):

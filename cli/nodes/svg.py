@@ -44,7 +44,7 @@ text{fill:#e8eaed}.page{fill:#1f1f1f}.quiet{fill:#bdc1c6}.grid{stroke:#fff3}
 
 
 class _Scale(NamedTuple):
-    """Where an instant and a number of nodes are in a panel."""
+    """Maps times and node counts to the coordinates of a panel."""
 
     start: datetime
     span: timedelta
@@ -126,7 +126,7 @@ def _total(course: Course, zone: Zone) -> str:
 
 
 def _evicted(course: Course, zone: Zone) -> Iterator[tuple[datetime, int]]:
-    """How many nodes have pods that are asked to leave."""
+    """Yield the number of nodes with requested evictions, over time."""
     happenings = [(item.time, item.node, True) for item in course.departures if item.zone == zone]
     happenings += [
         (item.time, item.node, False) for item in course.withdrawals if item.zone == zone
@@ -143,7 +143,7 @@ def _evicted(course: Course, zone: Zone) -> Iterator[tuple[datetime, int]]:
 
 
 def _bands(changes: list[ZoneChange], end: datetime, scale: _Scale) -> Iterator[str]:
-    """The state as the background; what is the same but for the number of nodes is one band."""
+    """Draw the zone state as background bands, merging changes that only affect the node count."""
     last = ZoneChange(end, changes[-1].zone, changes[-1].status)
     bands: list[ZoneChange] = []
     for change in changes:
@@ -177,7 +177,7 @@ def _steps(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
 
 
 def _area(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
-    """What is below such a line, which begins with nothing."""
+    """Draw the area below a step line that starts at zero."""
     return f'<path class="{_EVICTED}" d="{_steps(points, scale)}V{scale.y(0)}Z"/>'
 
 

@@ -1,4 +1,4 @@
-"""The outlook for people: a table of zones, and what comes next."""
+"""Render the zone table and the upcoming evictions as text."""
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
@@ -14,18 +14,18 @@ from rules.texts import counted, printable
 from rules.times import format_time
 
 _SHOWN: Final = 10
-"""Turns that the table is followed by; more are for '-o json'."""
+"""The most entries in a list. '-o json' has all of them."""
 _HEADER: Final = ("ZONE", "STATE", "NODES", "UNHEALTHY", "RATE", "WAITING")
 _BUDGET: Final = "BUDGET"
-"""The last column, where a controller has told what zones may spend."""
+"""An extra column, shown when the controller's rate limit state is known."""
 _COLOURS: Final = {ZoneState.NORMAL: "green", ZoneState.PARTIAL: "yellow", ZoneState.FULL: "red"}
 _STATE_COLUMN: Final = 1
 
 
 def render(outlook: Outlook) -> Iterator[str]:
-    """The lines; coloured, which click undoes where nobody sees it."""
+    """Yield colored lines. click strips the colors outside a terminal."""
     if outlook.is_simulated:
-        yield from _happenings(outlook.course)
+        yield from _timeline(outlook.course)
         yield ""
         yield from _summary(outlook.course)
     else:
@@ -93,7 +93,7 @@ def _next(course: Course) -> Iterator[str]:
         yield f"  and {len(course.departures) - _SHOWN} more nodes"
 
 
-def _happenings(course: Course) -> Iterator[str]:
+def _timeline(course: Course) -> Iterator[str]:
     lines = [(change.time, 0, _change(change)) for change in course.zone_changes]
     lines += [(item.time, 1, _line(item, "no longer asked")) for item in course.withdrawals]
     lines += [(item.time, 2, _line(item, "asked to leave")) for item in course.departures]

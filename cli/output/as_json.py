@@ -1,4 +1,4 @@
-"""Findings for programs. The format is described in docs/ci.md; keys are only ever added."""
+"""Findings for programs. The format is described in docs/file-formats.md."""
 
 import json
 from collections.abc import Iterator

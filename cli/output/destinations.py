@@ -14,7 +14,7 @@ from cli.settings.model import Option, Options
 
 
 class Destination(NamedTuple):
-    """One way to write a report."""
+    """An output format and where to write it."""
 
     format: str
     file: str = ""
@@ -70,7 +70,7 @@ class ReportOptions(Options):
 
 
 def check_destinations(destinations: Sequence[Destination]) -> None:
-    """Refuse two reports in one place. Raises UsageError."""
+    """Raise UsageError if two reports would go to the same file or stream."""
     files = [destination.file for destination in destinations]
     for file in files:
         if files.count(file) > 1:
@@ -79,9 +79,9 @@ def check_destinations(destinations: Sequence[Destination]) -> None:
 
 
 def write_report(report: Report, destinations: Iterable[Destination], *, quiet: bool) -> None:
-    """Write ``report``, and for people a summary and notices, unless they want it ``quiet``.
+    """Write the report and, unless ``quiet``, its summary and notices.
 
-    Raises InputError for a file that cannot be written.
+    Raises InputError if a file cannot be written.
     """
     told: set[str] = set()
     for destination in destinations:

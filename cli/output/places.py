@@ -1,4 +1,4 @@
-"""Where a finding is shown to those who look at files and not at what was made of them."""
+"""Choose the file position at which to show a finding."""
 
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -23,9 +23,9 @@ def label(file: FileReport, finding: Finding) -> str:
 
 
 def place_of(file: FileReport, document: DocumentReport, finding: Finding) -> FilePlace:
-    """The place of ``finding``: in the template that Helm has rendered, if that file is here.
+    """Return a finding's position, in its Helm template if that file exists here.
 
-    Helm names templates by chart, and keeps no lines: such a finding stands at the top.
+    Helm keeps no line numbers, so such a finding is shown on the first line.
     """
     for template in (document.template, f"{_CHARTS}/{document.template}"):
         if document.template and Path(template).is_file():

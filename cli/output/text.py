@@ -1,4 +1,4 @@
-"""Findings for people: one a line, as compilers print them."""
+"""Render findings as text, one per line, like compiler errors."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -12,7 +12,7 @@ _COLOURS: Final = {Severity.ERROR: "red", Severity.WARNING: "yellow", Severity.N
 
 
 def render(report: Report) -> Iterator[str]:
-    """One line a finding; coloured, which click undoes where nobody sees it."""
+    """Yield colored lines. click strips the colors outside a terminal."""
     for file, document, finding in report.findings:
         severity = click.style(finding.severity, fg=_COLOURS[finding.severity], bold=True)
         if finding.suppressed is not None:

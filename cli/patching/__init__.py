@@ -1,4 +1,4 @@
-"""From a patch and a stored object to what an API server would make of both."""
+"""Apply patches to stored objects as an API server would."""
 
 from enum import StrEnum
 

@@ -1,4 +1,4 @@
-"""The patches that know nothing of schemas: merge patch (RFC 7386), JSON patch (RFC 6902)."""
+"""JSON merge patch (RFC 7386) and JSON patch (RFC 6902)."""
 
 import json
 from collections.abc import Sequence

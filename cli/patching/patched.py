@@ -1,4 +1,4 @@
-"""A manifest that holds a patch, turned into the object that comes of it."""
+"""Apply a patch manifest, and map the result's fields back to positions in the patch."""
 
 from collections.abc import Callable, Sequence
 from functools import cache
@@ -15,7 +15,7 @@ from rules.crd import definitions
 from rules.crd.annotations import Schema
 
 _KEYS: Final = ("name", "type")
-"""By which the items of our lists are known."""
+"""The fields that identify the items of Usher's lists."""
 
 
 def patched(
@@ -25,11 +25,7 @@ def patched(
     manager: str,
     subresource: str | None = None,
 ) -> Manifest:
-    """What an API server makes of the patch in ``manifest`` and the stored object that it changes.
-
-    ``manager`` is who applies. Findings about the new object lead to the places of the patch.
-    Raises PatchError for a patch that does not fit, NoSingleMatch where it is open what it changes.
-    """
+    """Return the stored object with the patch applied. Raises PatchError or NoSingleMatch."""
     changed = stored.changed_by(manifest)
     if changed is None:
         raise NoSingleMatch(f"--old must hold the object that this one changes: {manifest.name}")
@@ -47,7 +43,7 @@ def patched(
     else:
         value = apply(old, patch, schema_of(changed.manifest.name.kind), manager, subresource)
     document = manifest.document
-    places = _placed(lambda: manifest.locate(""), value, patch)
+    places = _lazy_positions(lambda: manifest.locate(""), value, patch)
     return Manifest(
         Document(document.number, value, places, document.problems), value, manifest.problems
     )
@@ -55,7 +51,7 @@ def patched(
 
 @cache
 def schema_of(kind: str) -> Schema:
-    """What is known of the fields of an object; of lists in pods nothing, they are replaced."""
+    """Return the CRD schema of a kind. Other kinds have none, so their lists are replaced."""
     for definition in definitions():
         if definition["spec"]["names"]["kind"] == kind:
             (version,) = definition["spec"]["versions"]
@@ -64,32 +60,32 @@ def schema_of(kind: str) -> Schema:
     return {}
 
 
-def _placed(root: Callable[[], Place], value: Any, patch: Any) -> Callable[[], Place]:
-    """The places of ``value``: where the patch states it, else the nearest place around it."""
-    return lambda: _transferred(root(), value, patch)
+def _lazy_positions(root: Callable[[], Place], value: Any, patch: Any) -> Callable[[], Place]:
+    """Lazily map each field of ``value`` to the nearest position in the patch."""
+    return lambda: _map_positions(root(), value, patch)
 
 
-def _transferred(place: Place, value: Any, patch: Any) -> Place:
+def _map_positions(place: Place, value: Any, patch: Any) -> Place:
     found = Place(place.line, place.column, None, place.text, place.text_line)
     if isinstance(value, dict) and isinstance(patch, dict) and isinstance(place.members, dict):
         members = place.members
         found.members = {
-            name: _transferred(members[name], item, patch[name])
+            name: _map_positions(members[name], item, patch[name])
             for name, item in value.items()
             if name in members and name in patch
         }
     elif isinstance(value, list) and isinstance(patch, list) and isinstance(place.members, list):
         found.members = [
             Place(place.line, place.column)
-            if (twin := _twin(item, position, patch)) is None
-            else _transferred(place.members[twin], item, patch[twin])
+            if (index := _source_index(item, position, patch)) is None
+            else _map_positions(place.members[index], item, patch[index])
             for position, item in enumerate(value)
         ]
     return found
 
 
-def _twin(item: Any, position: int, patch: Sequence[Any]) -> int | None:
-    """Which item of the patch has become ``item``."""
+def _source_index(item: Any, position: int, patch: Sequence[Any]) -> int | None:
+    """Return the index of the patch item that produced ``item``."""
     for key in _KEYS if isinstance(item, dict) else ():
         if key in item:
             named = (

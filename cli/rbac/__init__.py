@@ -1,1 +1,1 @@
-"""Who may do what by RBAC manifests alone, as a cluster that had them would answer."""
+"""Evaluate RBAC permissions offline, from manifests."""

@@ -1,8 +1,8 @@
-"""May a user do something, by these roles and bindings? Pure, with RBAC's own answers.
+"""A pure reimplementation of Kubernetes' RBAC authorizer.
 
-Permissions only ever add up: there is no rule that denies. Source of what matches what: the
-packages ``plugin/pkg/auth/authorizer/rbac``, ``pkg/registry/rbac/validation``,
-``pkg/apis/rbac/v1`` and ``pkg/controller/clusterroleaggregation`` of Kubernetes 1.37.2.
+Permissions are additive: no rule denies. Source: ``plugin/pkg/auth/authorizer/rbac``,
+``pkg/registry/rbac/validation``, ``pkg/apis/rbac/v1`` and ``pkg/controller/clusterroleaggregation``
+of Kubernetes 1.37.2.
 """
 
 from collections import defaultdict
@@ -60,7 +60,7 @@ def with_implied_groups(user: User) -> User:
 
 
 class Authorizer:
-    """Answers for every user out of one set of objects, in which each stands once."""
+    """Evaluates permissions against a set of uniquely named roles and bindings."""
 
     def __init__(self, objects: Iterable[RbacObject]) -> None:
         self._roles: dict[tuple[str, str], Role] = {}
@@ -77,10 +77,9 @@ class Authorizer:
         self._known: dict[User, Mapping[str, list[PolicyRule]]] = {}
 
     def facts(self, user: User, questions: Iterable[Question]) -> Facts:
-        """The answers to those questions that are about permissions.
+        """Answer the guards' permission questions.
 
-        There are no pods here: whether the name of a target is that of the pod with its UID shows
-        only in a cluster.
+        Without a cluster, a target's name is assumed to belong to its UID.
         """
         answers: dict[Question, Answer] = {}
         for question in questions:
@@ -117,19 +116,16 @@ class Authorizer:
         return granted
 
     def _rules_of(self, binding: Binding) -> Iterable[PolicyRule] | None:
-        """What ``binding`` grants; None if nothing has the name that it refers to."""
+        """Return the rules of the bound role, or None if the role is missing."""
         reference = binding.role_ref
         if reference.kind == "ClusterRole":
             cluster_role = self._cluster_roles.get(reference.name)
-            return self._sum(cluster_role) if cluster_role is not None else None
+            return self._effective_rules(cluster_role) if cluster_role is not None else None
         role = self._roles.get((_scope(binding), reference.name))
         return role.rules if role is not None else None
 
-    def _sum(self, role: ClusterRole) -> Iterable[PolicyRule]:
-        """The rules of ``role``; if it aggregates others those of them, and none of its own.
-
-        Sums of sums count as well, as the controller arrives at them by and by.
-        """
+    def _effective_rules(self, role: ClusterRole) -> Iterable[PolicyRule]:
+        """Return a ClusterRole's effective rules. Aggregation is transitive and replaces its own."""
         summed: list[PolicyRule] = []
         seen, waiting = {role.metadata.name}, [role]
         while waiting:
@@ -175,7 +171,7 @@ def _allows(rule: PolicyRule, permission: Permission) -> bool:
 
 
 def _resources(permission: Permission) -> set[str]:
-    """The words for the resource; ``pods/*`` is none of them, ``*/eviction`` is."""
+    """Return the patterns that match the resource: ``*/eviction`` does, ``pods/*`` does not."""
     if not permission.subresource:
         return {_ALL, permission.resource}
     path = f"/{permission.subresource}"

@@ -1,4 +1,4 @@
-"""From files to roles and bindings, and to what is wrong with them."""
+"""Read and validate RBAC manifests."""
 
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
@@ -43,22 +43,22 @@ class _Entry:
 
 
 class RbacManifests:
-    """The roles and bindings of some files; objects of other kinds are none of its business."""
+    """The roles and bindings in a set of files. Other kinds are ignored."""
 
     def __init__(
         self, sources: Iterable[Source], namespace: str, told: Collection[str] = ()
     ) -> None:
-        """Read ``sources``; ``namespace`` is that of objects which need one and name none.
+        """Read ``sources``, with ``namespace`` as the default namespace.
 
-        Somebody else tells what is unreadable in the files at the paths ``told``.
+        The caller reports syntax errors for the paths in ``told``.
         """
         self._namespace = namespace
-        self._told = told
+        self._reported_paths = told
         self._entries: dict[_Key, _Entry] = {}
         self.is_sound = True
-        """Whether these are all the objects of the files."""
+        """Whether every object was read without errors."""
         self.reports: Final = tuple(self._read(sources))
-        """The files in which something is wrong that nobody else tells."""
+        """The errors, by file."""
         self.authorizer: Final = Authorizer(entry.object for entry in self._entries.values())
 
     @property
@@ -67,7 +67,7 @@ class RbacManifests:
         return self.is_sound and not self._entries
 
     def dangling(self, user: User) -> Iterator[str]:
-        """A line about each binding that would grant ``user`` more if its role were here, too."""
+        """Yield a message for each binding of ``user`` whose role is missing."""
         for entry in self._entries.values():
             binding = entry.object
             if isinstance(binding, Role | ClusterRole):
@@ -85,17 +85,17 @@ class RbacManifests:
         for part in read_parts(source):
             if isinstance(part, Unreadable):
                 self.is_sound = False
-                yield report_unreadable(part) if source.path not in self._told else None
+                yield report_unreadable(part) if source.path not in self._reported_paths else None
             elif part.value is None and part.problems:  # It exceeded a limit.
                 self.is_sound = False
-                if source.path not in self._told:
+                if source.path not in self._reported_paths:
                     yield report_on(part, list(json_problems(part)))
             elif part.group_version[0] == GROUP and (found := list(self._add(part, source.name))):
                 self.is_sound = False
                 yield report_on(part, found)
 
     def _add(self, manifest: Manifest, file: str) -> Iterator[Finding]:
-        """Take the object of ``manifest`` in, or say why not."""
+        """Store a valid object, or yield its errors."""
         if manifest.problems:
             yield from json_problems(manifest)
             return
@@ -111,7 +111,7 @@ class RbacManifests:
         found = [broken_at(manifest, checks.SOUND_RBAC, text, path) for path, text in flaws(item)]
         yield from found
         if not found:
-            yield from self._keep(_Entry(_placed(item, self._namespace), manifest, file))
+            yield from self._keep(_Entry(_with_namespace(item, self._namespace), manifest, file))
 
     def _keep(self, entry: _Entry) -> Iterator[Finding]:
         meta = entry.object.metadata
@@ -123,8 +123,8 @@ class RbacManifests:
             yield broken_at(entry.manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
 
 
-def _placed(item: RbacObject, namespace: str) -> RbacObject:
-    """``item`` where kubectl would create it."""
+def _with_namespace(item: RbacObject, namespace: str) -> RbacObject:
+    """Set the namespace in which kubectl would create ``item``."""
     meta = item.metadata
     namespace = (meta.namespace or namespace) if isinstance(item, NAMESPACED) else ""
     return replace(item, metadata=replace(meta, namespace=namespace))
@@ -133,7 +133,7 @@ def _placed(item: RbacObject, namespace: str) -> RbacObject:
 def _misnamed(manifest: Manifest) -> Finding:
     kind = manifest.name.kind
     if kind in KINDS:
-        message = f"must be '{GROUP}/{VERSION}', the only version there is"
+        message = f"must be '{GROUP}/{VERSION}', the only supported version"
         return broken_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     message = f"must be one of {', '.join(KINDS)}; not '{kind}'{nearest(kind, KINDS)}"
     return broken_at(manifest, checks.KNOWN_KIND, message, Path("kind"))

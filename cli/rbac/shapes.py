@@ -30,17 +30,17 @@ Rules: TypeAlias = tuple[PolicyRule, ...]
 
 
 class Subject(ApiType):
-    """To whom something is granted."""
+    """A user, group or service account in a binding."""
 
     kind: str = ""
     api_group: str = ""
     name: str = ""
     namespace: str = ""
-    """Of a ServiceAccount; "" for that of the binding."""
+    """A ServiceAccount's namespace. Defaults to the binding's."""
 
 
 class RoleRef(ApiType):
-    """What is granted, by name."""
+    """The role that a binding grants."""
 
     api_group: str = ""
     kind: str = ""

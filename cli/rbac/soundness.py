@@ -1,4 +1,4 @@
-"""What an API server would refuse of a Role, a binding and the like; as far as it grants anything.
+"""The API server's validation of the RBAC fields that affect permissions.
 
 Source: ``pkg/apis/rbac/validation`` and ``pkg/apis/rbac/v1/defaults.go`` of Kubernetes 1.37.2.
 """
@@ -20,7 +20,7 @@ from cli.rbac.shapes import (
 from rules.field import Path
 
 Flaw: TypeAlias = tuple[Path, str]
-"""Where it is, and what must be there."""
+"""A field path and its error message."""
 
 _SUBJECTS: Final = {"User": GROUP, "Group": GROUP, "ServiceAccount": ""}
 """Kind → group."""
@@ -29,7 +29,7 @@ _OPERATORS: Final = {"In": True, "NotIn": True, "Exists": False, "DoesNotExist":
 
 
 def flaws(item: RbacObject) -> Iterator[Flaw]:
-    """Everything for which ``item`` would be refused."""
+    """Yield the validation errors of a role or binding."""
     if not item.metadata.name:
         yield Path("metadata.name"), "must be set"
     if isinstance(item, Role | ClusterRole):
@@ -53,9 +53,9 @@ def _of_rule(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]:
         yield path.child("verbs"), "must have at least one verb"
     if rule.non_resource_urls:
         if local:
-            yield path.child("nonResourceURLs"), "may stand in a ClusterRole only"
+            yield path.child("nonResourceURLs"), "is allowed only in a ClusterRole"
         elif rule.api_groups or rule.resources or rule.resource_names:
-            yield path.child("nonResourceURLs"), "may not stand beside resources"
+            yield path.child("nonResourceURLs"), "cannot be combined with resources"
         return
     if not rule.api_groups:
         yield path.child("apiGroups"), "must have at least one group; '' is the core group"

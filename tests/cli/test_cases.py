@@ -84,7 +84,7 @@ def test_a_table_that_is_right(usher: Usher) -> None:
         (
             "rbac: [rbac/]",
             "",
-            "guards left out: responder-identity (for want of --rbac FILE)",
+            "guards skipped: responder-identity (missing --rbac FILE)",
         ),
         ("denied: [kept-fields]", "denied: [kept-fields]\n  warned: [first-sync]", "warned of by"),
     ],

@@ -1,4 +1,4 @@
-"""Every command of docs/ci.md does what the page says."""
+"""Every command of docs/validate-and-audit.md does what the page says."""
 
 import json
 import os
@@ -21,7 +21,10 @@ from tests.cli.test_validate import EVICTION, HEARTBEAT, REQUEST
 pytestmark = pytest.mark.slow
 
 ROOT: Final = Path(__file__).parents[2]
-PAGE: Final = (ROOT / "docs" / "ci.md").read_text(encoding="utf-8")
+PAGE: Final = "".join(
+    (ROOT / "docs" / name).read_text("utf-8")
+    for name in ("validate-and-audit.md", "file-formats.md")
+)
 SCHEMAS: Final = Path(__file__).parent / "schemas"
 
 
@@ -121,7 +124,7 @@ def runner(tmp_path_factory: pytest.TempPathFactory) -> Path:
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", python], check=True)
     (packages,) = python.glob("lib/python*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
-    pip = python / "bin" / "pip"
+    pip = python / "bin" / "pipx"  # A stand-in: the real one would download the dependencies.
     pip.write_text(f'#!/bin/sh\nexec {sys.executable} -m pip --python {python}/bin/python "$@"\n')
     pip.chmod(0o755)
     return folder
@@ -201,7 +204,7 @@ def test_every_flag_that_the_page_names_exists() -> None:
     import click  # noqa: PLC0415
 
     known = {"--help"}
-    for name in ("validate", "replay", "explain", "serve"):
+    for name in ("validate", "replay", "explain", "serve", "audit", "nodes"):
         command = group.get_command(click.Context(group), name)
         assert command is not None
         known |= {option for parameter in command.params for option in parameter.opts}

@@ -70,7 +70,7 @@ def _found(run: Run) -> list[tuple[str, str, int, str]]:
 
 
 def _left_out(run: Run) -> list[str]:
-    return [line for line in run.stderr.splitlines() if line.startswith("guards left out")]
+    return [line for line in run.stderr.splitlines() if line.startswith("guards skipped")]
 
 
 REFUSED = ("responder-identity", "new.yaml", 10, "status.responders[0]")
@@ -162,9 +162,7 @@ def test_requesters(usher: Usher) -> None:
         rbac = _write(text, "rbac.yaml")
         flags = ("-o", "json", "-n", "shop", "--as", OPERATOR, "--rbac", rbac)
         run = usher("validate", *flags, "request.yaml")
-        assert _left_out(run) == [
-            "guards left out: target-pair, target-exists (for want of a cluster)"
-        ]
+        assert _left_out(run) == ["guards skipped: target-pair, target-exists (missing a cluster)"]
         return [rule for rule, *_ in _found(run)]
 
     assert rules() == ["eviction-right", "requester-identity"]
@@ -291,18 +289,16 @@ def test_guards_left_out_are_named_once_with_what_they_need(usher: Usher) -> Non
         run = _heartbeat(usher, *flags, new=FORGED)
         assert len(_left_out(run)) <= 1
         return (
-            _left_out(run)[0].removeprefix("guards left out: ").split("; ")
-            if _left_out(run)
-            else []
+            _left_out(run)[0].removeprefix("guards skipped: ").split("; ") if _left_out(run) else []
         )
 
-    truth = "target-truth (for want of a cluster)"
+    truth = "target-truth (missing a cluster)"
     assert left_out() == [
-        "responder-identity (for want of --as USER and --rbac FILE)",
-        "controller-fields (for want of --as USER)",
+        "responder-identity (missing --as USER and --rbac FILE)",
+        "controller-fields (missing --as USER)",
         truth,
     ]
-    assert left_out("--as", "jane") == ["responder-identity (for want of --rbac FILE)", truth]
+    assert left_out("--as", "jane") == ["responder-identity (missing --rbac FILE)", truth]
     assert left_out("--as", "jane", "--rbac", rbac) == [truth]
     assert left_out("--as", "jane", "--enforce", "responder-identity=off") == [truth]
     assert left_out("--guards", "off") == []
@@ -311,8 +307,8 @@ def test_guards_left_out_are_named_once_with_what_they_need(usher: Usher) -> Non
     run = usher("validate", "many")
     assert run.exit_code == 0
     assert run.stderr == (
-        "guards left out: requester-identity, eviction-right (for want of --as USER and "
-        "--rbac FILE); target-pair, target-exists (for want of a cluster)\n"
+        "guards skipped: requester-identity, eviction-right (missing --as USER and "
+        "--rbac FILE); target-pair, target-exists (missing a cluster)\n"
     )
 
 
@@ -360,7 +356,7 @@ def test_broken_rbac_ends_with_2_and_a_line(
     # Nobody is refused by half of the roles.
     assert [(r, f, p) for r, f, _, p in _found(run)] == [(rule, "rbac.yaml", field)]
     assert [n for _, _, n, _ in _found(run)] == [line]
-    assert _left_out(run) == ["guards left out: responder-identity (for want of --rbac FILE)"]
+    assert _left_out(run) == ["guards skipped: responder-identity (missing --rbac FILE)"]
 
 
 def test_an_unreadable_file(usher: Usher) -> None:
@@ -380,7 +376,7 @@ def test_what_is_judged_anyway_is_told_once(usher: Usher) -> None:
     assert run.exit_code == 2
     # Nobody is refused by half of the roles.
     assert [file for _, file, *_ in _found(run)] == ["all/broken.yaml"]
-    assert "requester-identity, eviction-right (for want of --rbac FILE)" in _left_out(run)[0]
+    assert "requester-identity, eviction-right (missing --rbac FILE)" in _left_out(run)[0]
 
 
 @pytest.mark.parametrize(

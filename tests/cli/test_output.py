@@ -121,7 +121,7 @@ def test_junit_is_valid_and_complete(usher: Usher) -> None:
         "errors": "2",
     }
     clean, other, notices = suites
-    assert "guards left out" in notices.findtext("system-out", "")
+    assert "guards skipped" in notices.findtext("system-out", "")
     assert clean.attrib["name"] == "clean.yaml"
     assert [case.attrib["name"] for case in other] == [
         "Secret (document 1 item 0)",
@@ -151,7 +151,7 @@ def test_sarif_is_valid_and_complete(usher: Usher) -> None:
     assert all(rule["help"]["text"] and rule["help"]["markdown"] for rule in rules)
     assert all(rule["fullDescription"]["text"] for rule in rules)
     (notice,) = run["invocations"][0]["toolExecutionNotifications"]
-    assert notice["message"]["text"].startswith("guards left out: ")
+    assert notice["message"]["text"].startswith("guards skipped: ")
     levels = [(result["ruleId"], result["level"]) for result in run["results"]]
     assert levels == [
         ("prefixed-keys", "error"),
@@ -187,7 +187,7 @@ def test_sarif_names_absolute_paths_as_uris(usher: Usher, tmp_path: Path) -> Non
 def test_github_commands_are_escaped(usher: Usher) -> None:
     *commands, notice, summary = _run(usher, "github").splitlines()
     assert len(commands) == 5
-    assert notice.startswith("::notice::guards left out: ")
+    assert notice.startswith("::notice::guards skipped: ")
     assert summary == "2 files, 5 documents: 4 errors, 1 warning, 1 skipped"
     assert commands[0].startswith(
         "::error file=dir/50%25%2C a%3Ab <&>'\".yaml,line=10,col=8,"
@@ -305,7 +305,7 @@ def test_what_cannot_be_accepted(usher: Usher, rule: str, hint: str) -> None:
     text = MANIFESTS["clean.yaml"].replace("metadata: {", accepted)
     run = usher("validate", "-", stdin=text.replace("ops.acme.io/", ""))
     assert run.exit_code == 1
-    assert f"'{rule}' is no guard that can be ignored" in run.stdout
+    assert f"'{rule}' is not a guard that can be ignored" in run.stdout
     assert hint in run.stdout
 
 

@@ -69,7 +69,7 @@ def test_a_directory_in_which_everything_is_left_out(usher: Usher) -> None:
     _write(".git/x.yaml", "old/a.yaml")
     run = usher("validate", "--exclude", "old", ".")
     assert run.exit_code == 2
-    assert "or below, but for what is left out: .git, old" in run.stderr
+    assert "or below, except in excluded paths: .git, old" in run.stderr
 
 
 def test_a_link_to_a_directory_is_left_out_and_counted(usher: Usher) -> None:
@@ -101,7 +101,7 @@ def test_what_nobody_has_written_as_a_manifest_is_left_out_and_counted(usher: Us
     run = usher("validate", ".")
     assert run.exit_code == 0
     assert run.stdout == "4 files, 4 documents: 0 errors, 0 warnings, 0 skipped, 3 left out\n"
-    assert "left out: .git, chart/templates, node_modules; name one to have it judged" in run.stderr
+    assert "left out: .git, chart/templates, node_modules; name a path to validate it" in run.stderr
     assert usher("validate", "chart/templates").exit_code == 2
 
 

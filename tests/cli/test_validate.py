@@ -327,7 +327,7 @@ def test_what_is_not_ours_is_skipped_whatever_is_in_it(usher: Usher, text: str) 
     run = usher("validate", _write(text))
     assert run.exit_code == 0
     assert "1 skipped" in run.stdout
-    assert "nothing was judged" in run.stderr
+    assert "nothing was validated" in run.stderr
     assert "EvictionRequest" in run.stderr
 
 

@@ -185,10 +185,10 @@ def test_a_run_in_which_nothing_was_judged(usher: Usher) -> None:
     Path("d/a.yaml").write_text("apiVersion: v1\nkind: Secret\n", encoding="utf-8")
     run = usher("validate", "--fail-on-warnings", "d")
     assert (run.exit_code, "1 warning" in run.stdout) == (1, True)
-    assert "nothing was judged" in run.stderr
+    assert "nothing was validated" in run.stderr
     # As a pre-commit hook names whatever was changed.
     run = usher("validate", "--fail-on-warnings", "d/a.yaml")
-    assert (run.exit_code, "nothing was judged" in run.stderr) == (0, True)
+    assert (run.exit_code, "nothing was validated" in run.stderr) == (0, True)
     empty = json.dumps({"apiVersion": "v1", "kind": "List", "items": []})
     run = usher("validate", "--fail-on-warnings", "-", stdin=empty)
     assert (run.exit_code, run.stderr) == (0, "")
