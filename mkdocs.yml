@@ -22,14 +22,14 @@ nav:
       - Request evictions: requesters.md
       - Policies: policies.md
       - What Usher changes: mutations.md
-      - Manifests in CI: ci.md
+      - Validate and audit: validate-and-audit.md
   - Operations:
       - Operations: operations.md
       - Drain a node: draining.md
       - Drain with what you have: drain-tools.md
       - The gate: gate.md
       - Drain single replicas without an outage: surge.md
-      - Judge what is stored: audit.md
+      - File formats: file-formats.md
       - From audit to deny: rollout.md
       - Troubleshooting: troubleshooting.md
       - Upgrade and uninstall: upgrade-and-uninstall.md

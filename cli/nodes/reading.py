@@ -92,7 +92,7 @@ class Found:
         )
 
     def live(self, state: StoredBudgets | None) -> Dump:
-        """Return the state of a live cluster, with the controller's rate limit ``state`` if known."""
+        """Return the state of a live cluster, with the rate limit ``state`` if known."""
         snapshot = self._snapshot(self._pods, state or StoredBudgets())
         return Dump(
             snapshot,

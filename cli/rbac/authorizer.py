@@ -125,7 +125,7 @@ class Authorizer:
         return role.rules if role is not None else None
 
     def _effective_rules(self, role: ClusterRole) -> Iterable[PolicyRule]:
-        """Return a ClusterRole's effective rules. Aggregation is transitive and replaces its own."""
+        """Return a ClusterRole's rules. Aggregation is transitive and replaces its own."""
         summed: list[PolicyRule] = []
         seen, waiting = {role.metadata.name}, [role]
         while waiting:

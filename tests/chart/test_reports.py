@@ -19,7 +19,7 @@ def test_it_has_an_account_with_the_rights_of_the_page_and_no_others() -> None:
     bindings = [each for each in found.all("ClusterRoleBinding") if name in str(each["subjects"])]
     assert [each["roleRef"]["name"] for each in bindings] == [name]
     assert name not in str([each["subjects"] for each in found.all("RoleBinding")])
-    (role,) = map(yaml.safe_load, blocks(page("audit.md"), "yaml"))
+    role = yaml.safe_load(blocks(page("validate-and-audit.md"), "yaml")[-1])
     assert found.one("ClusterRole", name)["rules"] == role["rules"]
 
 

@@ -94,13 +94,13 @@ def test_a_stored_object_that_is_wrong(
 def test_a_status_that_is_ignored_is_told(usher: Usher) -> None:
     text = f"{EVICTION}---\n{REQUEST}"
     run = usher("validate", "-", stdin=text)
-    assert "the status of 1 object was not judged" in run.stderr
+    assert "the status of 1 object was ignored" in run.stderr
     assert "--stored" in run.stderr
     assert (
-        "not judged"
+        "was ignored"
         in json.loads(usher("validate", "-o", "json", "-", stdin=text).stdout)["notices"][-1]
     )
-    assert "not judged" not in usher("validate", "--stored", "-", stdin=text).stderr
+    assert "was ignored" not in usher("validate", "--stored", "-", stdin=text).stderr
 
 
 def test_nobody_is_asked_who_writes_what_stands(usher: Usher) -> None:

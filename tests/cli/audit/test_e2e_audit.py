@@ -113,7 +113,7 @@ def test_untrue_claims_are_found(usher: Usher, cluster: Cluster, make: Any) -> N
 def test_the_rights_of_the_page_are_enough_and_all_needed(
     usher: Usher, cluster: Cluster, namespace: str, reports: str
 ) -> None:
-    (role,) = map(yaml.safe_load, blocks(page("audit.md"), "yaml"))
+    role = yaml.safe_load(blocks(page("validate-and-audit.md"), "yaml")[-1])
     stranger = "controller" if "openreports" in reports else "viewer"  # who has no rights yet
     kept: list[Any] = []
     for rule in role["rules"]:
