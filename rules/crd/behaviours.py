@@ -156,7 +156,8 @@ _STATE_MACHINE: Final = (
         rule=f"""
             {_IS_UNMOVED} || !{_WAS_ACTIVE} || !({_IS_READABLE}) || oldSelf.targetResponders.all(o,
               {_has_state("o", _ACTIVE)} ? {_new_entry("o", _has_state("n", *TRANSITIONS[_ACTIVE]))}
-              : oldSelf.targetResponders.exists(a, {_has_state("a", _ACTIVE)} && a.priority < o.priority)
+              : oldSelf.targetResponders.exists(a, {_has_state("a", _ACTIVE)}
+                && a.priority < o.priority)
               ? {_new_entry("o", _same_field("n", "o", "state"))}
               : {_new_entry("o", f"({_may_start('n')} || {_same_field('n', 'o', 'state')})")})
         """,
