@@ -1,7 +1,6 @@
-"""Tells in each policy's status how many pods it fits, for those who wrote it.
+"""Reports in each policy's status how many pods it selects.
 
-Not on the way of any eviction: the pods are those that the controller knows anyway, and whatever
-goes wrong here is logged and left. See ADR 83.
+The count is informational: no eviction depends on it, and failures are only logged.
 """
 
 import asyncio
@@ -25,10 +24,10 @@ from rules.decode import DecodeError, decode_model
 from rules.policies import LabelSelector, selects
 
 COUNT_SECONDS: Final = 60.0
-"""Between two counts. Our own choice: it informs, and nothing waits for it."""
+"""The interval between counts."""
 
-_AT_ONCE: Final = 5000
-"""Pods that are counted before the event loop goes on: some milliseconds. Our own choice."""
+_BATCH_SIZE: Final = 5000
+"""How many pods to count before yielding to the event loop, a few milliseconds of work."""
 _EVERYTHING: Final = LabelSelector()
 Labels: TypeAlias = Mapping[str, str]
 
@@ -36,60 +35,58 @@ _log = structlog.get_logger()
 
 
 class PolicyReconciler(AddOn):
-    """Keeps the statuses of policies."""
+    """Updates the status of ResponderPolicies and ClusterResponderPolicies."""
 
     def __init__(self, cluster: Cluster, pods: Store[KnownPod]) -> None:
         self._cluster = cluster
         self._pods = pods
-        self._complaints: list[str] = []
+        self._last_errors: list[str] = []
 
     async def run(self) -> None:
-        """Count again and again, until cancelled."""
+        """Update the counts periodically until cancelled."""
         while True:
             try:
                 await self.count()
-            except Exception:  # noqa: BLE001 - a figure for people must not end the lead
+            except Exception:  # noqa: BLE001 - an informational count must not stop the leader
                 _log.exception("policies are not counted")
             await asyncio.sleep(jittered(COUNT_SECONDS))
 
     async def count(self) -> None:
-        """Bring every policy's status up to date, as far as that is possible."""
-        complaints: list[str] = []
+        """Update every policy's status, and log the failures."""
+        errors: list[str] = []
         policies: list[tuple[Resource, Document]] = []
         for resource in (POLICIES, CLUSTER_POLICIES):
-            with _noting(complaints):
+            with _collecting(errors):
                 policies += [(resource, each) async for each in self._list(resource)]
         if policies:
-            await self._count(policies, complaints)
-        if complaints and complaints != self._complaints:
-            _log.warning("policies are not counted", errors=complaints)
-        self._complaints = complaints
+            await self._count(policies, errors)
+        if errors and errors != self._last_errors:
+            _log.warning("policies are not counted", errors=errors)
+        self._last_errors = errors
 
-    async def _count(
-        self, policies: list[tuple[Resource, Document]], complaints: list[str]
-    ) -> None:
-        alike = await self._alike()
+    async def _count(self, policies: list[tuple[Resource, Document]], errors: list[str]) -> None:
+        pod_counts = await self._pod_counts()
         namespaces: dict[str, Labels] = {}
-        with _noting(complaints):
-            if any(map(_chooses_namespaces, (policy for _, policy in policies))):
+        with _collecting(errors):
+            if any(map(_selects_namespaces, (policy for _, policy in policies))):
                 async for each in self._list(NAMESPACES):
                     namespaces[each["metadata"]["name"]] = each["metadata"].get("labels") or {}
         for resource, policy in policies:
-            if _chooses_namespaces(policy) and not namespaces:
-                continue  # there is always one: they could not be listed
-            with _noting(complaints):
-                await self._keep(resource, policy, _matched(policy, alike, namespaces))
+            if _selects_namespaces(policy) and not namespaces:
+                continue  # listing the namespaces failed
+            with _collecting(errors):
+                await self._write_status(resource, policy, _matched(policy, pod_counts, namespaces))
 
-    async def _alike(self) -> Counter[tuple[str, tuple[tuple[str, str], ...]]]:
-        """How many pods there are of each namespace and set of labels."""
-        alike: Counter[tuple[str, tuple[tuple[str, str], ...]]] = Counter()
+    async def _pod_counts(self) -> Counter[tuple[str, tuple[tuple[str, str], ...]]]:
+        """Count the cached pods by namespace and label set."""
+        pod_counts: Counter[tuple[str, tuple[tuple[str, str], ...]]] = Counter()
         for number, entry in enumerate(self._pods):
-            alike[entry.key.namespace, entry.value.labels] += 1
-            if number % _AT_ONCE == 0:
+            pod_counts[entry.key.namespace, entry.value.labels] += 1
+            if number % _BATCH_SIZE == 0:
                 await asyncio.sleep(0)
-        return alike
+        return pod_counts
 
-    async def _keep(self, resource: Resource, policy: Document, matched: int) -> None:
+    async def _write_status(self, resource: Resource, policy: Document, matched: int) -> None:
         metadata = policy["metadata"]
         status = {"observedGeneration": metadata["generation"], "matchedPods": matched}
         if policy.get("status") == status:
@@ -111,21 +108,21 @@ class PolicyReconciler(AddOn):
 
 def _matched(
     policy: Document,
-    alike: Mapping[tuple[str, tuple[tuple[str, str], ...]], int],
+    pod_counts: Mapping[tuple[str, tuple[tuple[str, str], ...]], int],
     namespaces: Mapping[str, Labels],
 ) -> int:
     own = policy["metadata"].get("namespace", "")
     wanted, places = _selector(policy, "podSelector"), _selector(policy, "namespaceSelector")
     return sum(
         count
-        for (namespace, labels), count in alike.items()
+        for (namespace, labels), count in pod_counts.items()
         if own in ("", namespace)
         and (places == _EVERYTHING or selects(places, namespaces.get(namespace, {})))
         and selects(wanted, dict(labels))
     )
 
 
-def _chooses_namespaces(policy: Document) -> bool:
+def _selects_namespaces(policy: Document) -> bool:
     return bool((policy.get("spec") or {}).get("namespaceSelector"))
 
 
@@ -134,13 +131,13 @@ def _selector(policy: Document, name: str) -> LabelSelector:
 
 
 @contextmanager
-def _noting(complaints: list[str]) -> Iterator[None]:
-    """Go on after a failure; what is missing is no failure."""
+def _collecting(errors: list[str]) -> Iterator[None]:
+    """Collect failures other than NotFound in ``errors`` and continue."""
     try:
         yield
     except Missing:
         pass  # the kind is not installed, or the policy has just been deleted
     except Denied as failure:
-        complaints.append(f"{failure} ({failure.explanation})")
+        errors.append(f"{failure} ({failure.explanation})")
     except (ClusterFailure, DecodeError) as failure:
-        complaints.append(str(failure))
+        errors.append(str(failure))
