@@ -37,6 +37,7 @@ nav:
       - Security model: security.md
       - The image: image.md
       - The webhook: serve.md
+      - Configuration: configuration.md
       - The controller: controller.md
       - Node health: node-health.md
       - Certificates: certificates.md

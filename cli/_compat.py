@@ -68,6 +68,10 @@ ALIASES: dict[str, str] = {
     "cli.certs.place:place_options": "cli.settings._legacy:place_options",
     "cli.certs.place:place_of": "cli.settings._legacy:place_of",
     "cli.options:health_options": "cli.settings._legacy:health_options",
+    "cli.options:now_option": "cli.settings._legacy:now_option",
+    "cli.options:logger": "cli.settings._legacy:logger",
+    "cli.logs:configure_from": "cli.settings._legacy:configure_from",
+    "cli.logs:configure_beside": "cli.settings._legacy:configure_beside",
 }
 
 # Names of the first release. A target may itself be an alias.

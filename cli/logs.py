@@ -47,17 +47,6 @@ def configure(log_format: str, level: str, stream: TextIO | None = None) -> None
     logging.basicConfig(handlers=[_StructlogHandler()], level=logging.WARNING, force=True)
 
 
-def configure_from(flags: dict[str, Any]) -> None:
-    """Configure logging from the logging flags, and remove them from ``flags``."""
-    configure(flags.pop("log_format"), flags.pop("log_level"))
-
-
-def configure_beside(flags: Mapping[str, Any]) -> None:
-    """Log only errors unless debugging, so that log lines do not break a live table."""
-    level = flags["log_level"]
-    configure(flags["log_format"], level if level == "debug" else "error")
-
-
 def _json() -> list[Any]:
     # ASCII only: some readers take U+2028 or U+0085 for the end of a line.
     encode = json.JSONEncoder(separators=(",", ":"), default=str).encode

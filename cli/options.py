@@ -3,8 +3,7 @@
 Precedence: flag > environment (``USHER_PORT`` for ``--port``) > file > default.
 """
 
-from collections.abc import Callable, Mapping
-from datetime import datetime
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
@@ -12,7 +11,6 @@ import click
 from click.core import ParameterSource
 
 from cli.configuration import read_configuration
-from rules.times import parse_time
 
 ENVIRONMENT_PREFIX: Final = "USHER"
 
@@ -94,30 +92,3 @@ PATH: Final = click.Path(allow_dash=True, readable=False)
 
 PORT: Final = click.IntRange(0, 65535)
 """A port to listen on; 0 takes a free one."""
-
-
-def _instant(_: click.Context, __: click.Parameter, value: str | None) -> datetime | None:
-    try:
-        return parse_time(value) if value is not None else None
-    except ValueError as error:
-        raise click.BadParameter(f"{value!r}: {error}") from None
-
-
-now_option = click.option(
-    "--now",
-    metavar="TIME",
-    callback=_instant,
-    help="The instant to judge at, such as 2026-07-01T12:00:00Z.  [default: the present]",
-)
-"""An instant to judge at, as a datetime, or None for the present."""
-
-
-def logger(flags: Mapping[str, Any]) -> Any:
-    """Configure logging and return a logger, for commands that rarely log."""
-    # Importing structlog takes longer than validating a file.
-    import structlog  # noqa: PLC0415
-
-    from cli import logs  # noqa: PLC0415
-
-    logs.configure(flags["log_format"], flags["log_level"])
-    return structlog.get_logger()

@@ -18,6 +18,9 @@ ALIASES: dict[str, str] = {
     "cluster.leader_election:Lead": "cluster.controller_lease:Lead",
     "cluster.leader_election:Alone": "cluster.controller_lease:Alone",
     "cluster.leader_election:Elector": "cluster.controller_lease:Elector",
+    "cluster.controller_lease:Lead.subject": "reference",
+    "cluster.controller_lease:Alone.subject": "reference",
+    "cluster.controller_lease:Elector.subject": "reference",
 }
 
 install(ALIASES)

@@ -11,7 +11,7 @@ import click
 
 from certs.injection import Bundles, ConfigurationRef
 from certs.store import CertificateStore, DirectoryStore, SecretStore
-from cli.clients import ClusterOptions
+from cli.clients import ClusterOptions, connect
 from cli.exits import InputError
 from cli.settings.model import Option
 from cli.settings.values import KEY
@@ -91,7 +91,9 @@ class StorageOptions(ClusterOptions):
         ),
     ] = ()
 
-    def place(self) -> Place:
+    def place(self, *, retry: bool = True) -> Place:
+        """``retry`` honors Retry-After in the client. The agent has its own retry loop."""
+        client = connect if retry else Cluster
         targets = (
             *(ConfigurationRef(VALIDATING_CONFIGURATIONS, name) for name in self.validating),
             *(ConfigurationRef(MUTATING_CONFIGURATIONS, name) for name in self.mutating),
@@ -99,6 +101,6 @@ class StorageOptions(ClusterOptions):
         return Place(
             self.secret,
             self.directory,
-            lambda: Cluster(self.load_kubeconfig(), _USER_AGENT),
+            lambda: client(self.load_kubeconfig(), _USER_AGENT),
             targets,
         )

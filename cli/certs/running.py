@@ -22,7 +22,7 @@ def run(work: Coroutine[Any, Any, ResultT]) -> ResultT:
     except ConfigurationError as error:
         raise InputError(f"{error}. Look at the kubeconfig, or name another one.") from None
     except Conflict as conflict:
-        raise ClusterError(f"{conflict}. If somebody else was at work, try again.") from None
+        raise ClusterError(f"{conflict}. If another writer changed it, try again.") from None
     except Missing as missing:
         raise ClusterError(f"{missing}. See {_PAGE}.") from None
     except ClusterFailure as failure:

@@ -5,7 +5,7 @@ from typing import Final
 
 import click
 
-from cli.options import CONTEXT_SETTINGS, PORT, common_options, logger
+from cli.options import CONTEXT_SETTINGS, PORT, common_options
 from cli.supervision.running import supervise
 
 _EPILOG: Final = """\b
@@ -36,7 +36,13 @@ def command(
     """
 
     def report(reason: str, lifetime: float, pause: int) -> None:
-        logger({"log_format": log_format, "log_level": log_level}).error(
+        # Imported only after a crash, to keep the supervisor's memory small.
+        import structlog  # noqa: PLC0415
+
+        from cli import logs  # noqa: PLC0415
+
+        logs.configure(log_format, log_level)
+        structlog.get_logger().error(
             "process exited; restarting",
             command=command_line[0],
             reason=reason,

@@ -3,11 +3,12 @@
 Each ``*_from`` function removes its values from ``flags``.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Final
 
 import click
+import structlog
 from pydantic import ValidationError
 
 from certs.renewal import Lifetimes
@@ -17,11 +18,13 @@ from cli.clients import AllNamespacesOptions, ClusterOptions
 from cli.exits import InputError
 from cli.judgement.options import GuardOptions, Mutations, PolicyOptions
 from cli.leases import LeaseHolderOptions, LeaseOptions
+from cli.logs import configure
 from cli.nodes.rates import NodeRateOptions
 from cli.options import PORT, CommandT, combined
 from cli.output.destinations import ReportOptions
 from cli.rbac.options import RbacOptions
 from cli.settings.model import Options, OptionsT
+from cli.settings.values import Now
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from controller.node_health.planning.zones import Limits
@@ -31,6 +34,7 @@ from rules.mutate import MUTATIONS
 
 class _SingleOptions(Options):
     mutations: Mutations = tuple(MUTATIONS)
+    now: Now = None
 
 
 _RATES: Final = (
@@ -46,6 +50,7 @@ lease_options: Final = LeaseHolderOptions.click_options()
 lease_option: Final = LeaseOptions.click_options()
 policy_options: Final = PolicyOptions.click_options()
 guards_option: Final = GuardOptions.click_options("guards")
+now_option: Final = _SingleOptions.click_options("now")
 mutations_option: Final = _SingleOptions.click_options("mutations")
 node_rate_options: Final = NodeRateOptions.click_options(*_RATES)
 rbac_options: Final = RbacOptions.click_options()
@@ -130,3 +135,19 @@ def health_options(hosts: Sequence[str], port: int | None) -> Callable[[CommandT
             + ("" if port is not None else "  [default: not served]"),
         ),
     )
+
+
+def configure_from(flags: dict[str, Any]) -> None:
+    """Configure logging from the logging flags, and remove them from ``flags``."""
+    configure(flags.pop("log_format"), flags.pop("log_level"))
+
+
+def configure_beside(flags: Mapping[str, Any]) -> None:
+    """Log only errors unless debugging, so that log lines do not break a live table."""
+    level = flags["log_level"]
+    configure(flags["log_format"], level if level == "debug" else "error")
+
+
+def logger(flags: Mapping[str, Any]) -> Any:
+    configure_from(dict(flags))
+    return structlog.get_logger()

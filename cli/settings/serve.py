@@ -41,7 +41,7 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
     health_bind: HealthBind = Settings.health_bind
     health_port: HealthPort = Settings.health_port
     timeout: Annotated[
-        timedelta, Option("Maximum wait for a request body.", type=Duration("0.1s", "30s"))
+        timedelta, Option("Maximum wait for a request body.", type=Duration("1ms", "30s"))
     ] = timedelta(seconds=Settings.timeout)
     max_body: Annotated[
         int, Option("Maximum request body in bytes (suffixes Ki, Mi).", type=Size())

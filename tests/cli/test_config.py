@@ -144,7 +144,7 @@ def test_all_conflicts_are_reported_with_the_lines_in_force(usher):
     ("command", "warning"),
     [
         (["controller", "--node-health-dry-run"], "1: concurrency: 100 is not .* defaults to 10"),
-        (["serve"], "2: timeout: '60s' must be from 0.1s to 30s; .* defaults to 10s"),
+        (["serve"], "2: timeout: '60s' must be from 1ms to 30s; .* defaults to 10s"),
     ],
 )
 def test_a_value_for_another_command_is_skipped_with_a_warning(usher, command, warning):

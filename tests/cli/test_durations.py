@@ -19,6 +19,7 @@ from cli.durations import Duration, parse_duration
         ("1h30m", 5400),
         ("30m1h", 5400),
         ("500ms", 0.5),
+        ("2.592e+06", 2_592_000),
         ("1.5h", 5400),
         ("365d", 31_536_000),
         ("1d2h3m4s", 93_784),
@@ -29,7 +30,7 @@ def test_what_is_understood(text: str, seconds: float) -> None:
 
 
 @pytest.mark.parametrize(
-    "text", ["", "s", "m15", "1m30", "9999999999d", "-1", "1e3", "1 h", "1y", "٣s", "1m\n"]
+    "text", ["", "s", "m15", "1m30", "9999999999d", "-1", "1e999", "nan", "1 h", "1y", "٣s", "1m\n"]
 )
 def test_what_is_not(text: str) -> None:
     with pytest.raises(ValueError, match="must be a duration such as 90"):

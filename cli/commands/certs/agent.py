@@ -64,7 +64,7 @@ def command(options: AgentOptions) -> None:
     Secret and copy the key pair to --dir for 'usher serve'. Without it, --dir is the only store.
     /readyz succeeds once the key pair exists.
     """
-    place = options.place()
+    place = options.place(retry=False)
     settings = AgentSettings(options.subject_names(), options.lives(), options.served)
     options.configure_logs()
 
