@@ -58,7 +58,7 @@ def _default_kubeconfig() -> str | None:
 async def _load_kubeconfig(path: str, configuration: client.Configuration) -> None:
     """Load a kubeconfig, and add the token reloading that the library has only in pods."""
     loader = await config.load_kube_config(path, client_configuration=configuration)
-    context = loader.current_context["name"]
+    context = (loader.current_context or {}).get("name")
     token, loaded_at = configuration.api_key.get(_TOKEN_KEY, ""), monotonic()
 
     async def refresh(target: client.Configuration) -> None:

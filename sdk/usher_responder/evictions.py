@@ -155,8 +155,9 @@ class ClusterEvictions:
 
     async def get_pod(self, pod: Pod) -> PodDetails:
         """Fetch a pod. Raises MissingError if its name now belongs to another pod."""
+        core = client.CoreV1Api(self._api.api_client)  # type: ignore[attr-defined]
         with translated_errors():
-            found = await client.CoreV1Api(self._api.api_client).read_namespaced_pod(
+            found = await core.read_namespaced_pod(
                 pod.name, pod.namespace, _request_timeout=REQUEST_SECONDS
             )
         if found.metadata.uid != pod.uid:
