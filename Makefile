@@ -181,7 +181,7 @@ image-python: ## Test TLS and the rest of the client on the image's Python, if i
 		$(IMAGE_PYTHON) -m venv --clear $(IMAGE_VENV); \
 		$(IMAGE_VENV)/bin/$(INSTALL) --no-compile --require-hashes -r requirements/dev.txt; \
 		touch $(IMAGE_VENV)/.ready; }; \
-	$(IMAGE_VENV)/bin/python -m pytest -m "not e2e" tests/cluster
+	PYTHONPATH=sdk $(IMAGE_VENV)/bin/python -m pytest -m "not e2e" tests/cluster sdk/tests
 
 URL ?= https://example.com/releases
 krew: setup ## Build kubectl's plugin for krew, to be found at URL=…; writes build/krew

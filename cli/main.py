@@ -34,7 +34,7 @@ _TASKS: Final = {
         "explain": "Explain a rule, or list all of them.",
         "replay": "Replay recorded admission requests offline.",
         "plan": "Print what the controller would write.",
-        "conformance": "Try whether a responder keeps to the protocol.",
+        "conformance": "Test a running responder against the protocol.",
     },
     "Run in a cluster": {
         "serve": "Run the admission webhook.",

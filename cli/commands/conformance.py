@@ -58,7 +58,7 @@ class ConformanceOptions(LeaseOptions, NamespaceOptions):
 
 @typed_command("conformance", ConformanceOptions, epilog=_EPILOG)
 def command(options: ConformanceOptions) -> int:
-    """Try whether a responder keeps to the protocol.
+    """Test a running responder against the protocol.
 
     Use a test cluster: no pod is evicted, but the responder does its real work on the pods several
     times. This command acts as the controller, so run 'usher pause' first.
