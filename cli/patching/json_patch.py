@@ -4,7 +4,7 @@ import json
 from collections.abc import Sequence
 from typing import Any, Final
 
-import jsonpatch  # type: ignore[import-untyped]
+import jsonpatch
 
 from cli.patching import PatchError
 from cli.suggestions import nearest

@@ -79,4 +79,4 @@ def test_a_dump_is_judged_as_it_stands(usher: Usher) -> None:
 def test_reports_are_for_clusters(usher: Usher) -> None:
     run = usher("audit", "--report", "dump.json")
     assert run.exit_code == 2
-    assert "--report writes into the cluster that is judged" in run.stderr
+    assert "--report writes to the audited cluster" in run.stderr
