@@ -115,9 +115,20 @@ def test_whatever_the_oracle_admits_is_admitted(bare: Cluster, oracle: Oracle) -
     refused = [
         (answer.message, case)
         for case, answer in zip(admitted, dry_runs(bare, admitted), strict=True)
-        if answer is not None and not answer.ok
+        if answer is not None and not answer.ok and not _needs_status_ratcheting(bare, case)
     ]
     assert refused == []
+
+
+def _needs_status_ratcheting(cluster: Cluster, case: Case) -> bool:
+    """Whether 1.30 denies even the unchanged stored status, because it does not ratchet a status.
+
+    Such a status cannot have been written through the API. The 1.37 run covers these cases.
+    """
+    if cluster.plane.mode is not Mode.CRD_1_30 or case["subresource"] != "status":
+        return False
+    answer = dry_run(cluster, RANDOM_CASES, case | {"object": case["oldObject"]})
+    return answer is not None and answer.code == 422
 
 
 def _repeats_keys(case: Case) -> bool:
