@@ -1,7 +1,6 @@
-"""Whether PodDisruptionBudgets let a pod go, as an API server decides it when somebody evicts.
+"""Predict whether PodDisruptionBudgets allow an eviction.
 
-Source: Kubernetes pkg/registry/core/pod/storage/eviction.go, of which this is the part that decides
-without writing anything.
+Source: the read-only part of Kubernetes' pkg/registry/core/pod/storage/eviction.go.
 """
 
 from collections.abc import Iterable, Mapping
@@ -12,27 +11,23 @@ from rules.policies import LabelSelector, selects
 from rules.states import condition_of
 
 READY: Final = "Ready"
-"""The condition of a pod by which its budgets count it as healthy (``PodReady``)."""
+"""The pod condition that PDBs count as healthy (``PodReady``)."""
 MOST_DISRUPTED: Final = 2000
-"""Evictions under way, beyond which a budget allows none (``MaxDisruptedPodSize``)."""
+"""A PDB denies all evictions while more than this many are pending (``MaxDisruptedPodSize``)."""
 _ALWAYS_ALLOW: Final = "AlwaysAllow"
 UNGUARDED_PHASES: Final = TERMINAL_PHASES | {"Pending"}
 _COUNTED: Final = "DisruptionAllowed"
 _NOT_COUNTED: Final = "SyncFailed"
-"""Reason of that condition where the figures beside it can't be trusted."""
+"""The condition's reason when the PDB's counts are unreliable."""
 
 
 class BudgetMeta(ApiType):
-    """The fields of a budget's metadata that count."""
-
     name: str = ""
     namespace: str = ""
     generation: Int64 = 0
 
 
 class BudgetSpec(ApiType):
-    """The fields of a budget's spec that count."""
-
     selector: LabelSelector | None = None
     unhealthy_pod_eviction_policy: str = ""
 
@@ -63,26 +58,25 @@ class DisruptionBudget(ApiType):
 
 
 class GuardedPod(NamedTuple):
-    """What an API server looks at before it evicts a pod."""
+    """The fields of a pod that the API server checks against PDBs."""
 
     namespace: str
     labels: Mapping[str, str]
     phase: str
     is_ready: bool
     is_deleted: bool = False
-    """Whether somebody has deleted it, and it only takes its time."""
 
 
 class BudgetRefusal(NamedTuple):
     """Why a pod would not be evicted."""
 
     budgets: tuple[DisruptionBudget, ...]
-    """The one that refuses, or several, which no eviction ever passes."""
+    """The PDB that denies the eviction, or all of them if there are several."""
     reason: str
 
 
 def guards_of(pod: GuardedPod, budgets: Iterable[DisruptionBudget]) -> tuple[DisruptionBudget, ...]:
-    """Those of the ``budgets`` that an eviction of ``pod`` is up against, by name."""
+    """Return the PDBs that the API server checks for this pod, sorted by name."""
     if pod.is_deleted or pod.phase in UNGUARDED_PHASES:
         return ()
     found = (budget for budget in budgets if covers(budget, pod))
@@ -90,9 +84,9 @@ def guards_of(pod: GuardedPod, budgets: Iterable[DisruptionBudget]) -> tuple[Dis
 
 
 def refusal_of(pod: GuardedPod, guards: tuple[DisruptionBudget, ...]) -> BudgetRefusal | None:
-    """Why ``pod``, which has these :func:`guards_of` it, would not be evicted now; None if it is.
+    """Return why the pod's PDBs (:func:`guards_of`) would deny its eviction now, or None.
 
-    Two budgets are one too many: the API server fails (500) until one of them is gone.
+    The API server answers 500 for a pod with more than one PDB.
     """
     if len(guards) > 1:
         return BudgetRefusal(guards, "a pod with more than one budget is never evicted")

@@ -63,34 +63,31 @@ RETRY_WINDOW: Final = timedelta(seconds=90)
 45 s at the latest, and the slowest drain tool, Cluster API, retries every 20 s."""
 
 _DIGEST: Final = 10
-"""Hexadecimal digits that tell long names apart which begin alike."""
+"""The length of the digest that distinguishes truncated node names."""
 
 
 def drain_label(node: str) -> str:
-    """The value of :data:`DRAIN_LABEL` for the drain of ``node``.
-
-    Its name, or where that is longer than the value of a label may be, its beginning and a digest.
-    """
+    """Return the value of :data:`DRAIN_LABEL`: the node's name, shortened with a digest."""
     if len(node) <= MAX_LABEL_BYTES:
         return node
     digest = sha256(node.encode()).hexdigest()[:_DIGEST]
-    # Names of objects have it, too: there no part between dots may begin with a hyphen.
+    # Also used in object names, where no segment may start with a hyphen.
     return f"{node[: MAX_LABEL_BYTES - _DIGEST - 1].rstrip('-.')}-{digest}"
 
 
 def deadline_of(request: EvictionRequest) -> datetime | None:
-    """Until when the eviction may take; None without a deadline, or with one that is no instant."""
+    """Return the request's deadline, or None if it is missing or malformed."""
     return annotated_time(request, DEADLINE_ANNOTATION)
 
 
 def earliest_deadline(requests: Iterable[EvictionRequest]) -> datetime | None:
-    """Until when the eviction of a pod may take: the earliest deadline of those who want it."""
+    """Return the earliest deadline among the active requests."""
     deadlines = (deadline_of(request) for request in requests if wants_eviction(request))
     return min(filter(None, deadlines), default=None)
 
 
 def call_time_of(request: EvictionRequest) -> datetime | None:
-    """When the gate was last called for the pod; None where that is not known."""
+    """Return the time of the gate's last recorded call, or None."""
     return annotated_time(request, CALL_TIME_ANNOTATION)
 
 

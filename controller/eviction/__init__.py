@@ -1,1 +1,1 @@
-"""The core: one Eviction for each pod that has to go, moved on from responder to responder."""
+"""The controller's core: creates Evictions for requests and activates their responders in order."""

@@ -1,4 +1,4 @@
-"""The workers: take an item, have it worked on, see when to look again."""
+"""The worker loop: takes items from the queue, runs their handlers and schedules retries."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
@@ -28,33 +28,31 @@ from rules.states import HEARTBEAT_DEADLINE
 
 _log = structlog.get_logger()
 PERMISSION_SECONDS: Final = 30.0
-"""Seconds until something is tried again for which a permission is missing."""
+"""The retry delay after a missing RBAC permission."""
 HOPELESS_SECONDS: Final = 300.0
-"""Seconds until something is tried again that the API server will hardly ever accept."""
+"""The retry delay after a write was rejected as invalid."""
 _MISSING_SECONDS: Final = 2.0
 LONGEST_WAIT: Final = HEARTBEAT_DEADLINE
-"""After which everything that waits is looked at again, as spans counted by a clock that has been
-set meanwhile may be far too long. Our own choice: the longest span of an ordinary plan."""
+"""The longest requeue delay. One computed before a clock jump may be far too long."""
 
 
 Handler: TypeAlias = Callable[[Item], Awaitable[timedelta | None]]
-"""Does what an item asks for; returns when to do so again. Raises ClusterFailure, NotLeadingError,
-RefusedPlanError and LateViewError."""
+"""Reconciles an item and returns its requeue delay. Raises ClusterFailure, NotLeadingError,
+RefusedPlanError and LateViewError.
+"""
 
 
 class Reaction(NamedTuple):
-    """What to do after a failure."""
+    """How to retry and log a failure. ``at_least`` is the minimum delay, in seconds."""
 
     retry: bool = True
     at_least: float = 0.0
-    """Seconds to wait, if that is longer than the item's backoff."""
     level: str = "warning"
-    """How to log it."""
-    event: str = "a write failed and is tried again"
+    event: str = "write failed; retrying"
 
 
 def reaction_to(failure: ClusterFailure) -> Reaction:
-    """How each kind of failure is handled; where there was no answer the backoff is enough."""
+    """Return how to handle a failure. The default is the item's backoff."""
     if isinstance(failure, Denied):
         return _reaction_to_denial(failure)
     if isinstance(failure, (Busy, ServerFailure)):
@@ -71,34 +69,34 @@ def _reaction_to_denial(failure: Denied) -> Reaction:
 
 _REACTIONS: Final = {
     Conflict: Reaction(level="debug"),
-    # An object that is gone will not be found in the store either; else a whole API is gone.
+    # A deleted object also leaves the cache. A repeated 404 means that the API is not served.
     Missing: Reaction(at_least=_MISSING_SECONDS, level="info"),
     Refused: Reaction(
         at_least=HOPELESS_SECONDS,
         level="error",
-        event="the API server refuses a write",
+        event="the API server rejected a write",
     ),
 }
 
 
 class Loop:
-    """Works off the queue."""
+    """Runs the workers of the work queue."""
 
     def __init__(
         self, queue: WorkQueue[Item], handlers: Mapping[str, Handler], metrics: Metrics
     ) -> None:
-        """``handlers``: the ``work`` of an :class:`Item` → who does it; else nobody does."""
+        """``handlers`` is keyed by ``Item.work``. Items without a handler are dropped."""
         self._queue = queue
         self._handlers = handlers
         self._metrics = metrics
         self._began: dict[Item, float] = {}
 
     def longest_work(self) -> float:
-        """For how many seconds the slowest item has been worked on."""
+        """Return how many seconds the oldest running item has taken."""
         return monotonic() - min(self._began.values(), default=monotonic())
 
     async def run(self, workers: int) -> None:
-        """Work on so many targets at once until cancelled; nothing is written then."""
+        """Reconcile up to ``workers`` targets at once, until cancelled."""
         async with asyncio.TaskGroup() as group:
             for pool, times in POOLS.items():
                 for _ in range(workers * times):
@@ -106,7 +104,7 @@ class Loop:
 
     async def _work(self, pool: str) -> None:
         while True:
-            # Work that needs no answer from outside would keep the event loop from all others.
+            # Handlers that do no I/O would otherwise starve the event loop.
             await asyncio.sleep(0)
             item, waited = await self._queue.get(pool)
             self._metrics.waits.labels(item.work).observe(waited)
@@ -128,20 +126,20 @@ class Loop:
             self._metrics.failures.labels(item.work, type(error).__name__).inc()
             delay = self._queue.retry(item, at_least=UNPROVED_SECONDS)
             _log.warning(
-                "the view is late, nothing final is said",
-                **_about(item),
+                "informer cache is stale; deferring the final status update",
+                **_log_fields(item),
                 reason=str(error),
                 retry_seconds=delay,
             )
         except RefusedPlanError:
             self._queue.add(item, HOPELESS_SECONDS)
         except NotLeadingError:
-            # Whoever leads next looks at everything; that may be this process, in a moment.
+            # This process may regain the Lease in a moment.
             self._queue.retry(item)
         except Exception:  # noqa: BLE001 - one bad object must not stop all others
             self._metrics.failures.labels(item.work, "bug").inc()
             delay = self._queue.retry(item, at_least=_MISSING_SECONDS)
-            _log.exception("internal error", **_about(item), retry_seconds=delay)
+            _log.exception("internal error", **_log_fields(item), retry_seconds=delay)
         else:
             self._queue.schedule.succeeded(item)
             if again is not None:
@@ -155,13 +153,13 @@ class Loop:
             self._metrics.failures.labels(item.work, type(failure).__name__).inc()
             delay = self._queue.retry(item, reaction.at_least)
         log = getattr(_log, reaction.level)
-        log(reaction.event, **_about(item), error=str(failure), retry_seconds=delay)
+        log(reaction.event, **_log_fields(item), error=str(failure), retry_seconds=delay)
 
 
 def is_over(old: Eviction | None, new: Eviction | None) -> bool:
-    """Whether an Eviction that was ``old`` and is ``new`` has just come to its end."""
+    """Whether this change ended or deleted the Eviction."""
     return old is not None and (new is None or (has_ended(new) and not has_ended(old)))
 
 
-def _about(item: Item) -> dict[str, str]:
+def _log_fields(item: Item) -> dict[str, str]:
     return {"work": item.work, "namespace": item.key.namespace, "name": item.key.name}

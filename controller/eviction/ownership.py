@@ -1,4 +1,4 @@
-"""Who has written what: the field managers, and what the API server keeps about them. Pure."""
+"""The controller's field managers, and label ownership according to ``managedFields``."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -9,16 +9,16 @@ from controller.eviction.planning.metadata import Role
 from rules.api import ApiType, Time
 
 MANAGER: Final = "usher-controller"
-"""The field manager of the three syncs. One for all, or each would take away what others state."""
+"""The field manager that all three syncs share."""
 EVICTOR_MANAGER: Final = "usher-evictor"
-"""The field manager of the evictor's reports, which are a responder's, not the controller's."""
+"""The field manager of the evictor, which writes as a responder."""
 
 NODE_HEALTH_MANAGER: Final = "usher-node-health"
-"""The field manager of requests for the pods of failed nodes, which are a requester's."""
+"""The field manager of node health, which writes as a requester."""
 
 
 class _Nothing(ApiType):
-    """An object of which only the name counts."""
+    """A value that is ignored: only its key matters."""
 
 
 class _MetaFields(ApiType):
@@ -40,11 +40,10 @@ class ManagedFields(ApiType):
 def without_foreign_requesters(
     labels: dict[str, str], managed_fields: Sequence[ManagedFields]
 ) -> dict[str, str]:
-    """``labels`` of an Eviction without those that only look as if they named a requester.
+    """Return an Eviction's labels without the requester labels that other managers own.
 
-    Such a label of our own is taken away when the request has gone. One that somebody else has set
-    stays whatever is applied, so that it would be taken away again and again. Where the owners are
-    not known every label counts as our own.
+    An apply cannot remove those, so the controller would try forever. Without ``managed_fields``,
+    every label counts as the controller's.
     """
     if Role.REQUESTER not in labels.values() or not managed_fields:
         return labels

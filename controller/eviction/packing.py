@@ -1,8 +1,7 @@
-"""Objects that have come to their end, kept small: most of them nobody ever looks at again.
+"""Compress finished Evictions and requests in the cache.
 
-An Eviction and its request take 5.6 kB, and a cluster has thousands that have ended. Compressed
-they take 0.6 kB, and are unpacked in some 15 µs when something about them is to be planned. See
-ADR 49.
+A cluster has thousands, and they are rarely read again. A pair takes 0.6 kB instead of 5.6 kB, and
+about 15 µs to unpack.
 """
 
 import zlib
@@ -61,35 +60,32 @@ _COMMON: Final = msgspec.json.encode(
         },
     ]
 )
-"""What nearly every object has, as a preset dictionary (RFC 1950, 2.2), the common at its end."""
+"""A preset dictionary (RFC 1950, 2.2) of typical content, the most common last."""
 _WINDOW: Final = 12
-"""Bits: as much as the dictionary and an object take, so that a compressor is small."""
+"""The window size in bits: just enough for the dictionary and one object."""
 
 
 class Summary(NamedTuple):
-    """What is counted of an object without unpacking it."""
+    """What metrics need without unpacking. ``wants`` and ``intent`` describe a request."""
 
     wants: bool = False
-    """Of an EvictionRequest: whether it wants its pod gone."""
     intent: str = ""
-    """Of an EvictionRequest."""
     outcome: str = ""
-    """Of an Eviction: the type of the condition that has turned True."""
+    """The type of an Eviction's true condition."""
     states: tuple[str, ...] = ()
-    """Of an Eviction: those of its target responders."""
+    """The states of an Eviction's responders."""
 
 
 _summary: Final = lru_cache(maxsize=1024)(Summary)
-"""There are few different ones, which all objects share."""
+"""Shares the few distinct summaries between all objects."""
 
 
 class Compressed(Packed[ModelT]):
-    """An object that has come to its end."""
+    """A compressed Eviction or EvictionRequest."""
 
     __slots__ = ("_data", "_model", "summary")
 
     def __init__(self, model: ModelT, summary: Summary) -> None:
-        """``model`` is what is left of the object."""
         compressor = zlib.compressobj(wbits=-_WINDOW, zdict=_COMMON)
         self._data = compressor.compress(msgspec.json.encode(model)) + compressor.flush()
         self._model: type[ModelT] = type(model)
@@ -102,19 +98,18 @@ class Compressed(Packed[ModelT]):
         return hash(self._data)
 
     def unpack(self) -> ModelT:
-        """The object, as far as anybody looks at it after its end."""
         unpacked: ModelT = _unpacked(self._data, self._model)
         return unpacked
 
 
 @lru_cache(maxsize=64)
 def _unpacked(data: bytes, model: type[ModelT]) -> ModelT:
-    """Whoever looks at an object that has ended does so several times in a row."""
+    """Decompress an object. Cached, because one reconciliation reads it several times."""
     return read(model, zlib.decompressobj(-_WINDOW, zdict=_COMMON).decompress(data))
 
 
 def summary_of(kept: Eviction | EvictionRequest | Compressed[Any]) -> Summary:
-    """What is counted of an object, packed or not."""
+    """Return the summary of a cached object, compressed or not."""
     if isinstance(kept, Compressed):
         return kept.summary
     if isinstance(kept, EvictionRequest):
@@ -125,7 +120,7 @@ def summary_of(kept: Eviction | EvictionRequest | Compressed[Any]) -> Summary:
 
 
 def pack_eviction(eviction: Eviction) -> Eviction | Compressed[Eviction]:
-    """``eviction``, packed if it has ended: then nobody asks for its responders and requesters."""
+    """Compress an Eviction if it has ended, dropping its responders and requesters."""
     summary = summary_of(eviction)
     if not summary.outcome:
         return eviction
@@ -137,5 +132,5 @@ def pack_eviction(eviction: Eviction) -> Eviction | Compressed[Eviction]:
 
 
 def pack_request(request: EvictionRequest) -> EvictionRequest | Compressed[EvictionRequest]:
-    """``request``, packed if it has been told the end of its eviction."""
+    """Compress a request if its status is final."""
     return Compressed(request, summary_of(request)) if is_done(request) else request

@@ -1,4 +1,4 @@
-"""The plan for one object: which sync, which key, what can be seen, and the instant → writes."""
+"""The entry point of the planners: from a snapshot and a time to the writes for one object."""
 
 from datetime import datetime
 from enum import StrEnum
@@ -13,7 +13,7 @@ from controller.eviction.planning.writes import Plan
 
 
 class Sync(StrEnum):
-    """What the controller keeps in order; one queue each."""
+    """The three kinds of reconciliation."""
 
     EVICTION = "eviction"
     """The status of an Eviction; the key is the Eviction's."""
@@ -24,17 +24,16 @@ class Sync(StrEnum):
 
 
 EVICTOR: Final = "evictor"
-"""What the default evictor does about an Eviction: :mod:`controller.evictor.planning`."""
+"""The kind of work queue item that the default evictor handles."""
 
 
 def plan(
     sync: Sync, key: Key, snapshot: Snapshot, now: datetime, *, counts_silence: bool = True
 ) -> Plan:
-    """What to write for ``key`` at ``now``, and when to look again.
+    """Return the writes for ``key`` and its requeue delay.
 
-    Total and deterministic: no clock, no I/O, no exception. An object that is not in ``snapshot``
-    needs nothing. ``counts_silence`` is that of
-    :func:`controller.eviction.planning.progression.progressed`.
+    Deterministic, and never raises. The plan is empty for an object that is not in ``snapshot``. If
+    ``counts_silence`` is false, no responder times out.
     """
     match sync:
         case Sync.EVICTION:

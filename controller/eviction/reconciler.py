@@ -1,4 +1,4 @@
-"""Brings one Eviction or EvictionRequest into order: plan, make sure, write."""
+"""Reconcile one Eviction or EvictionRequest: plan, verify, write."""
 
 from collections.abc import Callable
 from datetime import datetime, timedelta
@@ -31,7 +31,7 @@ _log = structlog.get_logger()
 
 
 class Reconciler:
-    """Does the three syncs."""
+    """Applies the plans of the three syncs to the cluster."""
 
     def __init__(
         self,
@@ -44,11 +44,7 @@ class Reconciler:
         metrics: Metrics,
         now: Callable[[], datetime],
     ) -> None:
-        """``record`` takes Events.
-
-        ``now`` is the API server's time: all that plans compare it with was stamped by it, or is
-        judged by it.
-        """
+        """``now`` must be the API server's time, which stamps and validates the objects."""
         self._view = view
         self._writer = writer
         self._verifier = verifier
@@ -57,15 +53,15 @@ class Reconciler:
         self._metrics = metrics
         self._now = now
         self._terminal_times: dict[str, datetime] = {}
-        """What is to be remembered between two plans, by the Eviction's UID."""
+        """The ``terminal_time`` of the last plan, by the Eviction's UID."""
 
     def forget(self, eviction: Eviction) -> None:
-        """``eviction`` is gone, or has ended: nothing about it needs to be remembered."""
+        """Drop the state of an Eviction that has ended or was deleted."""
         self._terminal_times.pop(eviction.metadata.uid, None)
         self._view.settled.pop(eviction.metadata.uid, None)
 
     async def run(self, item: Item) -> timedelta | None:
-        """Bring the object of ``item`` into order; returns when to look at it again.
+        """Reconcile the item's object, and return its requeue delay.
 
         Raises LateViewError, and what :meth:`controller.eviction.writer.Writer.apply` raises.
         """
@@ -75,9 +71,9 @@ class Reconciler:
             return None
         value: Eviction | EvictionRequest = entry.value
         snapshot = self._view.snapshot(item.key.namespace, value, self._terminal_times)
-        return await self._carry_out(item, value, snapshot)
+        return await self._apply_plan(item, value, snapshot)
 
-    async def _carry_out(
+    async def _apply_plan(
         self, item: Item, value: Eviction | EvictionRequest, snapshot: Snapshot
     ) -> timedelta | None:
         now, sync = self._now(), Sync(item.work)
@@ -91,10 +87,10 @@ class Reconciler:
             self._remember(value.metadata.uid, planned)
         if planned.writes or planned.requeue_after is not None:
             return planned.requeue_after
-        return await self._remove(sync, item.key, value, snapshot)
+        return await self._delete_if_expired(sync, item.key, value, snapshot)
 
     def _plan(self, sync: Sync, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
-        """What the reference does, and what Usher makes of it."""
+        """Plan as the upstream controller does, then apply Usher's extensions."""
         extras = self._extras()
         planned = plan(sync, key, snapshot, now, counts_silence=extras.counts_silence)
         planned = extended(sync, planned, key, snapshot, now, extras)
@@ -102,10 +98,10 @@ class Reconciler:
             planned = with_bounded_owners(planned, key, snapshot)
         return with_deferral(sync, planned, key, snapshot, now)
 
-    async def _remove(
+    async def _delete_if_expired(
         self, sync: Sync, key: Key, value: Eviction | EvictionRequest, snapshot: Snapshot
     ) -> timedelta | None:
-        """Delete what has outlived its use; returns when it will have."""
+        """Delete the object if its TTL has expired; otherwise return the time left."""
         found = expiry(sync, key, snapshot, self._now(), self._extras())
         if found.is_due:
             resource = EVICTION_REQUESTS if sync == Sync.REQUEST else EVICTIONS
@@ -115,7 +111,7 @@ class Reconciler:
     async def _write(
         self, write: Write, snapshot: Snapshot, now: datetime, *, settles: bool
     ) -> None:
-        """Send ``write``; ``settles``: what it leads to needs no other plan at once."""
+        """Send a write. If it ``settles`` the Eviction, its watch event triggers no new plan."""
         creates = write.resource == EVICTIONS and snapshot.eviction(write.key) is None
         if creates:
             write = bounded_owners(complete_creation(write, snapshot, now), snapshot)
@@ -128,9 +124,8 @@ class Reconciler:
             for event in events(before.status, after.status):
                 self._record(event, references(before))
             self._metrics.measure(before, after, now)
-        facts = _facts(write)
-        # One line for the beginning and one for the end of each; the steps between are for those
-        # who look for something.
+        facts = _log_fields(write)
+        # Only the start and the end of an eviction are logged at info level.
         log = _log.info if creates or _ENDS & facts.keys() else _log.debug
         log("created" if creates else "written", **facts)
 
@@ -144,8 +139,7 @@ class Reconciler:
 _ENDS: Final = {str(type_) for type_ in FINAL_CONDITIONS}
 
 
-def _facts(write: Write) -> dict[str, object]:
-    """What a log line has of a write."""
+def _log_fields(write: Write) -> dict[str, object]:
     status = write.apply.get("status", {})
     facts: dict[str, object] = {
         "resource": write.resource,

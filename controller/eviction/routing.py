@@ -1,4 +1,4 @@
-"""From a change in the cluster to the items that are to be looked at. Pure."""
+"""Map cache changes to work queue items."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, TypeVar
@@ -17,22 +17,23 @@ from rules.requests import deadline_of, wants_evictor
 from rules.states import FINAL_CONDITIONS, condition_of
 
 PLANNING: Final = "node-health"
-"""The work of planning for failed nodes, for all of them at once."""
+"""Plan for all unhealthy nodes at once."""
 NODE_REQUEST: Final = "node-request"
-"""The work on one EvictionRequest for a pod of a failed node."""
+"""Reconcile the EvictionRequest for one pod of an unhealthy node."""
 GATE_REQUEST: Final = "gate-request"
-"""The work on one EvictionRequest of the gate."""
+"""Check whether one gate request has been abandoned."""
 NODE_DEADLINE: Final = "node-deadline"
-"""The work on one pod of a failed node that has not gone in time."""
+"""Delete one pod of an unhealthy node after its deadline."""
 SURGE: Final = "surge"
-"""The work on one Deployment of which pods are replaced before they go."""
+"""Reconcile the surge of one Deployment."""
 STATES_POOL: Final = "states"
-"""Whose workers see to Evictions, their requests and nodes."""
+"""The workers that reconcile Evictions, requests and nodes."""
 EVICTIONS_POOL: Final = "evictions"
-"""Whose workers call ``pods/eviction``, or delete pods."""
+"""The workers that evict or delete pods."""
 POOLS: Final = {STATES_POOL: 1, EVICTIONS_POOL: 2}
-"""Pool → how many workers it has for each target that is worked on at once. One namespace may have
-half of those who evict: they wait for API servers, which take some 0.1 s even if nobody objects."""
+"""Each pool's size as a multiple of ``--concurrency``. Evictions take about 0.1 s even when
+allowed, and one namespace may use half of their pool.
+"""
 _PRIORITIES: Final = {
     PLANNING: -1,
     NODE_REQUEST: -1,
@@ -49,36 +50,35 @@ ValueT = TypeVar("ValueT", Eviction, EvictionRequest)
 
 
 class Item(NamedTuple):
-    """What to do about one object."""
+    """A work queue item: one kind of work on one object."""
 
     work: str
-    """A :class:`Sync`, :data:`EVICTOR`, :data:`GATE_REQUEST`, :data:`PLANNING`,
-    :data:`NODE_REQUEST`, :data:`NODE_DEADLINE` or :data:`SURGE`."""
+    """A :class:`Sync`, :data:`EVICTOR`, or a kind of work that an add-on handles."""
     key: Key
     target: str
-    """UID of the target, "" for none; of a :data:`SURGE` that of the Deployment."""
+    """The UID of the target pod (for :data:`SURGE`, the Deployment), or ""."""
 
     @property
     def flow(self) -> tuple[str, str]:
-        """Everything about one target goes in single file, so that no work overtakes another."""
+        """Items of one flow run one at a time, so that writes for a target stay in order."""
         return self.key.namespace, self.target or self.key.name
 
     @property
     def namespace(self) -> str:
-        """Who takes turns with others."""
+        """The queue is fair between namespaces."""
         return self.key.namespace
 
     @property
     def priority(self) -> int:
-        """Evictions that have begun go first: under load each ends soon, rather than all late.
+        """Lower runs first. Node health leads, because a late withdrawal may cost a pod.
 
-        Before these goes what takes a wish back: each moment may cost a pod.
+        Started evictions precede new ones, so that under load each ends soon.
         """
         return _PRIORITIES.get(self.work, 0)
 
     @property
     def pool(self) -> str:
-        """An eviction may take as long as an admission webhook likes; nothing else waits for it."""
+        """Evictions have their own workers, because a slow webhook can block them."""
         return EVICTIONS_POOL if self.work in (EVICTOR, NODE_DEADLINE) else STATES_POOL
 
 
@@ -92,18 +92,15 @@ def _item(work: str, entry: Entry[ValueT]) -> Item:
 
 
 class Router:
-    """Knows who cares for which change.
-
-    Nobody is woken who would find nothing to do: most changes are the controller's own writes.
-    """
+    """Yields the items that a change affects. Most of the controller's own writes yield none."""
 
     def __init__(self, view: View, *, removes_requests: bool = False) -> None:
-        """``removes_requests``: whether there is still something to do for those that are done."""
+        """With ``removes_requests``, finished requests are also queued, for their TTL."""
         self._view = view
         self._removes_requests = removes_requests
 
     def everything(self) -> Iterator[Item]:
-        """All that there is to look at, for whoever starts."""
+        """Yield the items that a new leader starts with."""
         for entry in self._view.evictions:
             if not has_ended(entry.value):
                 yield _item(Sync.EVICTION, entry)
@@ -113,7 +110,7 @@ class Router:
             yield from self._request(request)
 
     def pod(self, change: Change[KnownPod]) -> Iterator[Item]:
-        """A pod has come, gone, or changed in what counts."""
+        """Yield the items for a changed pod."""
         entry = change.new or change.old
         if entry is None:
             return
@@ -128,7 +125,7 @@ class Router:
             yield from self._requests(entry.key.namespace, entry.uid)
 
     def eviction(self, change: Change[Eviction]) -> Iterator[Item]:
-        """An Eviction has come, gone or changed."""
+        """Yield the items for a changed Eviction."""
         old, new = change
         if new is not None:
             if not has_ended(new.value):
@@ -143,23 +140,23 @@ class Router:
         if new is None or _outcome(old) != _outcome(new):
             yield from self._requests(entry.key.namespace, target_uid(entry.value))
             if new is not None and has_ended(new.value) and not new.value.metadata.owner_references:
-                yield _item(Sync.METADATA, new)  # one that nobody owns may be removed some day
-        if new is None:  # an Eviction that was a duplicate may now be the one that counts
+                yield _item(Sync.METADATA, new)  # starts the TTL of an orphan
+        if new is None:  # a former duplicate may now be the relevant Eviction
             yield from self._evictions(entry, Sync.EVICTION)
 
     def request(self, change: Change[EvictionRequest]) -> Iterator[Item]:
-        """An EvictionRequest has come, gone or changed."""
+        """Yield the items for a changed EvictionRequest."""
         old, new = change
         if new is not None:
             yield from self._request(new)
         entry = new or old
         if entry is None:
             return
-        if old and new and _wish(old.value) == _wish(new.value):
+        if old and new and _intent_fields(old.value) == _intent_fields(new.value):
             return
         yield from self._evictions(entry, Sync.EVICTION)
         yield from self._evictions(entry, Sync.METADATA)
-        # The evictor asks nobody to go whom nobody wants gone, and waits for no time then.
+        # Without an active request, the evictor has set no timer of its own.
         for eviction in self._view.evictions_of(entry.key.namespace, target_uid(entry.value)):
             yield from self._evictor(eviction)
 
@@ -189,10 +186,7 @@ class Router:
             yield _item(Sync.REQUEST, entry)
 
     def _lacks_members(self, entry: Entry[Eviction]) -> bool:
-        """Whether a new Eviction may lack a label or an owner.
-
-        Those that the controller makes have all, but for requests that have come meanwhile.
-        """
+        """Whether a new Eviction lacks a label or an owner, as after a concurrent request."""
         labels, owners = _membership(entry)
         owning = {owner.uid for owner in owners}
         return EVICTOR_NAME not in labels or any(
@@ -206,12 +200,12 @@ def _membership(entry: Entry[Eviction]) -> tuple[Mapping[str, str], Sequence[Own
 
 
 def _outcome(entry: Entry[Eviction] | None) -> object:
-    """What requests are told; an Eviction without a status says as much as none."""
+    """Return the conditions that are copied to requests."""
     conditions = entry.value.status.conditions if entry is not None else ()
     return [condition_of(conditions, type_) for type_ in FINAL_CONDITIONS]
 
 
-def _wish(request: EvictionRequest) -> object:
+def _intent_fields(request: EvictionRequest) -> object:
     return (
         request.spec.intent,
         request.metadata.deletion_timestamp,

@@ -1,4 +1,4 @@
-"""Reads once more what a final write rests on, unless it was seen with certainty."""
+"""Check the claims of a final status update against the API server."""
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
@@ -16,16 +16,15 @@ from rules.requests import wants_eviction
 Learn = Callable[[Encoded], None]
 
 UNPROVED_SECONDS: Final = 2.0
-"""Until a final write is looked at again that could not be proved. Our own choice: a watch that is
-late has mostly caught up by then."""
+"""The retry delay after a failed check. A lagging watch has usually caught up by then."""
 
 
 class LateViewError(Exception):
-    """What a write would say for good is not known for certain: the view is late."""
+    """The informer cache is too stale for a final status update."""
 
 
 class Verifier:
-    """Compares claims with the cluster; what it reads on the way the view learns."""
+    """Checks claims with uncached reads, and caches what it reads."""
 
     def __init__(
         self,
@@ -34,10 +33,7 @@ class Verifier:
         learn: Mapping[str, Learn],
         lateness: Callable[[], str | None],
     ) -> None:
-        """``learn``: resource name → whom to tell what was read.
-
-        ``lateness`` says why the view may be late; None: nothing is known to be wrong.
-        """
+        """``learn`` caches an object, by resource. ``lateness`` says why caches may be stale."""
         self._cluster = cluster
         self._view = view
         self._learn = learn
@@ -58,7 +54,7 @@ class Verifier:
             case RequestIsVoid():
                 return await self._is_void(namespace, claim)
             case NobodyAsks(pod):
-                return await self._nobody_asks(namespace, pod)
+                return await self._has_no_active_request(namespace, pod)
 
     async def _is_gone(self, namespace: str, pod: PodReference) -> bool:
         if self._view.pods.was_deleted(pod.uid):
@@ -74,21 +70,21 @@ class Verifier:
         if self._view.requests.was_deleted(claim.uid):
             return True
         key = Key(namespace, claim.name)
-        was_told = self._was_told(key, claim.uid)
+        watch_reported = self._watch_reported(key, claim.uid)
         try:
             document = await self._cluster.get(EVICTION_REQUESTS, key)
         except Missing:
             pass
         else:
             self._learn[EVICTION_REQUESTS.name](document)
-            if document["metadata"]["uid"] == claim.uid and _stands(document):
+            if document["metadata"]["uid"] == claim.uid and _is_active(document):
                 return False
-        return was_told or await self._nobody_asks(namespace, claim.pod)
+        return watch_reported or await self._has_no_active_request(namespace, claim.pod)
 
-    def _was_told(self, key: Key, uid: str) -> bool:
-        """Whether the watch has told that a request is void, and so of all that came before.
+    def _watch_reported(self, key: Key, uid: str) -> bool:
+        """Whether the watch itself has reported the request as inactive.
 
-        The answer to an own write is ahead of the watch: others may have come in between.
+        Only then are all earlier requests known. The response to a write is ahead of the watch.
         """
         requests = self._view.requests
         entry = requests.get(key)
@@ -99,20 +95,17 @@ class Verifier:
             and not wants_eviction(entry.value)
         )
 
-    async def _nobody_asks(self, namespace: str, pod: PodReference) -> bool:
+    async def _has_no_active_request(self, namespace: str, pod: PodReference) -> bool:
         async for page in self._cluster.pages(EVICTION_REQUESTS, namespace):
             for document in page.items:
-                if _stands(document, pod):
+                if _is_active(document, pod):
                     self._learn[EVICTION_REQUESTS.name](document)
                     return False
         return True
 
 
-def _stands(document: Encoded, pod: PodReference | None = None) -> bool:
-    """Whether a request, as it was just read, wants a pod gone: ``pod``, where one is named.
-
-    One that can't be read is left alone, here as everywhere.
-    """
+def _is_active(document: Encoded, pod: PodReference | None = None) -> bool:
+    """Whether a request is active, and for ``pod`` if given. An undecodable one is ignored."""
     try:
         request = read_request(document)
     except DecodeError:

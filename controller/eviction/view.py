@@ -1,7 +1,6 @@
-"""Everything that the controller sees: its three stores, and what a plan for one key needs of them.
+"""The controller's informer caches, and the snapshots that planners get from them.
 
-Nothing is kept that nobody reads: pods are cut down to a few bytes, other objects lose their
-``managedFields`` and foreign annotations. Pure.
+To save memory, objects keep only the fields that the controller reads.
 """
 
 import re
@@ -41,14 +40,16 @@ from rules.times import ZERO
 
 _RESTARTABLE: Final = "Always"
 _STEM: Final = 200
-"""Characters of a pod's name by which Evictions are found that are named after it. Their names are
-cut to 253 characters, so that at least so many of a longer one are left."""
+"""Evictions are indexed by this many characters of their pod's name. At least that many survive
+when an Eviction's name is cut to 253.
+"""
 _named_after = re.compile(r"pod-[0-9]{1,18}-(.*)", re.ASCII | re.DOTALL).fullmatch
 
 
 MAX_REQUESTS: Final = MAX_REQUESTERS
-"""So many requests for one pod take part in its eviction: no more requesters fit into its status
-(v1alpha1/types.go). What becomes of the pod the others are told, too."""
+"""How many requests take part in an Eviction: no more fit in its status (v1alpha1/types.go). The
+others still get its outcome.
+"""
 
 
 class PodHealth(NamedTuple):
@@ -65,19 +66,19 @@ _shared_health: Final = lru_cache(maxsize=4096)(PodHealth)
 
 
 class KnownPod(NamedTuple):
-    """What is kept of a pod."""
+    """A pod's cache entry."""
 
     kept: bytes
-    """What counts for its eviction; see :func:`kept_of`."""
+    """The fields that planners read; see :func:`kept_of`."""
     place: Any = None
-    """What counts of its place; None where nobody asks."""
+    """Its node and tolerations, if node health is enabled."""
     labels: tuple[tuple[str, str], ...] = ()
-    """What policies select it by."""
+    """For the selectors of policies and PDBs."""
     health: PodHealth = PodHealth()
 
 
 class View:
-    """The pods, Evictions and EvictionRequests that are known, each findable as plans need it."""
+    """The indexed caches of pods, PDBs, Evictions and EvictionRequests."""
 
     def __init__(self) -> None:
         self.pods: Store[KnownPod] = Store(uid=Index(_uid_of))
@@ -87,8 +88,7 @@ class View:
         self.requests: Store[EvictionRequest] = Store(target=Index(_target_of, _rank_of))
         self.budgets: Store[DisruptionBudget] = Store(namespace=Index(attrgetter("key.namespace")))
         self.settled: dict[str, EvictionStatus] = {}
-        """UID of an Eviction → the status that the controller has given it, and with which there is
-        nothing to do before something else changes or its time has come."""
+        """By Eviction UID, the status that the controller last wrote and need not react to."""
 
     def evictions_of(self, namespace: str, uid: str) -> Sequence[Entry[Eviction]]:
         """The Evictions of the pod with that UID."""
@@ -97,19 +97,15 @@ class View:
     def requests_of(
         self, namespace: str, uid: str, most: int | None = None
     ) -> Sequence[Entry[EvictionRequest]]:
-        """The EvictionRequests for the pod with that UID, at most so many.
-
-        Those that want it gone come first, and of these the oldest.
-        """
+        """Return up to ``most`` requests for a pod: active ones first, then by age."""
         return self.requests.find("target", (namespace, uid), most)
 
     def snapshot(
         self, namespace: str, about: Eviction | EvictionRequest, terminal_times: dict[str, datetime]
     ) -> Snapshot:
-        """What a plan for ``about`` may depend on.
+        """Collect the objects that a plan for ``about`` depends on.
 
-        Of many requests for one pod the first :data:`MAX_REQUESTS` count, and ``about`` itself.
-        ``terminal_times`` is what is remembered, see :class:`Snapshot`.
+        It includes the pod's first :data:`MAX_REQUESTS` requests, and always ``about`` itself.
         """
         pod = about.spec.target.pod
         if pod is None:
@@ -148,12 +144,12 @@ def _uid_of(entry: Entry[KnownPod]) -> tuple[str, str]:
 
 def _target_of(entry: Entry[Eviction] | Entry[EvictionRequest]) -> tuple[str, str] | None:
     pod = entry.value.spec.target.pod
-    # An Eviction and its requests share one text.
+    # An Eviction and its requests share one string.
     return (entry.key.namespace, sys.intern(pod.uid)) if pod else None
 
 
 def _rank_of(entry: Entry[EvictionRequest]) -> tuple[int, datetime, Key]:
-    """Who wants the pod gone before who has been told the end, and these before the others."""
+    """Order requests: active, then finished, then withdrawn."""
     kept = entry.kept
     if isinstance(kept, Compressed):
         return 1 if kept.summary.wants else 2, ZERO, entry.key
@@ -171,9 +167,6 @@ def _stem_of(entry: Entry[Eviction]) -> tuple[str, str] | None:
     return (entry.key.namespace, found[1][:_STEM]) if found else None
 
 
-# --- what is kept of an object ------------------------------------------------------------------
-
-
 class _WatchedMeta(ObjectMeta):
     managed_fields: tuple[ManagedFields, ...] = ()
 
@@ -183,7 +176,7 @@ class _WatchedEviction(Eviction):
 
 
 def read_eviction(document: Encoded) -> Eviction:
-    """An Eviction without what nobody reads. Raises DecodeError."""
+    """Decode an Eviction without its annotations and managed fields. Raises DecodeError."""
     watched = decode(_WatchedEviction, document)
     metadata = watched.metadata
     labels = without_foreign_requesters(metadata.labels, metadata.managed_fields)
@@ -197,7 +190,7 @@ def read_eviction(document: Encoded) -> Eviction:
 
 
 def read_request(document: Encoded) -> EvictionRequest:
-    """An EvictionRequest without what nobody reads. Raises DecodeError."""
+    """Decode a request, keeping only the annotations that Usher reads. Raises DecodeError."""
     request = decode(EvictionRequest, document)
     annotations = request.metadata.annotations
     heeded = {name: annotations[name] for name in HEEDED_ANNOTATIONS if name in annotations}
@@ -205,17 +198,15 @@ def read_request(document: Encoded) -> EvictionRequest:
 
 
 def keep_eviction(document: Encoded) -> Eviction | Compressed[Eviction]:
-    """What is kept of an Eviction. Raises DecodeError."""
     return pack_eviction(read_eviction(document))
 
 
 def keep_request(document: Encoded) -> EvictionRequest | Compressed[EvictionRequest]:
-    """What is kept of an EvictionRequest. Raises DecodeError."""
     return pack_request(read_request(document))
 
 
 def _bare(metadata: ObjectMeta, **changes: dict[str, str]) -> ObjectMeta:
-    """Metadata without other annotations than are given: they may be long."""
+    """Copy metadata with ``changes``. Annotations can be large, and are dropped unless given."""
     kept = {name: getattr(metadata, name) for name in ObjectMeta.__struct_fields__}
     return ObjectMeta(**kept | {"annotations": {}} | changes)
 
@@ -269,15 +260,14 @@ def _labels_of(labels: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
 
 @lru_cache(maxsize=4096)
 def _shared(labels: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str], ...]:
-    """``labels``, once for the many pods that have the same."""
+    """Share one tuple between pods with the same labels."""
     return labels
 
 
 def kept_of(pod: Pod, mode: Mode) -> bytes:
-    """What counts of a pod, as short JSON: most pods are never evicted, and need not be decoded.
+    """Encode the fields that planners read as compact JSON. Most pods are never decoded again.
 
-    Two pods that differ in nothing that counts give the same bytes. Where responders are declared
-    in a place that ``mode`` excludes, they do not count.
+    Changes to other fields give the same bytes. Responders are dropped where ``mode`` ignores them.
     """
     metadata, spec, status = pod.metadata, pod.spec, pod.status
     annotations = {} if mode is Mode.NATIVE else metadata.annotations
@@ -297,15 +287,15 @@ def kept_of(pod: Pod, mode: Mode) -> bytes:
                 each for each in spec.init_containers if each.restart_policy == _RESTARTABLE
             ),
         ),
-        # Before the end nobody asks when its containers ended.
+        # Container statuses matter only for a terminal pod.
         status=PodStatus(status.phase, status.container_statuses, status.init_container_statuses)
         if status.phase in TERMINAL_PHASES
         else PodStatus(),
     )
-    # What msgspec returns may have room for more: a copy is as long as it needs to be.
+    # msgspec may overallocate; the copy has the exact size.
     return bytes(memoryview(msgspec.json.encode(kept)))
 
 
 def pod_of(kept: bytes) -> Pod:
-    """The pod of which ``kept`` is what counts. Raises DecodeError."""
+    """Decode the result of :func:`kept_of`. Raises DecodeError."""
     return read(Pod, kept)

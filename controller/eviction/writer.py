@@ -1,4 +1,4 @@
-"""Sends planned writes: only while this process leads, and only what the rules admit."""
+"""Send planned writes, if this process is the leader and the writes are valid."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -22,15 +22,15 @@ _log = structlog.get_logger()
 
 
 class NotLeadingError(Exception):
-    """This process may not write (any more)."""
+    """This process is not the leader, and must not write."""
 
 
 class RefusedPlanError(Exception):
-    """The rules refuse a planned write: a bug. It was logged; sending it would only repeat."""
+    """A planned write is invalid, which is a bug. It has been logged and was not sent."""
 
 
 class Writer:
-    """The one way by which the controller changes the cluster."""
+    """Sends the controller's writes, counts them and caches the responses."""
 
     def __init__(
         self,
@@ -39,7 +39,7 @@ class Writer:
         learn: Mapping[str, Learn],
         may_write: Callable[[], bool],
     ) -> None:
-        """``learn``: resource name → whom to tell the answers; ``may_write``: whether we lead."""
+        """``learn`` caches a response, by resource name. ``may_write`` checks the Lease."""
         self._cluster = cluster
         self._metrics = metrics
         self._learn = learn
@@ -50,36 +50,33 @@ class Writer:
 
         Raises ClusterFailure, NotLeadingError and RefusedPlanError.
         """
-        self._judge(write, judged)
-        document = _identified(write, judged)
+        self._validate(write, judged)
+        document = _with_precondition(write, judged)
         jumps = self._cluster.time.jumps
         try:
             answer = await self._apply(write, document, manager)
         except Refused:
             if self._cluster.time.jumps != jumps:
-                # The refusal has told so. What was planned bears times that are wrong now.
+                # The response revealed a clock jump, so the planned timestamps are wrong.
                 raise Conflict("the API server's time has jumped") from None
-            # To our rules it was lawful, but for a version that may be past: that of before a write
-            # whose answer was lost. An API server compares versions before it judges, and so tells
-            # a conflict from a refusal.
+            # The write was valid against the cached version, which may be stale after a lost
+            # response. The API server checks versions before it validates, so resending with the
+            # version tells a conflict from a rejection.
             stored = judged.old_object if judged else None
-            if stored is None and await self._look_again(write):
-                # Somebody has taken the name meanwhile, for another pod: a new name is to be found.
+            if stored is None and await self._refresh(write):
+                # Another pod's Eviction has taken the name. The next plan picks a new one.
                 raise Conflict(f"{write.key.name} exists already") from None
             if stored is None or _relies_on_version(write):
                 raise
             answer = await self._apply(write, _of_version(document, stored), manager)
         except Conflict:
             if _relies_on_version(write):
-                await self._look_again(write)
+                await self._refresh(write)
             raise
         self._learn[write.resource](answer)
 
-    async def _look_again(self, write: Write) -> bool:
-        """Learn what has come between: the watch may be silent, and would go on to be so.
-
-        Returns whether there is something.
-        """
+    async def _refresh(self, write: Write) -> bool:
+        """Refresh the cached object, as its watch may be stalled. Return whether it exists."""
         try:
             document = await self._cluster.get(BY_NAME[write.resource], write.key)
         except ClusterFailure as failure:
@@ -154,7 +151,7 @@ class Writer:
         if not self._may_write():
             raise NotLeadingError
 
-    def _judge(self, write: Write, judged: Request | None) -> None:
+    def _validate(self, write: Write, judged: Request | None) -> None:
         verdict = evaluate(judged) if judged else None
         if verdict is None or verdict.allowed:
             return
@@ -173,20 +170,18 @@ class Writer:
 
 
 def _relies_on_version(write: Write) -> bool:
-    """Whether ``write`` is void where the object has changed since it was planned.
+    """Whether the write needs a resourceVersion precondition.
 
-    That is the status of an Eviction: it says whose turn is over, and a responder may have reported
-    what the view has not been told yet.
+    An Eviction's status does: it can end the turn of a responder whose heartbeat is not cached yet.
     """
     return write.resource == EVICTIONS and write.subresource == STATUS
 
 
-def _identified(write: Write, judged: Request | None) -> Mapping[str, Any]:
-    """The document of ``write``, which is only for the object that was judged.
+def _with_precondition(write: Write, judged: Request | None) -> Mapping[str, Any]:
+    """Return the write's document with a precondition on the stored object.
 
-    An apply creates what does not exist; one that names a UID is refused as a conflict then. An
-    Eviction may be deleted at any time, or vanish with all others when the cluster begins to serve
-    the API itself.
+    Without a UID, an apply would recreate an Eviction that was deleted, or that vanished when the
+    cluster switched to the native API.
     """
     stored = judged.old_object if judged else None
     if stored is None:

@@ -122,8 +122,8 @@ class SlotReconciler:
             if entry := target_of(view, request):
                 node = entry.value.health.node
                 is_draining = drains.get(node) not in (None, NodeDrain.NONE)
-                pod = slot_pod(entry, now, is_node_draining=is_draining)
-                held.append(HeldPod(request, pod, node, drains.get(node)))
+                candidate = slot_pod(entry, now, is_node_draining=is_draining)
+                held.append(HeldPod(request, candidate, node, drains.get(node)))
         counted = {each.metadata.name for each in requests if wants_eviction(each)}
         others = (
             target_of(view, each.kept)

@@ -129,7 +129,7 @@ def test_a_request_for_a_pod_that_the_leader_has_not_heard_of(
         proxy.mutes = silent("pods")
         begin(users, "late-0")  # served before the watch speaks again
         nothing_has_ended(users, "old-0", "late-0")
-        assert program.line("the view is late")
+        assert program.line("informer cache is stale")
 
         speak_again(proxy)
         for name in ("old-0", "late-0"):

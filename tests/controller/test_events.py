@@ -55,11 +55,11 @@ def shown(found: list[Event]) -> list[tuple[str, str, bool]]:
 def test_turns_of_responders() -> None:
     scene = Scene(FIRST)
     (active,) = scene.write()
-    assert active == Event("ResponderActive", f"It is the turn of responder {FIRST}.")
+    assert active == Event("ResponderActive", f"Responder {FIRST} is active.")
     scene.complete(FIRST)
     completed, active = scene.write()
     assert completed == Event("ResponderCompleted", f"Responder {FIRST} has completed.")
-    assert (active.level, active.message) == (Level.ALL, f"It is the turn of responder {EVICTOR}.")
+    assert (active.level, active.message) == (Level.ALL, f"Responder {EVICTOR} is active.")
 
 
 def test_silence_is_a_warning_whoever_keeps_it() -> None:
@@ -67,7 +67,9 @@ def test_silence_is_a_warning_whoever_keeps_it() -> None:
     scene.write()
     interrupted, _ = scene.write(timedelta(minutes=20))
     assert interrupted.is_warning
-    assert interrupted.message == f"Responder {FIRST} is passed over after 20 minutes of silence."
+    assert (
+        interrupted.message == f"Responder {FIRST} timed out after 20 minutes without a heartbeat."
+    )
     assert shown(scene.write(timedelta(minutes=20))) == [("NOTABLE", "ResponderInterrupted", True)]
     (failed,) = scene.write()
     assert shown([failed]) == [("NOTABLE", "EvictionFailed", True)]

@@ -1,4 +1,1 @@
-"""The controller's pure core: from what can be seen, and the instant, to what is to be written.
-
-No clock, no I/O, no client, no logging: standard library, msgspec and :mod:`rules` only.
-"""
+"""Pure planners: from a snapshot and a time to writes. No clock, I/O or logging."""

@@ -1,8 +1,4 @@
-"""A planned write as the request that admission sees.
-
-The controller judges its own writes by :mod:`rules` before it sends them: one that would be refused
-is a bug, and sending it would only repeat.
-"""
+"""Turn a planned write into an admission request, so that the controller can validate it."""
 
 from collections.abc import Callable, Hashable, Iterable
 from datetime import datetime
@@ -20,10 +16,9 @@ ItemT = TypeVar("ItemT", bound=ApiType)
 
 
 def as_request(write: Write, snapshot: Snapshot, now: datetime) -> Request:
-    """``write`` at ``now``, where the stored objects are those of ``snapshot``.
+    """Return the admission request that ``write`` would cause.
 
-    For labels and owner references, of which others may have their own, this is what remains at
-    least: the stored ones and the written ones.
+    Stored and written labels and owner references are merged, because others may own some.
     """
     stored: Eviction | EvictionRequest | None
     if write.resource == EVICTIONS:
@@ -46,7 +41,6 @@ def as_request(write: Write, snapshot: Snapshot, now: datetime) -> Request:
 def _applied(
     written: Eviction | EvictionRequest, stored: Eviction | EvictionRequest, subresource: str
 ) -> Eviction | EvictionRequest:
-    """``stored`` after ``written`` has been applied to it."""
     if subresource != STATUS:
         changed = {"metadata": _metadata(written, stored), "spec": written.spec}
         return replace(stored, **changed)
@@ -75,7 +69,7 @@ def _metadata(written: Eviction | EvictionRequest, stored: Eviction | EvictionRe
 
 
 def _responders(written: EvictionStatus, stored: EvictionStatus) -> dict[str, object]:
-    """The lists of which the controller owns every item, and the reports, where it owns starts."""
+    """Merge the status lists. In ``responders``, the controller owns only the start times."""
     reports = {report.name: report for report in stored.responders}
     started = tuple(_started(reports.get(report.name), report) for report in written.responders)
     return {

@@ -1,9 +1,7 @@
-"""What a planned write says for good, and what must be known for that.
+"""The facts that a final status update depends on.
 
-Nobody takes back that a pod is gone, or that nobody wanted it gone. A view may be late: a watch can
-be silent for a while, and whoever has just begun to lead may have seen less than the one before.
-So that what such a write rests on is read from the API server once more, unless the end of the very
-object was seen. See ADR 36.
+A final condition cannot be undone, and caches can be stale after a stalled watch or a leader
+change. So these facts are read again, unless the watch reported the object's deletion.
 """
 
 from collections.abc import Iterable
@@ -27,10 +25,7 @@ class PodIsGone:
 
 @dataclass(frozen=True, slots=True)
 class RequestIsVoid:
-    """The EvictionRequest of that name and UID is gone, withdrawn, or being deleted.
-
-    And nobody else had come by then who wants the pod gone.
-    """
+    """This request is gone, withdrawn or being deleted, and no other was active by then."""
 
     name: str
     uid: str
@@ -39,7 +34,7 @@ class RequestIsVoid:
 
 @dataclass(frozen=True, slots=True)
 class NobodyAsks:
-    """No EvictionRequest of the namespace wants that pod gone."""
+    """The pod has no active EvictionRequest."""
 
     pod: PodReference
 
@@ -53,10 +48,7 @@ _CANCELED: Final = conditions.CANCELED.failed.reason
 def claims_of(
     write: Write, about: Eviction | EvictionRequest, snapshot: Snapshot
 ) -> tuple[Claim, ...]:
-    """What must be true if ``write``, planned from ``snapshot`` for ``about``, is to be sent.
-
-    What was seen needs no proof: a pod that has ended never runs again.
-    """
+    """Return the claims to verify before sending ``write``. A terminal pod needs none."""
     pod = about.spec.target.pod
     reason = _end(write)
     if pod is None or reason is None:
@@ -80,7 +72,7 @@ def _end(write: Write) -> str | None:
 def _void(
     eviction: Eviction, pod: PodReference, requests: Iterable[EvictionRequest]
 ) -> tuple[Claim, ...]:
-    """Every request that is known of is void; where one is known by its name only, all are read."""
+    """Claim that each request is inactive, or that all are if some cannot be identified."""
     requests = tuple(requests)
     known = {request.metadata.uid: request.metadata.name for request in requests}
     known |= {

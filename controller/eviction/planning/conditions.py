@@ -1,7 +1,7 @@
-"""The two conditions of an eviction, in every combination that the controller writes.
+"""The combinations of the TargetEvicted and Failed conditions that the controller writes.
 
-Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0. The messages are part of what
-the vectors judge.
+Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0. The test vectors compare the
+messages too.
 """
 
 import re
@@ -15,7 +15,7 @@ from rules.states import condition_of
 from rules.times import ZERO, format_time, parse_time
 
 DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
-"""Why Failed is True after a deadline. Our own: the reference has none."""
+"""The reason of Failed after a deadline. The upstream controller has no deadlines."""
 
 
 class Finding(NamedTuple):
@@ -27,7 +27,7 @@ class Finding(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """What both conditions say."""
+    """The TargetEvicted and Failed conditions."""
 
     target_evicted: Finding
     failed: Finding
@@ -81,10 +81,7 @@ _read_asked = re.compile(rf"{_ASKED}, (\S+)\.$", re.ASCII).search
 
 
 def asked_deadline(failed: Condition) -> datetime | None:
-    """What the requests had asked for when the eviction ended as :data:`DEADLINE_EXCEEDED`.
-
-    Nothing else remembers it: they may have another deadline by now.
-    """
+    """Return the requests' deadline at the time of the failure. Only the message stores it."""
     found = _read_asked(failed.message)
     return parse_time(found[1]) if found else None
 
@@ -105,7 +102,7 @@ AWAITING_EVICTION: Final = awaiting(*["waiting for an Eviction to report on prog
 
 
 def copied(conditions: Iterable[Condition]) -> Outcome:
-    """What the ``conditions`` of an Eviction say; what it has not said yet is awaited."""
+    """Return an Eviction's outcome for its requests. Missing conditions are AwaitingEviction."""
     conditions = tuple(conditions)
     return Outcome(
         _finding(conditions, ConditionType.TARGET_EVICTED) or AWAITING_EVICTION.target_evicted,
@@ -123,7 +120,7 @@ def _finding(conditions: Iterable[Condition], type_: ConditionType) -> Finding |
 def settled(
     outcome: Outcome, stored: Iterable[Condition], now: datetime
 ) -> tuple[Condition, Condition]:
-    """``outcome`` as conditions; their time moves only where the status differs from ``stored``."""
+    """Build the conditions. A transition time changes only with its condition's status."""
     stored = tuple(stored)
     return (
         _settle(ConditionType.FAILED, outcome.failed, stored, now),
@@ -151,7 +148,7 @@ _UNSET: Final = (None, ZERO)
 
 
 def are_changed(planned: Iterable[Condition], stored: Iterable[Condition]) -> bool:
-    """Whether ``planned`` says anything that ``stored`` does not; a time alone says nothing."""
+    """Whether the conditions differ in anything but their times."""
     stored = tuple(stored)
     return any(
         _finding((condition,), ConditionType(condition.type))

@@ -1,7 +1,6 @@
-"""An end for every Eviction, and no new one before somebody asks anew. See ADR 45.
+"""Fail Evictions at their deadline, and restart them only for a new request.
 
-The reference waits for a responder as long as it shows life, and for the evictor as long as a
-budget refuses.
+The upstream controller waits as long as a responder sends heartbeats or a PDB blocks the pod.
 """
 
 from collections.abc import Iterable
@@ -33,12 +32,10 @@ def ended_in_time(
     *,
     trusts_clock: bool = True,
 ) -> Plan:
-    """``plan`` of the Eviction ``key``, or its end if that is due.
+    """Return ``plan``, or a plan that fails the Eviction if its deadline has passed.
 
-    It is due at the earliest deadline of those who ask for it, and ``longest`` after its creation;
-    zero: it may take as long as it likes. Nothing is due by a clock that can't be trusted. An
-    eviction that has reached its aim is left to ``plan``: it ends within the grace of the last
-    report.
+    The deadline is the earliest of its requests' deadlines and, unless zero, ``longest`` after its
+    creation. It does not apply while the clock is untrusted, or once the pod is evicted.
     """
     eviction = snapshot.eviction(key)
     pod = eviction.spec.target.pod if eviction else None
@@ -81,11 +78,10 @@ def _end(
 
 
 def without_repetition(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
-    """``plan`` of the EvictionRequest ``key`` without an Eviction in place of an overdue one.
+    """Remove the creation of an Eviction from ``plan`` if the last one passed its deadline.
 
-    There is a new one if a request asks anew, if the deadline has been changed, or if the pod has
-    gone or ended meanwhile: then it is a success at once, and that is what requesters are to be
-    told.
+    A new or renewed request, or a changed deadline, still gets one. So does a pod that has since
+    stopped, so that its requests report success.
     """
     request = snapshot.eviction_request(key)
     pod = request.spec.target.pod if request else None
@@ -98,30 +94,26 @@ def without_repetition(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
     if Target.find(snapshot, key.namespace, pod).is_evicted:
         return plan
     requests = snapshot.requests_of(key.namespace, pod)
-    if any(_asks_anew(other, overdue) for other in requests) or _has_more_time(requests, failed):
+    if any(_is_renewed(other, overdue) for other in requests) or _has_more_time(requests, failed):
         return plan
     others = tuple(write for write in plan.writes if write.resource != EVICTIONS)
     return replace(plan, writes=others)
 
 
 def _has_more_time(requests: Iterable[EvictionRequest], failed: Condition) -> bool:
-    """Whether the deadline has been changed since it ended an eviction as ``failed`` tells.
-
-    One that was over by then would only end the next one at once.
-    """
+    """Whether the deadline was changed to one that had not passed when the Eviction failed."""
     asked = earliest_deadline(requests)
     if asked == conditions.asked_deadline(failed):
         return False
     return asked is None or asked > (failed.last_transition_time or ZERO)
 
 
-def _asks_anew(request: EvictionRequest, overdue: Eviction) -> bool:
-    """Whether ``request`` wants more than what ``overdue`` was made for.
+def _is_renewed(request: EvictionRequest, overdue: Eviction) -> bool:
+    """Whether the request was created or renewed after the overdue Eviction.
 
-    A request that was told something asks anew by another generation: its intent has changed since.
-    One that was told nothing yet is a new one, unless it is older than the Eviction. Both times are
-    the API server's. The creation of the next Eviction is written before the request is told, so
-    that no crash between the two loses it.
+    A request with a status is renewed by a new generation. One without is compared by creation
+    time. The next Eviction is created before the request's status is updated, so a crash cannot
+    lose it.
     """
     if not wants_eviction(request):
         return False

@@ -1,8 +1,7 @@
-"""Writes that can wait, because a better one may be about to come.
+"""Defer status updates that a later one is about to replace.
 
-The first status of an EvictionRequest says no more than that its Eviction is under way. Where only
-the evictor has a turn, many are over before anybody has read it. That a pod has gone and its
-responder's last report is awaited holds for 5 s at most. See ADR 40.
+A request's first status says only that its Eviction has started, and pods without responders are
+often gone within seconds. The wait for the last responder's report takes at most 5 s.
 """
 
 from dataclasses import replace
@@ -19,13 +18,13 @@ from rules.states import CLOCK_SKEW
 from rules.turns import has_responders
 
 INTERIM_DELAY: Final = timedelta(seconds=15)
-"""How long an EvictionRequest for a pod without responders may be without a status while its
-Eviction is young. Our own choice: as long as most of them take where a thousand are asked to go at
-once, shorter than anybody's patience."""
+"""How long the request for a pod without responders may lack a status. Most evictions take less,
+even with a thousand at once.
+"""
 
 
 def with_deferral(sync: Sync, plan: Plan, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
-    """``plan`` of ``sync`` for ``key`` without what can wait."""
+    """Return ``plan`` without the writes that can be deferred."""
     if sync == Sync.REQUEST:
         return _without_first_status(plan, key, snapshot, now)
     if sync == Sync.EVICTION:
@@ -34,11 +33,7 @@ def with_deferral(sync: Sync, plan: Plan, key: Key, snapshot: Snapshot, now: dat
 
 
 def _without_wait_for_report(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
-    """Leave out that the target is gone and the last report is awaited.
-
-    The report comes at any moment, and after 5 s nobody waits for it any more: either brings the
-    last status, which tells all that this one would have told.
-    """
+    """Skip the status that waits for the last report. The final one follows within 5 s."""
     eviction = snapshot.eviction(key)
     if eviction is None or not eviction.status.target_responders:
         return plan
@@ -54,23 +49,20 @@ def _awaits_report(write: Write) -> bool:
 
 
 def _without_first_status(plan: Plan, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
-    """Leave out the first status of an EvictionRequest, for a while.
-
-    It is planned again when the Eviction has something to say, or the delay is over.
-    """
+    """Defer a request's first status until its Eviction changes or the delay ends."""
     request = snapshot.eviction_request(key)
     reports = [write for write in plan.writes if write.resource == EVICTION_REQUESTS]
     if request is None or not reports or request.status.observed_generation is not None:
         return plan
     others = tuple(write for write in plan.writes if write.resource != EVICTION_REQUESTS)
-    left = INTERIM_DELAY if others else _left(key, snapshot, now)
+    left = INTERIM_DELAY if others else _time_left(key, snapshot, now)
     if left <= timedelta() or any(report.ends for report in reports):
         return plan
     return Plan(others, min(left, plan.requeue_after or left))
 
 
-def _left(key: Key, snapshot: Snapshot, now: datetime) -> timedelta:
-    """How long the status may still wait; not at all for responders, or where clocks disagree."""
+def _time_left(key: Key, snapshot: Snapshot, now: datetime) -> timedelta:
+    """Return the remaining delay: zero if the pod has responders or the clocks disagree."""
     request = snapshot.eviction_request(key)
     pod = request.spec.target.pod if request else None
     if request is None or pod is None:

@@ -1,8 +1,4 @@
-"""The Events of an eviction.
-
-Read off from a write and what was stored before it, so that each is recorded once: by whoever has
-made it happen. Pure.
-"""
+"""Derive Events from a status update, so that only the leader that wrote it records them."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -24,7 +20,7 @@ from rules.turns import has_responders
 
 
 def references(eviction: Eviction) -> Iterator[ObjectReference]:
-    """What its Events are about: the Eviction, and its pod, which may be gone."""
+    """Yield the involved objects of an Event: the Eviction and its pod."""
     metadata, pod = eviction.metadata, eviction.spec.target.pod
     known = [(API_VERSION, "Eviction", metadata.name, metadata.uid)]
     known += [("v1", "Pod", pod.name, pod.uid)] if pod else []
@@ -34,41 +30,41 @@ def references(eviction: Eviction) -> Iterator[ObjectReference]:
 
 
 def refused(refusal: str) -> Event:
-    """The API server does not evict the pod at present."""
+    """Return the Event for an eviction that the API server denied."""
     return Event("EvictionRefused", refusal, is_warning=True)
 
 
 def events(before: EvictionStatus, after: EvictionStatus) -> Iterator[Event]:
-    """What a write has made of an Eviction: who begins, who has stopped, and how it has ended."""
+    """Yield the Events for changed responder states and for the end of the Eviction."""
     states = {responder.name: responder.state for responder in before.target_responders}
     has_ended = is_final(after.conditions, ())
     for responder in after.target_responders:
         if states.get(responder.name) != responder.state:
             yield from _step(responder, has_ended=has_ended)
     if has_ended and not is_final(before.conditions, ()):
-        yield from _ending(after)
+        yield from _final_events(after)
 
 
 def _step(responder: TargetResponder, *, has_ended: bool) -> Iterator[Event]:
     name = responder.name
     level = Level.ALL if name == EVICTOR else Level.NOTABLE
     if responder.state == ResponderState.ACTIVE:
-        yield Event("ResponderActive", f"It is the turn of responder {name}.", level)
+        yield Event("ResponderActive", f"Responder {name} is active.", level)
     elif responder.state == ResponderState.COMPLETED:
         yield Event("ResponderCompleted", f"Responder {name} has completed.", level)
     elif responder.state == ResponderState.INTERRUPTED and has_ended:
         message = f"The eviction has ended before responder {name} reported its completion."
         yield Event("ResponderInterrupted", message, level)
     elif responder.state == ResponderState.INTERRUPTED:
-        message = f"Responder {name} is passed over after {_MINUTES} minutes of silence."
+        message = f"Responder {name} timed out after {_MINUTES} minutes without a heartbeat."
         yield Event("ResponderInterrupted", message, is_warning=True)
 
 
 _MINUTES: Final = HEARTBEAT_DEADLINE.seconds // 60
 
 
-def _ending(after: EvictionStatus) -> Iterator[Event]:
-    """How the eviction has ended; that nobody wants it any more is no failure."""
+def _final_events(after: EvictionStatus) -> Iterator[Event]:
+    """Yield the final Event. A cancellation is not a warning."""
     level = Level.NOTABLE if has_responders(after) else Level.ALL
     for condition in after.conditions:
         words = f"{condition.reason}: {condition.message}"

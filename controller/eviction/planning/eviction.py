@@ -32,10 +32,7 @@ from rules.states import processing_order
 def plan_eviction(
     key: Key, snapshot: Snapshot, now: datetime, *, counts_silence: bool = True
 ) -> Plan:
-    """The next status of the Eviction ``key`` at ``now``; nothing where it has ended.
-
-    ``counts_silence``: see :func:`controller.eviction.planning.progression.progressed`.
-    """
+    """Plan the next status of an Eviction. Without ``counts_silence``, no responder times out."""
     eviction = snapshot.eviction(key)
     if eviction is None or has_ended(eviction):
         return Plan()
@@ -44,22 +41,22 @@ def plan_eviction(
         return _refuse(key, eviction, UNSUPPORTED, now)
     target = Target.find(snapshot, key.namespace, reference)
     requests = snapshot.requests_of(key.namespace, reference)
-    looked = _Pass(key, eviction, target, requests, now, counts_silence)
+    inputs = _Inputs(key, eviction, target, requests, now, counts_silence)
     relevant = relevant_eviction(snapshot.evictions_of(key.namespace, reference))
-    refusal = _refusal(looked, relevant)
+    refusal = _refusal(inputs, relevant)
     if refusal is None:
-        return _proceed(looked, snapshot.terminal_time(eviction))
+        return _proceed(inputs, snapshot.terminal_time(eviction))
     plan = _refuse(key, eviction, refusal, now)
     if refusal != _DUPLICATE or target.is_in_pod_group:
         return plan
-    # The vectors look at a duplicate again when its responder's time would have run out. By then
-    # it has ended, so that this costs one look and no write.
-    again = _proceed(looked, snapshot.terminal_time(eviction)).requeue_after
+    # The test vectors requeue a duplicate at its responder's timeout. It has ended by then, so this
+    # causes no write.
+    again = _proceed(inputs, snapshot.terminal_time(eviction)).requeue_after
     return Plan(plan.writes, again)
 
 
-class _Pass(NamedTuple):
-    """One look at one Eviction."""
+class _Inputs(NamedTuple):
+    """The inputs of one reconciliation of an Eviction."""
 
     key: Key
     eviction: Eviction
@@ -72,23 +69,23 @@ class _Pass(NamedTuple):
 _DUPLICATE: Final = "Active Eviction already exists for the same target."
 
 
-def _refusal(looked: _Pass, relevant: Eviction | None) -> str | None:
-    """Why there can't be such an eviction, as a message; None if there can."""
-    eviction, target = looked.eviction, looked.target
+def _refusal(inputs: _Inputs, relevant: Eviction | None) -> str | None:
+    """Return why the Eviction is invalid, or None."""
+    eviction, target = inputs.eviction, inputs.target
     if relevant is not None and not has_ended(relevant) and relevant is not eviction:
         return _DUPLICATE
     if target.mismatch is not None:
         return target.mismatch
     if target.is_in_pod_group:
         return POD_GROUP
-    # The list is copied once; what becomes of the pod's own does not matter any more.
+    # The responders are copied once. Later changes to the pod's list are ignored.
     if not eviction.status.target_responders:
-        return target.broken_declaration(looked.now)
+        return target.broken_declaration(inputs.now)
     return None
 
 
 def _refuse(key: Key, eviction: Eviction, message: str, now: datetime) -> Plan:
-    """End an eviction that should not be, and keep all that its status has."""
+    """Fail an invalid Eviction, keeping the rest of its status."""
     stored = eviction.status
     responders = called_off(
         processing_order(stored.target_responders), stored.responders, ResponderState.CANCELED
@@ -98,8 +95,8 @@ def _refuse(key: Key, eviction: Eviction, message: str, now: datetime) -> Plan:
     return Plan((eviction_status_write(key, status),))
 
 
-def _proceed(looked: _Pass, remembered: datetime | None) -> Plan:
-    key, eviction, target, requests, now, counts_silence = looked
+def _proceed(inputs: _Inputs, remembered: datetime | None) -> Plan:
+    key, eviction, target, requests, now, counts_silence = inputs
     stored = eviction.status
     situation = _situation(target, requests)
     terminal_time = _terminal_time(target, situation, remembered, now)
@@ -132,9 +129,9 @@ def _situation(target: Target, requests: Sequence[EvictionRequest]) -> Situation
 def _terminal_time(
     target: Target, situation: Situation, remembered: datetime | None, now: datetime
 ) -> datetime | None:
-    """When the target ended; while it lives, when it is to end.
+    """Return when the pod stopped, or is due to stop.
 
-    What is not known, or lies ahead although the target has ended, is the moment first seen.
+    If it has stopped and that time is unknown or in the future, the first observation counts.
     """
     if not situation.is_evicted:
         return target.terminal_time or remembered
@@ -145,7 +142,7 @@ def _terminal_time(
 
 
 def ordered_responders(eviction: Eviction, target: Target) -> Sequence[TargetResponder]:
-    """The stored list, or the target's own where it is to be initialised."""
+    """Return the Eviction's responders in order, taking them from the pod on the first sync."""
     stored = eviction.status.target_responders
     return processing_order(
         stored
@@ -165,7 +162,7 @@ def next_status(
     responders: tuple[TargetResponder, ...],
     now: datetime,
 ) -> EvictionStatus:
-    """The status that says all this of ``eviction``, and keeps the times that are known."""
+    """Build the Eviction's next status, keeping its stored timestamps."""
     stored = eviction.status
     return EvictionStatus(
         conditions=conditions.settled(outcome, stored.conditions, now),
@@ -179,9 +176,9 @@ def next_status(
 def _starts(
     responders: Sequence[TargetResponder], reports: Sequence[ResponderStatus], now: datetime
 ) -> tuple[ResponderStatus, ...]:
-    """The controller's part of the reports: who there is, and when each started.
+    """Return the controller's fields of ``status.responders``: names and start times.
 
-    Whose turn it is, or was last, comes first: that one ``kubectl get`` shows (rules.crd.columns).
+    The most recently active responder comes first, because ``kubectl get`` shows the first entry.
     """
     started = {report.name: report.start_time for report in reports}
     begun = [responder for responder in responders if responder.state != ResponderState.INACTIVE]
@@ -216,7 +213,7 @@ _FINAL: Final = (
 
 
 def _is_changed(planned: EvictionStatus, stored: EvictionStatus) -> bool:
-    """Whether ``planned`` says anything new; the order of the lists says nothing."""
+    """Whether the planned status differs from the stored one, ignoring list order."""
     known = {(requester.name, requester.intent) for requester in stored.requesters}
     states = {responder.name: responder.state for responder in stored.target_responders}
     starts = {report.name: report.start_time for report in stored.responders}

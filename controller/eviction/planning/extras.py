@@ -1,8 +1,7 @@
-"""What Usher can do beyond the reference: damping, deadlines, and the removal of what is over.
+"""Extensions to the upstream controller: damping, deadlines and TTLs.
 
-Off by default, but for the deadlines that requests have themselves. Source of the wish: the
-reference starts again at once after NoFurtherResponder, and keeps ended EvictionRequests for ever.
-See ADR 43, for deadlines ADR 45.
+Upstream restarts at once after NoFurtherResponder, and keeps finished requests forever. All
+extensions are off by default, except for deadlines on requests.
 """
 
 from dataclasses import dataclass, replace
@@ -24,30 +23,30 @@ from rules.states import FINAL_CONDITIONS, condition_of
 
 _OFF: Final = timedelta()
 _LATER: Final = timedelta(minutes=5)
-"""When to ask again whether something is old, after a clock that could not tell. Our own choice."""
+"""When to check a TTL again while the clock is untrusted."""
 
 
 @dataclass(frozen=True, slots=True)
 class Extras:
-    """Each span zero: off."""
+    """The settings of the extensions. A duration of zero disables one."""
 
     damping: timedelta = _OFF
-    """How long no new Eviction is made after all responders of the last one were of no avail."""
+    """The delay before a new Eviction after NoFurtherResponder."""
     request_ttl: timedelta = _OFF
     """How long an EvictionRequest is kept after its end."""
     orphan_ttl: timedelta = _OFF
-    """How long an Eviction is kept after its end that no EvictionRequest owns or is made for."""
+    """How long a finished Eviction without any request is kept."""
     deadline: timedelta = _OFF
     """How long an Eviction may take from its creation to its end."""
     counts_silence: bool = True
-    """Whether whoever is silent may be passed over; not where nobody could have reported."""
+    """Whether responders can time out. False after a pause or a clock jump."""
     trusts_clock: bool = True
-    """Whether the instant can be relied on; else nothing is ended or removed because of its age."""
+    """Whether deadlines and TTLs can expire. False after a clock jump."""
 
 
 @dataclass(frozen=True, slots=True)
 class Expiry:
-    """Whether an object has outlived its use, or when it will have."""
+    """Whether an object's TTL has expired, or how long remains."""
 
     is_due: bool = False
     after: timedelta | None = None
@@ -56,7 +55,7 @@ class Expiry:
 def extended(
     sync: Sync, plan: Plan, key: Key, snapshot: Snapshot, now: datetime, extras: Extras
 ) -> Plan:
-    """``plan`` of ``sync`` for ``key``, as ``extras`` want it."""
+    """Apply deadlines and damping to ``plan``."""
     if sync == Sync.EVICTION:
         trusts = extras.trusts_clock
         return ended_in_time(plan, key, snapshot, now, extras.deadline, trusts_clock=trusts)
@@ -68,7 +67,7 @@ def extended(
 
 
 def damped(plan: Plan, key: Key, snapshot: Snapshot, now: datetime, damping: timedelta) -> Plan:
-    """``plan`` of the EvictionRequest ``key`` without a new Eviction that comes too soon."""
+    """Delay the creation of an Eviction after the last one failed with NoFurtherResponder."""
     creations = [write for write in plan.writes if write.resource == EVICTIONS]
     request = snapshot.eviction_request(key)
     pod = request.spec.target.pod if request else None
@@ -78,7 +77,7 @@ def damped(plan: Plan, key: Key, snapshot: Snapshot, now: datetime, damping: tim
     failed = condition_of(relevant.status.conditions, ConditionType.FAILED) if relevant else None
     if failed is None or failed.reason != NO_FURTHER_RESPONDER.failed.reason:
         return plan
-    left = _left(failed, damping, now)
+    left = _time_left(failed, damping, now)
     if left <= _OFF:
         return plan
     others = tuple(write for write in plan.writes if write not in creations)
@@ -87,13 +86,13 @@ def damped(plan: Plan, key: Key, snapshot: Snapshot, now: datetime, damping: tim
 
 def expiry(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras: Extras) -> Expiry:
     """Whether the object ``key`` of ``sync`` is to be deleted at ``now``."""
-    found = _found(sync, key, snapshot, now, extras)
+    found = _ttl_expiry(sync, key, snapshot, now, extras)
     if extras.trusts_clock or found == Expiry():
         return found
     return Expiry(after=_LATER)
 
 
-def _found(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras: Extras) -> Expiry:
+def _ttl_expiry(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras: Extras) -> Expiry:
     if sync == Sync.REQUEST and extras.request_ttl > _OFF:
         request = snapshot.eviction_request(key)
         if request and _is_over(request, snapshot, key.namespace):
@@ -108,10 +107,7 @@ def _found(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras: Extr
 
 
 def _is_over(request: EvictionRequest, snapshot: Snapshot, namespace: str) -> bool:
-    """Whether nothing can become of ``request`` any more: its end was told, or nobody can want it.
-
-    One that was withdrawn may be stated again as long as its pod is there.
-    """
+    """Whether a request is finished. A withdrawn one can be renewed while its pod exists."""
     if request.metadata.deletion_timestamp is not None:
         return False
     pod = request.spec.target.pod
@@ -121,7 +117,7 @@ def _is_over(request: EvictionRequest, snapshot: Snapshot, namespace: str) -> bo
 
 
 def _is_orphan(eviction: Eviction, snapshot: Snapshot, namespace: str) -> bool:
-    """Whether ``eviction`` has ended, and nobody is left to whom it means anything."""
+    """Whether an Eviction has ended and has neither owners nor requests."""
     pod, metadata = eviction.spec.target.pod, eviction.metadata
     if not has_ended(eviction) or metadata.owner_references or metadata.deletion_timestamp:
         return False
@@ -129,7 +125,7 @@ def _is_orphan(eviction: Eviction, snapshot: Snapshot, namespace: str) -> bool:
 
 
 def _end(conditions: tuple[Condition, ...]) -> Condition | None:
-    """The condition that tells of the end."""
+    """Return the final condition that is true, if any."""
     found = (condition_of(conditions, type_) for type_ in FINAL_CONDITIONS)
     return next((c for c in found if c and c.status == ConditionStatus.TRUE), None)
 
@@ -137,9 +133,9 @@ def _end(conditions: tuple[Condition, ...]) -> Condition | None:
 def _expiry(end: Condition | None, span: timedelta, now: datetime) -> Expiry:
     if end is None or end.last_transition_time is None:
         return Expiry()
-    left = _left(end, span, now)
+    left = _time_left(end, span, now)
     return Expiry(is_due=True) if left <= _OFF else Expiry(after=left)
 
 
-def _left(condition: Condition, span: timedelta, now: datetime) -> timedelta:
+def _time_left(condition: Condition, span: timedelta, now: datetime) -> timedelta:
     return span - (now - (condition.last_transition_time or now))

@@ -1,8 +1,4 @@
-"""What is measured of evictions: how they ended, how long that took, and for whom they wait.
-
-Read off from a write and what was stored before it, as Events are, so that everything is counted
-once: by whoever has made it so. All times are the API server's. Pure.
-"""
+"""Derive metrics from a status update, so that only the leader that wrote it counts them."""
 
 from collections.abc import Iterator
 from datetime import datetime, timedelta
@@ -23,49 +19,48 @@ from rules.states import EVICTION_INVALID, PROCESSED, is_final
 
 
 class Outcome(StrEnum):
-    """What an eviction has come to."""
+    """The metric label for how an Eviction ended."""
 
     EVICTED = "evicted"
     CANCELED = "canceled"
-    """Nobody wanted it any more."""
     FAILED = "failed"
 
 
 class Kind(StrEnum):
-    """Whose turn it was. Names of other responders are made up by whoever runs them."""
+    """The metric label for a responder. Names are not used, because users choose them."""
 
     EVICTOR = "evictor"
     OTHER = "other"
 
 
 class Waiting(StrEnum):
-    """What an eviction under way waits for."""
+    """The metric label for what an unfinished Eviction waits for."""
 
     START = "NotStarted"
-    """Nobody has had a turn, for instance because the pod is not known yet."""
+    """No responder has been active yet."""
     RESPONDER = "ResponderActive"
     EVICTOR = "EvictorActive"
-    """The pod has been told to end, or is about to be."""
+    """The responders have finished; the pod is terminating or about to be evicted."""
     REFUSED = "EvictionRefused"
-    """The API server does not let the pod go, mostly because of a disruption budget."""
+    """The API server denies the eviction, usually because of a PDB."""
 
 
 class End(NamedTuple):
-    """An eviction has come to its end."""
+    """The measurement of a finished Eviction."""
 
     outcome: Outcome
     reason: str
-    """That of the condition that is True."""
+    """The reason of its true condition."""
     took: timedelta | None
     """Since the Eviction was created."""
 
 
 class FinishedTurn(NamedTuple):
-    """A responder's turn is over."""
+    """The measurement of a responder's finished turn."""
 
     kind: Kind
     state: str
-    """The one that the responder has been left in, see :data:`rules.states.PROCESSED`."""
+    """The responder's final state; see :data:`rules.states.PROCESSED`."""
     took: timedelta | None
     """Since its start."""
 
@@ -78,11 +73,11 @@ REASONS: Final = (
     EVICTION_INVALID,
     conditions.DEADLINE_EXCEEDED,
 )
-"""All with which the controller ends evictions."""
+"""Every reason with which the controller ends an Eviction."""
 
 
 def end(before: Eviction, after: Eviction) -> End | None:
-    """How a write has ended an Eviction that was ``before``; None if it has not."""
+    """Return the measurement if this update ended the Eviction, or None."""
     if is_final(before.status.conditions, ()):
         return None
     for condition in after.status.conditions:
@@ -113,7 +108,7 @@ def turns(before: EvictionStatus, after: EvictionStatus, now: datetime) -> Itera
 
 
 def _span(start: datetime | None, end: datetime | None) -> timedelta | None:
-    """How long it took; nothing takes less than no time, whoever has set the start."""
+    """Return the duration. It is never negative, even with skewed clocks."""
     return max(end - start, timedelta()) if start and end else None
 
 

@@ -1,7 +1,6 @@
-"""The sync ``metadata``: labels by which everybody finds their Evictions, and owner references.
+"""The sync ``metadata``: an Eviction's participant labels and owner references.
 
-Other people's labels and references are not touched: an apply takes away only what its own field
-manager stated before.
+Labels and references that other field managers own are left alone.
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0, ``syncEvictionMetaRefresh``.
 """
 
@@ -28,10 +27,7 @@ from rules.decode import decode_model
 
 
 class Role(StrEnum):
-    """What somebody has to do with an Eviction: the value of the label that bears their name.
-
-    Source: ``EvictionParticipantRole`` in v1alpha1/types.go.
-    """
+    """The value of a requester's or responder's label (``EvictionParticipantRole``)."""
 
     REQUESTER = "requester"
     RESPONDER = "responder"
@@ -39,7 +35,7 @@ class Role(StrEnum):
 
 
 def plan_metadata(key: Key, snapshot: Snapshot, _now: datetime) -> Plan:
-    """Labels and owner references of the Eviction ``key``; they do not depend on the instant."""
+    """Plan the labels and owner references of an Eviction."""
     eviction = snapshot.eviction(key)
     if eviction is None or eviction.spec.target.pod is None:
         return Plan()
@@ -53,10 +49,7 @@ def plan_metadata(key: Key, snapshot: Snapshot, _now: datetime) -> Plan:
 
 
 def complete_creation(write: Write, snapshot: Snapshot, now: datetime) -> Write:
-    """``write``, which creates an Eviction, with all that this sync would add to it next.
-
-    It saves that second write. ``snapshot`` is the one that ``write`` was planned from.
-    """
+    """Add all labels and owners to the write that creates an Eviction, saving a second write."""
     created = decode_model(Eviction, write.apply)
     seen = replace(snapshot, evictions=(*snapshot.evictions, created))
     return next(iter(plan_metadata(write.key, seen, now).writes), write)
@@ -69,7 +62,7 @@ def _labels(
     if target.pod is not None:
         responders = {responder.name for responder in target.responders}
     else:
-        # The pod's list has gone with it; the labels that it led to stay.
+        # The pod is gone, so keep the responder labels that exist.
         responders = {
             name for name, role in eviction.metadata.labels.items() if role in _RESPONDING
         }
@@ -105,7 +98,7 @@ def stored_owners(eviction: Eviction) -> list[dict[str, Any]]:
 
 
 def _added_owners(eviction: Eviction, requests: Sequence[EvictionRequest]) -> list[dict[str, Any]]:
-    """References to requests that have none; those being deleted may be leaving orphans behind."""
+    """Return the missing references. A request being deleted may be orphaning the Eviction."""
     known = {owner.uid for owner in eviction.metadata.owner_references}
     return [
         owner_reference(request)

@@ -1,7 +1,7 @@
-"""Who owns an Eviction: only requests that want the pod gone, and no more than fit. See ADR 48.
+"""Limit an Eviction's owner references to a bounded number of active requests.
 
-The reference makes every request an owner. An owner costs up to 500 bytes, and thousands of them
-are more than etcd takes for an object; then no metadata can be written any more.
+Upstream makes every request an owner. At up to 500 bytes each, thousands exceed etcd's object size
+limit, and the metadata can no longer be written.
 """
 
 from dataclasses import replace
@@ -19,18 +19,14 @@ MAX_OWNERS: Final = MAX_REQUESTERS
 
 
 def with_bounded_owners(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
-    """``plan`` of the metadata of the Eviction ``key``, without owners that it can do without."""
+    """Limit the owners in a metadata plan, and drop writes that then change nothing."""
     eviction = snapshot.eviction(key)
     bounded = (bounded_owners(write, snapshot) for write in plan.writes)
     return replace(plan, writes=tuple(w for w in bounded if not _is_idle(w, eviction)))
 
 
 def bounded_owners(write: Write, snapshot: Snapshot) -> Write:
-    """``write`` of the metadata of an Eviction, without owners that it can do without.
-
-    An owner that has withdrawn stays one until its place is needed: to take it away would cost a
-    write, and whether anybody wants the pod gone is not read from the owners.
-    """
+    """Limit the owners in a write. To save writes, withdrawn ones stay while there is room."""
     if write.resource != EVICTIONS or write.subresource:
         return write
     metadata = write.apply["metadata"]
@@ -49,7 +45,7 @@ def bounded_owners(write: Write, snapshot: Snapshot) -> Write:
 
 
 def _is_idle(write: Write, eviction: Eviction | None) -> bool:
-    """Whether ``write`` says nothing that ``eviction`` does not."""
+    """Whether the write would change nothing."""
     if eviction is None:
         return False
     metadata = write.apply["metadata"]

@@ -1,7 +1,6 @@
-"""Whose turn it is: the responders of an eviction, one step on.
+"""Advance an Eviction's responders by one step.
 
-:mod:`rules.states` says which steps are lawful; this module takes them. Every path leads from
-Active to a processed state, and never back.
+:mod:`rules.states` defines the valid transitions. A responder is never activated twice.
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0.
 """
 
@@ -17,27 +16,26 @@ from rules.relevance import has_ended
 from rules.states import HEARTBEAT_DEADLINE, PROCESSED, heard_from
 
 UNCOUNTED_PAUSE: Final = timedelta(minutes=1)
-"""When to look again at somebody whose silence does not count yet. Our own choice."""
+"""The requeue delay for an overdue responder while timeouts are suspended."""
 COMPLETION_GRACE: Final = timedelta(seconds=5)
-"""What the Active responder has left to report its completion once the target is gone or terminal
-(``GracefulCompletionDelay``)."""
+"""How long the active responder may still report completion after the pod has stopped
+(``GracefulCompletionDelay``).
+"""
 
 
 class Situation(Enum):
-    """What decides about the responders, the first that holds."""
+    """The state of the pod and its requests. The first that applies counts."""
 
     GONE = auto()
-    """There is no such pod any more."""
     TERMINAL = auto()
-    """The pod is there, but has ended."""
     CANCELED = auto()
-    """The pod lives, and nobody wants it evicted any more."""
+    """The pod is running and has no active request."""
     OPEN = auto()
-    """The pod lives, and somebody wants it evicted."""
+    """The pod is running and has an active request."""
 
     @property
     def is_evicted(self) -> bool:
-        """Whether the eviction has reached its aim."""
+        """Whether the pod is gone or terminal."""
         return self in (Situation.GONE, Situation.TERMINAL)
 
 
@@ -46,9 +44,9 @@ class Progression(NamedTuple):
 
     responders: tuple[TargetResponder, ...]
     requeue_after: timedelta | None = None
-    """When the Active responder's time runs out; None where nobody is waited for."""
+    """The time until the active responder times out, if there is one."""
     is_exhausted: bool = False
-    """Whether there was nobody left before this step."""
+    """Whether all responders had finished before this step."""
 
 
 def progressed(
@@ -60,11 +58,10 @@ def progressed(
     now: datetime,
     counts_silence: bool = True,
 ) -> Progression:
-    """The responders ``ordered`` (in processing order) at ``now``.
+    """Return the next states of the responders, which are given in processing order.
 
-    ``reports`` are their reports by name, ``terminal_time`` is when the target ended; it only
-    matters where it has. Unless it ``counts_silence`` nobody is passed over while the pod lives:
-    silence is counted by time, which may not be relied on (ADR 46).
+    ``terminal_time`` is when the pod stopped, if it has. Without ``counts_silence``, no responder
+    of a running pod times out.
     """
     responders = tuple(ordered)
     if not responders or responders[-1].state in PROCESSED:
@@ -74,7 +71,7 @@ def progressed(
         turn = active if active is not None else _first(responders, ResponderState.INACTIVE)
         return _take_turn(responders, turn, reports, now, counts_silence=counts_silence)
     if active is None:
-        return Progression(responders)  # whoever has not started yet need not start any more
+        return Progression(responders)  # inactive responders are no longer needed
     if situation == Situation.CANCELED:
         return Progression(_moved(responders, active, ResponderState.CANCELED))
     report = reports.get(responders[active].name)
@@ -92,7 +89,7 @@ def _take_turn(
 ) -> Progression:
     """Keep the one at ``turn`` Active, or hand over to the next."""
     if turn is None:
-        return Progression(responders)  # no lawful list; whatever is done would be refused
+        return Progression(responders)  # an invalid list: any update would be rejected
     report = reports.get(responders[turn].name)
     left = HEARTBEAT_DEADLINE - (now - (heard_from(report) or now) if report else timedelta())
     if not counts_silence:
@@ -127,10 +124,7 @@ def _conclude(
 def called_off(
     ordered: Sequence[TargetResponder], reports: Iterable[ResponderStatus], state: ResponderState
 ) -> tuple[TargetResponder, ...]:
-    """The responders of an eviction that is broken off: nobody is Active any more.
-
-    Who is Active gets ``state``, unless it has reported its completion.
-    """
+    """End the active responder's turn with ``state``, or Completed if it has reported that."""
     responders = tuple(ordered)
     active = _first(responders, ResponderState.ACTIVE)
     if active is None:

@@ -1,4 +1,4 @@
-"""The sync ``request``: an Eviction for those who want one, and word of what has become of it.
+"""The sync ``request``: create an Eviction for a request, and copy its outcome back.
 
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0, ``syncEvictionRequest``.
 """
@@ -37,7 +37,7 @@ the same time (``EvictionRequestWaitForPodPresenceDuration``)."""
 
 
 def plan_request(key: Key, snapshot: Snapshot, now: datetime) -> Plan:
-    """An Eviction if the EvictionRequest ``key`` needs a new one at ``now``, and its status."""
+    """Plan a request's status, and a new Eviction if it needs one."""
     request = snapshot.eviction_request(key)
     if request is None or is_done(request):
         return Plan()
@@ -79,7 +79,7 @@ def _follow_eviction(
 
 
 def is_done(request: EvictionRequest) -> bool:
-    """Whether the request has come to its end, and its spec is still the one that was judged."""
+    """Whether the request has a final status for its current generation."""
     status = request.status
     failed = condition_of(status.conditions, ConditionType.FAILED)
     is_invalid = (
@@ -127,7 +127,7 @@ def _report(
     *,
     wait: timedelta | None = None,
 ) -> Plan:
-    """Tell the request ``outcome``, unless it has been told already."""
+    """Plan a status update, unless the request already has this outcome."""
     stored, generation = request.status, request.metadata.generation
     settled = conditions.settled(outcome, stored.conditions, now)
     if stored.observed_generation == generation and not conditions.are_changed(

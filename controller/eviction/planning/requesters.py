@@ -14,10 +14,10 @@ from rules.times import ZERO
 def planned_requesters(
     stored: Iterable[Requester], requests: Iterable[EvictionRequest]
 ) -> tuple[Requester, ...]:
-    """Everybody who asks or has asked, each once; where room is short the first ones stay.
+    """List each past or present requester once, up to the API's limit.
 
-    First those whose request exists, the most insistent and then the oldest ones first; then those
-    ``stored`` whose request has gone, as withdrawn.
+    Active requests come first, then by age. Requesters whose request is gone come last, as
+    withdrawn.
     """
     intents: dict[str, str] = {}
     for request in sorted(requests, key=_rank):

@@ -1,10 +1,8 @@
-"""What of exported objects is made again in a cluster that has lost them, what is not, and why.
+"""Plan which exported objects ``usher restore`` recreates.
 
-EvictionRequests are what people want: they are made again unless they have come to their end.
-Evictions are what a controller has made of them. No rule lets anybody make one that is half done:
-a status can't be created, the first status may report nothing on behalf of responders (the guard
-``first-sync``), and only a responder itself may say that it has completed. So the controller makes
-new ones from the requests, and their responders begin again.
+Unfinished EvictionRequests are recreated. Evictions cannot be: a status cannot be created, the
+first status may not report for responders (the guard ``first-sync``), and only a responder may
+report its completion. The controller creates new ones, and their responders start again.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -17,7 +15,7 @@ from rules.decode import DecodeError, decode_model
 from rules.relevance import has_ended
 
 _KEPT: Final = ("name", "namespace", "labels", "annotations", "ownerReferences", "finalizers")
-"""What of the metadata is a writer's own; all the rest is set by API servers."""
+"""The metadata that clients own. The API server sets the rest."""
 _MODELS: Final[Mapping[str, type[EvictionRequest] | type[Eviction]]] = {
     "EvictionRequest": EvictionRequest,
     "Eviction": Eviction,
@@ -26,14 +24,14 @@ _Target = tuple[str, str]
 
 
 class Restoration(NamedTuple):
-    """What becomes of one exported object."""
+    """The plan for one exported object."""
 
     kind: str
     key: Key
     create: Mapping[str, Any] | None
-    """The EvictionRequest to create; None: nothing is to be made."""
+    """The EvictionRequest to create, or None to skip the object."""
     reason: str
-    """Why nothing is to be made; "" where something is."""
+    """Why it is skipped, or ""."""
 
 
 def read_exported(document: Any) -> EvictionRequest | Eviction:
@@ -49,7 +47,7 @@ def read_exported(document: Any) -> EvictionRequest | Eviction:
 
 
 def plan_restoration(documents: Sequence[Mapping[str, Any]]) -> Iterator[Restoration]:
-    """What becomes of each of ``documents``, in order. Raises DecodeError."""
+    """Yield the plan for each document, in order. Raises DecodeError."""
     objects = [read_exported(document) for document in documents]
     wanted = {
         target
@@ -70,7 +68,7 @@ def plan_restoration(documents: Sequence[Mapping[str, Any]]) -> Iterator[Restora
 
 
 def _request_ended(request: EvictionRequest) -> str:
-    """Why a request needs no more; "" if it does."""
+    """Return why a request need not be restored, or ""."""
     if request.metadata.deletion_timestamp is not None:
         return "was being deleted"
     return "has ended" if is_done(request) else ""

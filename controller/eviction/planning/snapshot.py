@@ -1,7 +1,6 @@
-"""What a plan may depend on: the objects that the controller can see, as frozen values.
+"""The immutable input of the planners.
 
-Evictions and EvictionRequests have the shapes of :mod:`rules.api`; a pod is cut down to what
-decides about its eviction. Source: ``k8s.io/api/core/v1/types.go``.
+Pods are reduced to the fields that affect an eviction. Source: ``k8s.io/api/core/v1/types.go``.
 """
 
 from collections.abc import Iterable
@@ -21,13 +20,11 @@ from rules.api import (
 
 
 class PodMeta(ApiType):
-    """The fields of a pod's metadata that count."""
-
     name: str = ""
     namespace: str = ""
     uid: str = ""
     deletion_timestamp: Time | None = None
-    """When the pod's grace ends; set as soon as somebody has deleted it."""
+    """The end of a terminating pod's grace period."""
     annotations: dict[str, str] = {}
 
 
@@ -39,8 +36,6 @@ class InitContainer(ApiType):
 
 
 class PodSpec(ApiType):
-    """The fields of a pod's spec that count."""
-
     eviction_responders: tuple[EvictionResponder, ...] = ()
     scheduling_group: Any = None
     """Anything but None: the pod belongs to a PodGroup."""
@@ -48,27 +43,19 @@ class PodSpec(ApiType):
 
 
 class Terminated(ApiType):
-    """How a container ended."""
-
     finished_at: Time | None = None
 
 
 class ContainerState(ApiType):
-    """Where a container stands."""
-
     terminated: Terminated | None = None
 
 
 class ContainerStatus(ApiType):
-    """What is known of a container."""
-
     name: str = ""
     state: ContainerState = ContainerState()
 
 
 class PodStatus(ApiType):
-    """The fields of a pod's status that count."""
-
     phase: str = ""
     container_statuses: tuple[ContainerStatus, ...] = ()
     init_container_statuses: tuple[ContainerStatus, ...] = ()
@@ -86,18 +73,17 @@ KnownT = TypeVar("KnownT", Pod, Eviction, EvictionRequest)
 
 
 class Snapshot(ApiType):
-    """Everything that a plan may depend on, besides the instant.
+    """The objects that a plan depends on.
 
-    For one key that is: the object itself, the pods that have the name or the UID of its target,
-    every Eviction and EvictionRequest with the same target, and every Eviction in the namespace
-    that is named after that pod. More does no harm; the lists are searched from front to back.
+    For one key: the object, the pods with its target's name or UID, the Evictions and requests for
+    that target, and the Evictions named after the pod. Extra objects only slow the linear searches.
     """
 
     pods: tuple[Pod, ...] = ()
     evictions: tuple[Eviction, ...] = ()
     eviction_requests: tuple[EvictionRequest, ...] = ()
     terminal_times: dict[str, Time] = {}
-    """Eviction UID → what ``terminal_time`` of its last plan said."""
+    """The ``terminal_time`` of the last plan, by the Eviction's UID."""
 
     def pod(self, namespace: str, name: str) -> Pod | None:
         """The pod of that name, whatever its UID."""
@@ -111,18 +97,15 @@ class Snapshot(ApiType):
         return None
 
     def eviction(self, key: Key) -> Eviction | None:
-        """The Eviction ``key``, None if it does not exist (any more)."""
         return _named(self.evictions, key)
 
     def eviction_request(self, key: Key) -> EvictionRequest | None:
-        """The EvictionRequest ``key``, None if it does not exist (any more)."""
         return _named(self.eviction_requests, key)
 
     def evictions_of(self, namespace: str, pod: PodReference) -> list[Eviction]:
-        """All Evictions of that pod: of its name and its UID.
+        """Return the Evictions that match both the pod's name and its UID.
 
-        A name and a UID that do not belong together are nobody's: whoever counted by one of both
-        would let the right to evict one pod work on another.
+        Matching only one would let the permission to evict one pod work on another.
         """
         return [
             eviction
@@ -139,13 +122,11 @@ class Snapshot(ApiType):
         ]
 
     def eviction_names(self, namespace: str) -> frozenset[str]:
-        """The names that Evictions have in that namespace."""
         return frozenset(
             e.metadata.name for e in self.evictions if e.metadata.namespace == namespace
         )
 
     def terminal_time(self, eviction: Eviction) -> datetime | None:
-        """What is remembered of when the target of ``eviction`` ended."""
         return self.terminal_times.get(eviction.metadata.uid)
 
 

@@ -1,4 +1,4 @@
-"""The target of an eviction: whether it is gone, has ended, and who wants to help it.
+"""The state and the responders of an eviction's target pod.
 
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0, and ``getPodFinishTime`` there.
 """
@@ -15,13 +15,13 @@ from rules.times import ZERO
 
 UNSUPPORTED: Final = "Unsupported target type."
 POD_GROUP: Final = "Target pod references a SchedulingGroup. Eviction is currently not supported."
-"""Why there are targets that can't be evicted, as messages of a condition."""
+"""Condition messages for targets that cannot be evicted."""
 _RESTARTABLE: Final = "Always"
 _EVICTOR: Final = EvictionResponder(name=EVICTOR, priority=EVICTOR_PRIORITY)
 
 
 class Target(NamedTuple):
-    """A pod that is to go, and what there is in its place."""
+    """A pod reference, and the pods that match its name and its UID."""
 
     reference: PodReference
     found: Pod | None
@@ -31,16 +31,12 @@ class Target(NamedTuple):
 
     @classmethod
     def find(cls, snapshot: Snapshot, namespace: str, reference: PodReference) -> "Target":
-        """The target that ``reference`` means."""
         found = snapshot.pod(namespace, reference.name)
         return cls(reference, found, snapshot.pod_with(namespace, reference.uid))
 
     @property
     def mismatch(self) -> str | None:
-        """What is wrong with a name and a UID that belong to two pods, as a message.
-
-        Nothing can be said of such a target: neither that it is gone nor that it is to go.
-        """
+        """An error message if the UID belongs to a pod with another name, or None."""
         if self.holder is None or self.holder.metadata.name == self.reference.name:
             return None
         uid, name = self.reference.uid, self.holder.metadata.name
@@ -48,24 +44,23 @@ class Target(NamedTuple):
 
     @property
     def pod(self) -> Pod | None:
-        """The pod that is meant; None if it is gone, replaced by a namesake or not."""
+        """The referenced pod, or None if it is gone. A successor does not count."""
         if self.found is None or self.found.metadata.uid != self.reference.uid:
             return None
         return self.found
 
     @property
     def is_terminal(self) -> bool:
-        """Whether the pod is there, and its containers have ended for good."""
+        """Whether the pod exists and has succeeded or failed."""
         return self.pod is not None and self.pod.status.phase in TERMINAL_PHASES
 
     @property
     def is_evicted(self) -> bool:
-        """Whether nothing of the pod is left that could be evicted."""
+        """Whether the pod is gone or terminal."""
         return self.pod is None or self.is_terminal
 
     @property
     def is_in_pod_group(self) -> bool:
-        """Whether the pod is there, and lives and dies with others."""
         return self.pod is not None and self.pod.spec.scheduling_group is not None
 
     @property
@@ -82,11 +77,11 @@ class Target(NamedTuple):
 
     @property
     def responders(self) -> tuple[EvictionResponder, ...]:
-        """Who is to respond, the evictor last; nobody once the pod is gone."""
+        """The pod's responders and then the evictor. Empty if the pod is gone."""
         return (*responders_of(_declaration(self.pod)), _EVICTOR) if self.pod is not None else ()
 
     def broken_declaration(self, now: datetime) -> str | None:
-        """What is wrong with the responders that the pod declares, as a message; None: nothing."""
+        """Return why the pod's declared responders are invalid, or None."""
         problem = broken_declaration(_declaration(self.pod), now)
         if problem is None:
             return None
@@ -94,7 +89,7 @@ class Target(NamedTuple):
 
 
 def _declaration(pod: Pod | None) -> api.Pod:
-    """What ``pod`` declares, in the shape that the rules judge."""
+    """Return the pod's responders in the form that the rules validate."""
     if pod is None:
         return api.Pod()
     metadata = api.ObjectMeta(annotations=pod.metadata.annotations)

@@ -1,8 +1,6 @@
-"""What a plan consists of: server-side apply documents, and when to look again.
+"""The output of the planners: server-side apply documents and a requeue delay.
 
-A write states everything that the controller owns in what it writes. An apply removes what its
-field manager owned before and does not state any more, so a document that left something out would
-take it away.
+Each document lists every field that the controller owns, because an apply removes omitted ones.
 """
 
 from collections.abc import Iterable, Mapping
@@ -35,7 +33,7 @@ _KINDS: Final = {EVICTIONS: "Eviction", EVICTION_REQUESTS: EVICTION_REQUEST_KIND
 
 @dataclass(frozen=True, slots=True)
 class Write:
-    """One server-side apply; forced, because what it states is the controller's."""
+    """One forced server-side apply."""
 
     resource: str
     """:data:`EVICTIONS` or :data:`EVICTION_REQUESTS`, of ``lifecycle.k8s.io/v1alpha1``."""
@@ -47,24 +45,23 @@ class Write:
 
     @property
     def ends(self) -> bool:
-        """Whether it says that an eviction has ended: a condition is True."""
+        """Whether it sets a final condition."""
         conditions = self.apply.get("status", {}).get("conditions", ())
         return any(condition["status"] == ConditionStatus.TRUE for condition in conditions)
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What to do about one object now."""
+    """The writes for one object, and when to reconcile it again."""
 
     writes: tuple[Write, ...] = ()
-    """To be sent in this order. None of them relies on the others: whoever stops half-way plans
-    again."""
+    """Sent in this order. It is safe to stop halfway and plan again."""
     requeue_after: timedelta | None = None
     """When to plan again although nothing has changed; None: when something changes."""
     terminal_time: datetime | None = None
-    """When the target of this Eviction ended or is to end. To be given back in
-    the ``terminal_times`` of the next snapshot; None: to be forgotten. Whoever loses it grants the
-    last responder its grace once more."""
+    """When the pod stopped or is due to stop, for the next snapshot's ``terminal_times``. If it is
+    lost, the last responder gets its completion grace again.
+    """
 
 
 def eviction_status_write(key: Key, status: EvictionStatus) -> Write:
@@ -109,10 +106,7 @@ def eviction_write(
 def request_write(
     key: Key, pod: PodReference, requester: str, intent: Intent, version: str = ""
 ) -> Write:
-    """Apply the EvictionRequest ``key`` for ``pod``: made if it does not exist, else changed.
-
-    With a resource ``version`` only that one is changed.
-    """
+    """Create or update an EvictionRequest. ``version`` is a resourceVersion precondition."""
     metadata = {"resourceVersion": version} if version else {}
     spec = {
         "target": {"pod": {"name": pod.name, "uid": pod.uid}},
