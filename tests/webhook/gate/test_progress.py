@@ -19,7 +19,7 @@ from rules.api import (
     Target,
 )
 from rules.requests import CALL_TIME_ANNOTATION
-from rules.turns import ActiveTurn
+from rules.turns import ActiveResponder
 from tests.webhook.reviews import NOW, POD_UID
 from webhook.gate.decision import EvictionState, Found, PodState
 from webhook.gate.progress import Progress, own_request, progress_of
@@ -71,7 +71,7 @@ def test_a_failure_is_believed_when_no_newer_eviction_can_be_unknown() -> None:
     assert progress_of(None, own, is_complete=False).state is EvictionState.REQUESTED
 
 
-TURN = ActiveTurn("db.acme.io/failover", 1, 2, start_time=NOW - timedelta(seconds=130))
+TURN = ActiveResponder("db.acme.io/failover", 1, 2, start_time=NOW - timedelta(seconds=130))
 
 
 @pytest.mark.parametrize(
