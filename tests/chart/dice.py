@@ -67,7 +67,7 @@ _PORTS: Final = (
     "controller.healthPort",
     "certificates.own.healthPort",
 )
-_FREE_TEXTS: Final = {"certificates.clusterDomain", "controller.nodeHealth.requester"}
+_FREE_TEXTS: Final = {"certificates.clusterDomain"}
 _FREE_LISTS: Final = {"webhook.controllers", "webhook.breakGlass"}
 
 

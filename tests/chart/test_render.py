@@ -784,7 +784,7 @@ def test_a_name_to_act_under_is_given_by_name_only() -> None:
             {
                 "replicas": 1,
                 "podDisruptionBudget": {"enabled": False},
-                "registration": {"pods": {"enabled": True, "failurePolicy": "Fail"}},
+                "registration": {"pods": {"failurePolicy": "Fail"}},
             },
             "no pod that declares responders could be created",
         ),

@@ -70,9 +70,11 @@ def rendered(case: str) -> Rendered:
 @pytest.mark.parametrize("release", RELEASES)
 @pytest.mark.parametrize("case", MATRIX)
 def test_objects_fit_the_schemas_of_kubernetes(case: str, release: str) -> None:
+    version = f"--kube-version={release}.0"
+    chart = render(MATRIX[case], version) if case == "fail-closed" else rendered(case)
     found = {
         f"{each['kind']} {each['metadata']['name']}": problems(each, release)
-        for each in rendered(case).objects
+        for each in chart.objects
     }
     assert {name: wrong for name, wrong in found.items() if wrong} == {}
 
