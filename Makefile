@@ -96,8 +96,9 @@ e2e: binaries ## All end-to-end and slow tests (E2E_PROCESSES=2 uses less memory
 
 test-autoscalers: binaries ## The real Karpenter and VPA updater; Linux only, not part of CI
 	$(BIN)/python -m tests.controlplane build vpa-updater karpenter
-	unshare --map-root-user --net sh -c \
-		'ip link set lo up && $(BIN)/pytest tests/gate/optional_autoscalers.py'
+	@mkdir -p build
+	unshare --map-root-user --net sh -c 'ip link set lo up && "$$@"' - \
+		$(BIN)/pytest --basetemp build/autoscalers tests/gate/optional_autoscalers.py'
 
 binaries: setup
 	$(BIN)/python -m tests.controlplane build

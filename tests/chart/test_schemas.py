@@ -247,7 +247,9 @@ def test_the_agent_can_write_a_bundle_but_bring_no_configuration_back(
     assert answer.ok, answer.message
     # What it sends is no configuration without the rest, and it may not create a complete one.
     assert "is invalid" in said(bundle)
-    assert "cannot create resource" in said(configuration)
+    # 1.30 does not say which verb is missing.
+    denial = "(Forbidden)" if plane.mode is Mode.CRD_1_30 else "cannot create resource"
+    assert denial in said(configuration)
 
 
 def _pod_of(deployment: Object) -> Object:
