@@ -4,7 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any
+from typing import Any, Final
+from unicodedata import normalize
+
+import click
 
 from cli.exits import InputError
 from cli.judgement.findings import ObjectName
@@ -14,6 +17,8 @@ from cluster.files.places import Place, locate
 from cluster.files.yaml_values import Problem
 from rules.decode import SHAPES, Shape
 from rules.texts import printable
+
+_DUMP_KINDS: Final = ("Node", "Pod", "PodDisruptionBudget", "Eviction", "EvictionRequest")
 
 
 @dataclass(frozen=True)
@@ -100,7 +105,19 @@ def valid_manifests(name: str, data: bytes) -> Iterator[Manifest]:
         for problem in wrong:
             raise InputError(printable(f"{name}:{problem.line}: {problem.message}"))
         if isinstance(part, Manifest):
+            if part.name.api_version and _is_mistyped(part.name.kind):
+                place = f"{name}:{part.locate('kind').line}"
+                click.echo(
+                    f"Warning: {place}: ignoring the unknown kind {part.name.kind!a}", err=True
+                )
             yield part
+
+
+def _is_mistyped(kind: str) -> bool:
+    """Detect a missing or mistyped kind, which would make a pod in a dump look deleted."""
+    if kind in _DUMP_KINDS:
+        return False
+    return normalize("NFKC", kind).strip(" .").lower() in ("", *map(str.lower, _DUMP_KINDS))
 
 
 def _objects(document: Document) -> Iterator[Manifest]:

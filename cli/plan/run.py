@@ -15,7 +15,7 @@ from cli.manifests.sources import Source
 from cli.plan.answers import Budgets, PlanInput, plan_as_json
 from cli.plan.index import DumpIndex
 from cli.progress import track
-from cli.recordings import Line, read_lines
+from cli.recordings import Line, read_lines, warn_empty
 from cli.suggestions import nearest
 from cluster.files.content import read_stream
 from cluster.key import Key
@@ -53,6 +53,8 @@ def print_plans(source: Source, now: datetime) -> int:
         # Line by line, so that a pipeline sees each plan at once.
         sys.stdout.buffer.write(msgspec.json.encode(content) + b"\n")
         sys.stdout.buffer.flush()
+    if not planned and not bad:
+        warn_empty(source)
     unread = f"; {counted(bad, 'line')} could not be read" if bad else ""
     click.echo(f"{planned} planned{unread}", err=True)
     return BAD_INPUT if bad else CLEAN
