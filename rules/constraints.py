@@ -34,7 +34,7 @@ RESERVED_PRIORITY_END: Final = 1000
 
 RESERVED_PRIORITY_DETAIL: Final = (
     f"must be at least {RESERVED_PRIORITY_END}; priorities 0-{RESERVED_PRIORITY_END - 1} are "
-    "reserved for Kubernetes"
+    "Kubernetes' own, and only 'imperative-eviction.k8s.io/evictor' has one"
 )
 
 
