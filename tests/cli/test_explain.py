@@ -83,7 +83,7 @@ def test_examples_are_shown_as_they_stand(usher: Usher) -> None:
 
 def test_markdown_escapes_prose_and_leaves_code_alone(usher: Usher) -> None:
     markdown = usher("explain", "-o", "markdown").stdout
-    assert "or `<domain>/*`" in markdown
+    assert "`<domain>/*`" in markdown
     assert re.search(r"\\[<\[*]", re.sub("`[^`]*`|```.*?```", "", markdown, flags=re.DOTALL))
 
 
