@@ -207,12 +207,16 @@ def _pod_eviction(
         return None
     if requests and all(map(is_queued, requests)):
         return replace(entry, cause=blocker_of(requests[0]))
+    return _with_progress(replace(entry, eviction=eviction), progress)
+
+
+def _with_progress(entry: PodEviction, progress: EvictionProgress) -> PodEviction:
     phase, turn = _PHASES[progress.stage], progress.turn
-    entry = replace(entry, phase=phase, eviction=eviction, turn=turn)
-    if not requests:
+    entry = replace(entry, phase=phase, turn=turn)
+    if not entry.requests:
         return replace(entry, phase=Phase.WITHDRAWN)
     if turn is not None and (answer := _REJECTIONS.get(progress.stage)):
-        if pod.is_terminating:  # the stored rejection is out of date
+        if entry.is_terminating:  # the stored rejection is out of date
             return replace(entry, phase=Phase.EVICTING, turn=turn._replace(message=""))
         refusal = Attempts(progress.attempts, turn.heartbeat_time, answer, progress.rejection)
         return replace(entry, refusal=refusal)
