@@ -3,11 +3,10 @@
 from rules._aliases import install
 
 ALIASES: dict[str, str] = {
-    "rules.turns:Turn": "rules.turns:ActiveTurn",
     "rules.turns:Turn": "rules.turns:ActiveResponder",
 }
 
 # Names of the first release. A target may itself be an alias.
-ALIASES |= {"rules.turns:Turn": "rules.turns:ActiveTurn", "rules.api:Shape": "rules.api:ApiType"}
+ALIASES |= {"rules.api:Shape": "rules.api:ApiType"}
 
 install(ALIASES)

@@ -8,11 +8,11 @@ from rules.states import HEARTBEAT_DEADLINE, heard_from, processing_order
 
 
 class ActiveResponder(NamedTuple):
-    """The turn of one responder, the evictor among them."""
+    """The active responder, which may be the default evictor, and its last report."""
 
     responder: str
     place: int
-    """1 for the first; the evictor, which comes last, has one more than :attr:`total`."""
+    """The position, starting at 1. The evictor comes last, at ``total + 1``."""
     total: int
     """How many responders the pod has, without the evictor."""
     start_time: datetime | None = None
@@ -20,13 +20,12 @@ class ActiveResponder(NamedTuple):
     expected_completion_time: datetime | None = None
     message: str = ""
     silent_until: datetime | None = None
-    """When it is passed over if nothing is heard from it until then."""
+    """When the turn times out unless the responder sends a heartbeat."""
     next_responder: str | None = None
-    """Whose turn comes after it; None for nobody's."""
 
     @property
     def is_evictors(self) -> bool:
-        """Whether all responders have had their turns."""
+        """Whether this is the evictor's turn, so all of the pod's responders have finished."""
         return self.responder == EVICTOR
 
 

@@ -180,7 +180,7 @@ def _ignores_cordon(pod: DrainedPod, memory: DrainMemory) -> bool:
     if pod.metadata.uid in memory.seen or created < memory.cordoned - _CLOCK_ERROR:
         return False
     owners = (seen.controller for uid, seen in memory.seen.items() if uid in memory.asked)
-    return created > memory.cordoned + SETTLING or pod.controller in filter(None, owners)
+    return created > memory.cordoned + SETTLING or pod.controller in set(owners) - {None}
 
 
 class DrainProgress(NamedTuple):
