@@ -6,7 +6,4 @@ ALIASES: dict[str, str] = {
     "rules.turns:Turn": "rules.turns:ActiveResponder",
 }
 
-# Names of the first release. A target may itself be an alias.
-ALIASES |= {"rules.api:Shape": "rules.api:ApiType"}
-
 install(ALIASES)

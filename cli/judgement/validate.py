@@ -18,10 +18,7 @@ from cli.manifests.sources import (
     search,
 )
 from cli.manifests.stored import StoredObjects
-from cli.options import (
-    is_on_command_line,
-    logger,
-)
+from cli.options import is_on_command_line
 from cli.output.destinations import write_report
 from cli.progress import track
 from cli.rbac.authorizer import Authorizer, with_implied_groups
@@ -122,7 +119,10 @@ def _stored(old: str | None, report: Report, *, named: bool) -> StoredObjects:
 def _log_skipped(report: Report, options: ValidateOptions) -> None:
     if options.log_level != "debug":
         return
-    log = logger(dict(options))
+    import structlog  # noqa: PLC0415 - importing it takes longer than validating a file
+
+    options.configure_logs()
+    log = structlog.get_logger()
     for file in report.files:
         for document in file.documents:
             if document.skipped:

@@ -218,7 +218,7 @@ def test_a_slow_cluster_is_silent_before_the_caller_gives_up(
     cluster.answering.clear()
     reply = site.call(by(RESPONDER, heartbeat()), target="/validate?timeout=1s")
     assert reply.status == 500
-    assert '"in time"' in log.getvalue()
+    assert '"timeout"' in log.getvalue()
     cluster.answering.set()
 
 

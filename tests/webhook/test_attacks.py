@@ -96,8 +96,8 @@ def test_what_comes_after_a_request_takes_little_memory(site: Served) -> None:
     attacked(site, start, 150)
 
 
-def test_half_sent_compressed_bodies_take_little_memory(site: Served) -> None:
-    headers = {**JSON, "Content-Encoding": "gzip", "Content-Length": str(7 * _MIB)}
+def test_bodies_in_an_unsupported_encoding_are_not_read(site: Served) -> None:
+    headers = {**JSON, "Content-Encoding": "br", "Content-Length": str(7 * _MIB)}
     attacked(site, head("POST", "/validate?timeout=30s", headers) + b"\x1f\x8b" * _MIB, 20)
 
 
