@@ -131,12 +131,6 @@ def two_pdbs(scene):
     scene.pdb("two", available=0)
 
 
-def terminating_namespace(scene):
-    keep = {"metadata": {"name": "keep", "finalizers": ["example.com/keep"]}}
-    scene.users.call("POST", scene.users.path("configmaps"), keep)
-    scene.users.call("DELETE", f"/api/v1/namespaces/{scene.users.namespace}")
-
-
 def user_is_denied(scene):
     name = scene.users.namespace
     rule = {
@@ -210,7 +204,6 @@ CASES = {
         Result(ok=False, evicted="extra", cordoned=2),
         Result(ok=False, cordoned=2),
     ),
-    "terminating-namespace": Case("{0}", terminating_namespace, WEB_ONLY),
     "policy-denies-user": Case("{0}", user_is_denied, FAILED),
     "impersonation": Case("{0} --as viewer", None, REJECTED),
 }
@@ -234,6 +227,16 @@ def test_usher_agrees_with_kubectl(cluster, case):
         kubectl = pool.submit(check, control, cluster.plane.kubectl, case.kubectl)
         check(scene, scene.run, case.usher or case.kubectl)
         kubectl.result()
+
+
+def test_drain_waits_for_a_terminating_namespace(cluster):
+    """No control: kubectl retries until the namespace is gone if it misses the pod's deletion."""
+    scene = Scene(cluster)
+    keep = {"metadata": {"name": "keep", "finalizers": ["example.com/keep"]}}
+    scene.users.call("POST", scene.users.path("configmaps"), keep)
+    scene.users.call("DELETE", f"/api/v1/namespaces/{scene.users.namespace}")
+    run = scene.drain()
+    assert (run.returncode, scene.evicted()) == (0, "web"), run.stdout + run.stderr
 
 
 def draining(scene, *arguments):
