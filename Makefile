@@ -16,7 +16,8 @@ unexport PYTHONDONTWRITEBYTECODE
 .NOTPARALLEL:
 .PHONY: playground test-all test-core test-extended test-autoscalers binaries
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
-	bench-webhook bench-gate bench-drain bench-controller bench-nodes bench-cli controlplane rule docs chart kustomize \
+	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
+	controlplane rule docs chart kustomize \
 	site image image-python krew sbom release lock clean
 
 help: ## Show this help
@@ -118,12 +119,12 @@ SCHEDULES ?= 10000
 soak: setup ## Simulate 10,000 random schedules of failures, takeovers and clock jumps (SCHEDULES=…)
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
 
-bench: bench-webhook bench-gate bench-drain bench-controller bench-nodes bench-cli ## Run all benchmarks
+bench: bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli ## Run all benchmarks
 
 bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
 	$(BIN)/python -m tools.bench
 
-bench-gate: setup ## What the gate costs while ten nodes are drained; writes build/bench-gate.json
+bench-gate: setup ## What the gate costs while three nodes are drained; writes build/bench-gate.json
 	$(BIN)/python -m tools.bench.gate
 
 bench-drain: setup ## usher drain compared with kubectl drain under a PDB
@@ -132,6 +133,9 @@ bench-drain: setup ## usher drain compared with kubectl drain under a PDB
 SIZES ?= 250 1000 4000
 bench-controller: setup ## The controller compared with upstream (SIZES=…); writes build/bench-controller.json
 	$(BIN)/python -m tools.bench.controller $(SIZES)
+
+bench-wait: setup ## Memory and writes while a policy holds 5,000 pods
+	$(BIN)/python -m tools.bench.wait
 
 NODES ?= 5000
 PODS ?= 150000

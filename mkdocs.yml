@@ -1,65 +1,66 @@
-# The documentation as a site: `make site`. Nothing in it is fetched from other hosts when it is read.
+# `make site` builds this. The site loads nothing from other hosts.
 site_name: Usher
-site_description: Graceful, coordinated pod eviction for any Kubernetes cluster, and its enforcement.
+site_description: Graceful, coordinated pod eviction for Kubernetes.
 copyright: Licensed under the Apache License 2.0
 docs_dir: docs
 site_dir: site
-# Links work in a folder, too, without a web server.
+# Keeps links working without a web server.
 use_directory_urls: false
 
 nav:
   - Start:
-      - Usher: index.md
+      - Overview: index.md
       - Quick start: quick-start.md
-      - Architecture: architecture.md
+      - Concepts: concepts.md
+      - Install: install.md
+      - Limits and support: limits-and-support.md
       - Comparison: comparison.md
-      - Plan for production: production.md
-      - What is supported: support.md
-  - For pods that must go gracefully:
-      - Who may write what: identity.md
-      - Write a responder: responders.md
-      - Responder protocol: responder-protocol.md
-      - Request evictions: requesters.md
+  - Guides:
+      - Drain nodes: draining.md
+      - Drain tools: drain-tools.md
       - Policies: policies.md
-      - What Usher changes: mutations.md
+      - Surge: surge.md
+      - Write a responder: responders.md
+      - Request evictions: requesters.md
+      - Node health: node-health.md
       - Validate and audit: validate-and-audit.md
   - Operations:
-      - Operations: operations.md
-      - Drain a node: draining.md
-      - Drain with what you have: drain-tools.md
-      - The gate: gate.md
-      - Drain single replicas without an outage: surge.md
-      - File formats: file-formats.md
-      - From audit to deny: rollout.md
-      - Troubleshooting: troubleshooting.md
+      - Roll out enforcement: enforcement.md
       - Upgrade and uninstall: upgrade-and-uninstall.md
+      - Incidents: incidents.md
+      - Troubleshooting: troubleshooting.md
       - Alerts: alerts.md
-      - Security model: security.md
-      - The image: image.md
-      - The webhook: serve.md
-      - Configuration: configuration.md
-      - The controller: controller.md
-      - Node health: node-health.md
       - Certificates: certificates.md
-      - Definitions or native: modes.md
+      - Migration and backup: migration-and-backup.md
+      - Security: security.md
+      - Authorization: authorization.md
   - Reference:
+      - Webhook: webhook.md
+      - Gate: gate.md
+      - Controller: controller.md
+      - Responder protocol: responder-protocol.md
+      - Python SDK: sdk.md
       - Rules: rules.md
+      - API: api.md
+      - Commands: commands.md
+      - Configuration: configuration.md
+      - File formats: file-formats.md
+      - Chart values: values.md
+      - Kustomize: kustomize.md
+      - RBAC permissions: rbac.md
       - Metrics: metrics.md
       - Deviations from Kubernetes: deviations.md
-      - Commands: commands.md
-      - API: api.md
-      - Values of the chart: values.md
-      - RBAC permissions: rbac.md
-      - Without Helm: kustomize.md
-      - Decisions: decisions.md
+      - Performance: performance.md
       - Changelog: changelog.md
-      - How long the tests take: tests.md
+  - Development:
+      - Architecture: architecture.md
+      - Testing: testing.md
+      - Design decisions: decisions.md
 not_in_nav: |
   /adr/0*.md
 
 theme:
   name: material
-  # No fonts of other hosts.
   font: false
   features:
     - content.code.copy

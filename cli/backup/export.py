@@ -26,7 +26,7 @@ from rules.texts import counted
 _KINDS: Final = {EVICTION_REQUESTS: "EvictionRequest", EVICTIONS: "Eviction"}
 _DROPPED: Final = ("managedFields", "resourceVersion", "selfLink")
 """Metadata that is only meaningful to the original API server."""
-ROLE_PAGE: Final = "docs/modes.md"
+ROLE_PAGE: Final = "docs/migration-and-backup.md"
 """The page with the RBAC role for export and restore."""
 _STANDARD_OUTPUT: Final = "-"
 

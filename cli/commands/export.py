@@ -34,6 +34,7 @@ def command(options: ExportOptions) -> None:
     """Back up a cluster's EvictionRequests and Evictions.
 
     Use it for disaster recovery, and before switching from CRDs to the native API, which hides the
-    existing objects. FILE must not exist, and appears only when it is complete. See docs/modes.md.
+    existing objects. FILE must not exist, and appears only when it is complete.
+    See docs/migration-and-backup.md.
     """
     export(options.file, options.namespace, options)

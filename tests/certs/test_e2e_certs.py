@@ -248,8 +248,8 @@ def test_rotate_and_inspect(site: Site, tmp_path: Path) -> None:
 
 
 def _runbook(section: str) -> tuple[str, ...]:
-    """What docs/operations.md has people call for it, from the name of the subcommand on."""
-    page = (ROOT / "docs" / "operations.md").read_text(encoding="utf-8")
+    """What docs/incidents.md has people call for it, from the name of the subcommand on."""
+    page = (ROOT / "docs" / "incidents.md").read_text(encoding="utf-8")
     text = page.partition(f"### {section}\n")[2]
     (command,) = re.findall(r"^kubectl exec .* -- usher certs (.*)$", text, re.MULTILINE)
     return tuple(shlex.split(command))

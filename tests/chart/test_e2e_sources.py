@@ -80,7 +80,7 @@ def test_certificates_of_cert_manager(release: Release) -> None:
 
 
 def test_a_switch_of_the_source_refuses_nothing(release: Release) -> None:
-    """The steps of docs/operations.md, while somebody writes."""
+    """The steps of docs/migration-and-backup.md, while somebody writes."""
     release.install(SMALL, "--wait")
     release.await_verdicts()
     authority = _authority()

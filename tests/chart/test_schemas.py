@@ -217,7 +217,7 @@ def test_a_pod_that_is_not_restricted_is_refused(api: Api) -> None:
 def test_the_agent_can_write_a_bundle_but_bring_no_configuration_back(
     api: Api, plane: ControlPlane
 ) -> None:
-    """While Helm deletes, an agent may still run: docs/adr/0071-uninstall.md."""
+    """While Helm deletes, an agent may still run."""
     chart = rendered("defaults")
     (configuration,) = chart.all("MutatingWebhookConfiguration")
     rights = [

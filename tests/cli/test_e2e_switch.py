@@ -40,7 +40,9 @@ _KEPT: Final = ("name", "namespace", "labels", "annotations")
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    page = (Path(__file__).parents[2] / "docs" / "modes.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[2] / "docs" / "migration-and-backup.md").read_text(
+        encoding="utf-8"
+    )
     rules = yaml.safe_load(page.partition("```yaml\n")[2].partition("```")[0])["rules"]
     with prepared(Mode.CRD) as cluster:
         rbac.grant_everywhere(cluster, CARRIER, *rules)

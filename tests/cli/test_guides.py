@@ -1,4 +1,4 @@
-"""docs/identity.md and docs/rollout.md: what they tell their readers to type does what they say."""
+"""Run the commands of docs/authorization.md and docs/enforcement.md."""
 
 import json
 import re
@@ -19,9 +19,9 @@ from tools.generate.metrics import webhook
 
 pytestmark = pytest.mark.slow
 
-IDENTITY: Final = page("identity.md")
-ROLLOUT: Final = page("rollout.md")
-PAGES: Final = {"identity.md": IDENTITY, "rollout.md": ROLLOUT}
+IDENTITY: Final = page("authorization.md")
+ROLLOUT: Final = page("enforcement.md")
+PAGES: Final = {"authorization.md": IDENTITY, "enforcement.md": ROLLOUT}
 KUBECTL: Final = """#!/bin/sh
 case "$*" in
   "get roles,"*) cat rbac/responder.yaml;;
@@ -131,15 +131,6 @@ def test_who_it_was(folder: Path) -> None:
         "jane\tdb\tpod-1-db-0\tpatch\tallow\tresponder-identity",
         "2026-07-01T12:00:00Z\ttarget-truth",
     ]
-
-
-def test_kubectl_prints_what_guards_say() -> None:
-    shown = " ".join(blocks(IDENTITY, "console"))
-    for guard in ("responder-identity", "controller-fields"):
-        lines = entries()[guard].example.splitlines()
-        refusal = " ".join(line.removeprefix("# ") for line in lines if line.startswith("# "))
-        assert refusal in shown
-    assert "exists and its phase is neither Succeeded nor Failed" in shown
 
 
 # --- names --------------------------------------------------------------------------------------

@@ -310,9 +310,11 @@ def test_an_export_may_go_to_standard_output(usher: Usher) -> None:
 
 
 def test_every_flag_that_the_page_names_exists() -> None:
-    page = (Path(__file__).parents[2] / "docs" / "modes.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[2] / "docs" / "migration-and-backup.md").read_text(
+        encoding="utf-8"
+    )
     context = click.Context(group)
-    known = {"--raw", "--runtime-config", "--server-side", "--type"}  # of others
+    known = {"--raw", "--runtime-config", "--force-conflicts"}  # of others
     for name in ("export", "restore", "serve"):
         command = group.get_command(context, name)
         assert command is not None

@@ -1,4 +1,4 @@
-"""``kubectl get`` in both modes, from the first turn to the end, as docs/modes.md shows it."""
+"""The columns of ``kubectl get`` in both modes, as docs/deviations.md lists them."""
 
 import re
 from datetime import timedelta
@@ -17,7 +17,7 @@ __all__ = ["cluster", "controller", "users"]
 pytestmark = pytest.mark.e2e
 
 FIRST, SECOND = "db.acme.io/failover", "mesh.example.com/drain"
-PAGE: Final = page("modes.md")
+PAGE: Final = page("deviations.md")
 
 
 def shown(users: Users, resource: str) -> dict[str, str]:

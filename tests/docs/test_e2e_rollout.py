@@ -1,4 +1,4 @@
-"""docs/rollout.md, file by file, with the page's own commands on a cluster."""
+"""docs/enforcement.md, file by file, with the page's own commands on a cluster."""
 
 import shlex
 from pathlib import Path
@@ -16,7 +16,7 @@ from tests.examples.shell import blocks, page
 __all__ = ["cluster", "release"]
 pytestmark = pytest.mark.e2e
 
-PAGE: Final = page("rollout.md")
+PAGE: Final = page("enforcement.md")
 _OURS: Final = {
     "image": {"registry": "registry.example.com"},
     "replicas": 1,

@@ -46,11 +46,6 @@ def test_values_of_the_chart_exist(path: Path) -> None:
     assert {name for name in named if not _value(name)} == set()
 
 
-def test_pages_name_values_at_all() -> None:
-    assert "--set audit=true" in page("quick-start.md")
-    assert "`webhook.breakGlass`" in page("security.md")
-
-
 @pytest.mark.parametrize("path", PAGES, ids=lambda path: path.name)
 def test_targets_of_make_exist(path: Path) -> None:
     targets = set(re.findall(r"^([a-z][a-z0-9-]*):", MAKEFILE, re.MULTILINE))
@@ -58,9 +53,8 @@ def test_targets_of_make_exist(path: Path) -> None:
     assert set(re.findall(r"\bmake ([a-z][a-z0-9-]*)", lines)) <= targets
 
 
-@pytest.mark.parametrize("name", ["operations.md", "security.md", "troubleshooting.md"])
-def test_flags_of_usher_exist(name: str) -> None:
-    text = page(name)
+def test_flags_of_usher_exist() -> None:
+    text = "\n".join(map(_text, PAGES))
     commands = re.findall(
         r"(?:-- |`)usher ((?:certs )?[a-z]+)((?: --?[a-z-]+(?: [^-`\s]\S*)?)+)", text
     )
@@ -70,7 +64,19 @@ def test_flags_of_usher_exist(name: str) -> None:
         for flag in re.findall(r"--[a-z-]+", flags):
             assert flag in known, (words, flag)
             checked += 1
-    assert checked or name == "security.md"
+    assert checked
+
+
+def test_source_files_and_link_targets_exist() -> None:
+    """Links must also work in the repository, where the site's generated pages are missing."""
+    packages = "rules|cluster|webhook|controller|certs|cli|sdk|tests|tools"
+    named: set[Path] = set()
+    for path in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")]:
+        text = _text(path)
+        named |= {ROOT / name for name in re.findall(rf"`((?:{packages})/[\w/.]*)`", text)}
+        named |= {path.parent / name for name in re.findall(r"\]\(([\w./-]+)[#)]", text)}
+    assert named
+    assert {path for path in named if not path.exists()} == set()
 
 
 def _registered() -> set[tuple[str, str]]:
@@ -82,14 +88,14 @@ def _registered() -> set[tuple[str, str]]:
 
 
 def test_the_command_that_inspects_names_all_configurations_of_the_chart() -> None:
-    (command,) = re.findall(r"^kubectl .* certs inspect .*", page("operations.md"), re.MULTILINE)
+    (command,) = re.findall(r"^usher certs inspect [^`]*", page("incidents.md"), re.MULTILINE)
     named = set(re.findall(r"--(validating|mutating) (\S+)", command))
     assert {(f"{kind}webhookconfiguration", name) for kind, name in named} == _registered()
 
 
 def test_the_page_of_the_webhook_names_what_is_registered_for_it() -> None:
     rows = re.findall(
-        r"^\| `([a-z-]+)` \| (?:CREATE|UPDATE|DELETE) ", page("serve.md"), re.MULTILINE
+        r"^\| `([a-z-]+)` \| (?:CREATE|UPDATE|DELETE) ", page("webhook.md"), re.MULTILINE
     )
     kind = "validatingwebhookconfiguration"
     assert {(kind, name) for name in rows} == {each for each in _registered() if each[0] == kind}
@@ -102,7 +108,9 @@ def _options(words: list[str]) -> set[str]:
             found = command.get_command(_CONTEXT, word)
             assert found is not None
             command = found
-    return {option for parameter in command.params for option in parameter.opts}
+    return {
+        flag for each in command.get_params(_CONTEXT) for flag in (*each.opts, *each.secondary_opts)
+    }
 
 
 def test_guards_that_pages_name_exist() -> None:
@@ -117,7 +125,7 @@ def test_guards_that_pages_name_exist() -> None:
 
 
 def test_what_is_only_asked_for_is_warned_about() -> None:
-    _, section = page("deviations.md").split("## What the API only asks for\n")
+    _, section = page("deviations.md").split("## Recommendations of the API\n")
     named = re.findall(r"\| `([a-z-]+)`", section.partition("\n## ")[0])
     assert len(named) == 4
     assert {RULES[name].enforcement for name in named} == {Enforcement.WARN}

@@ -1,4 +1,4 @@
-"""Manifests of docs/production.md: the chart takes the values, the backup may do its work."""
+"""The values in docs/install.md render, and the backup example has its permissions."""
 
 from typing import Any, Final
 
@@ -7,12 +7,12 @@ import yaml
 
 from cli.commands.export import command as export
 from tests.chart.rendering import render
-from tests.examples.shell import blocks, page
+from tests.examples.shell import ROOT, blocks, page
 
-PAGE: Final = page("production.md")
+PAGE: Final = page("install.md")
 OBJECTS: Final[dict[str, Any]] = {
     each["kind"]: each
-    for block in blocks(PAGE, "yaml")
+    for block in [*blocks(PAGE, "yaml"), (ROOT / "examples/backup.yaml").read_text("utf-8")]
     for each in yaml.safe_load_all(block)
     if "kind" in each
 }
@@ -53,7 +53,7 @@ def test_the_backup_calls_a_command_that_exists_with_the_rights_that_it_needs() 
     assert name == export.name
     assert export.make_context(name, arguments).params["file"] == "/backup/$(POD).jsonl"
     (granted,) = OBJECTS["ClusterRole"]["rules"]
-    needed = yaml.safe_load(blocks(page("modes.md"), "yaml")[0])["rules"]
+    needed = yaml.safe_load(blocks(page("migration-and-backup.md"), "yaml")[0])["rules"]
     assert granted["verbs"] == ["list"]
     assert all(
         any(resource in rule["resources"] and "list" in rule["verbs"] for rule in needed)

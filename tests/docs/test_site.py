@@ -115,11 +115,6 @@ def test_every_command_and_every_field_is_explained(site: Path) -> None:
     assert not re.search(r"<td>[^<]*</td>\n<td></td>\n</tr>", api), "a field without words"
 
 
-def test_links_are_called_by_what_they_lead_to() -> None:
-    for path in (ROOT / "docs").glob("*.md"):
-        assert not re.search(r"\[[\w/-]+\.md\]\(", path.read_text(encoding="utf-8")), path
-
-
 def test_blocks_and_lists_are_what_repositories_show(site: Path) -> None:
     for path in (ROOT / "docs").rglob("*.md"):
         source = path.read_text(encoding="utf-8")

@@ -97,7 +97,7 @@ def test_the_definitions_alone_refuse_most_of_what_is_wrong(bare: Cluster) -> No
     answers = [answer for answer in dry_runs(bare, denied) if answer is not None]
     codes = {answer.code for answer in answers}
     assert codes == {200, 201, 422}
-    # The figures of docs/adr/0020-definitions-with-rules.md.
+    # The others need a clock, an order among equal priorities, or the webhook.
     assert len(answers) == 3470
     assert sum(not answer.ok for answer in answers) == 3254
 

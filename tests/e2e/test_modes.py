@@ -1,4 +1,4 @@
-"""What clients notice of the two modes, row by row as ``docs/modes.md`` has it."""
+"""What clients notice of the two modes, row by row as ``docs/deviations.md`` has it."""
 
 from collections.abc import Callable
 from http import HTTPStatus

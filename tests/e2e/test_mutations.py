@@ -33,7 +33,7 @@ ASK: Final[list[Object]] = [
         "verbs": ["get"],
     },
 ]
-"""All that mutations need, as docs/serve.md has it."""
+"""All that mutations need, as docs/webhook.md has it."""
 RULES: Final[list[Object]] = [
     {
         "apiGroups": ["lifecycle.k8s.io"],

@@ -5,7 +5,7 @@ from typing import Final
 from rules.evaluate import evaluate
 from tests.vectors import BUILT_IN_ONLY, admission_vectors, as_request, causes
 
-# Ids of vectors where Usher differs on purpose; each needs an ADR and a line in docs/deviations.md.
+# Ids of vectors where Usher differs on purpose; each needs a line in docs/deviations.md.
 DEVIATIONS: Final[frozenset[str]] = frozenset()
 COUNT: Final = 5975
 

@@ -16,8 +16,8 @@ def _ids(numbers: str) -> frozenset[str]:
     return frozenset(f"pub-{int(number):05}" for number in numbers.split())
 
 
-# Ids of vectors where the plan differs on purpose, by ADR.
-# docs/adr/0031-complete-status-of-an-invalid-eviction.md
+# Ids of vectors where the plan differs on purpose; see docs/deviations.md.
+# invalid-keeps-lists
 KEPT_LISTS: Final = _ids(
     """
     7 13 29 35 54 118 164 169 171 174 180 221 240 249 279 281 289 290 313 320 340 345 347 354
@@ -27,7 +27,7 @@ KEPT_LISTS: Final = _ids(
     1379 1398 1407 1419 1455 1466 1476 1487 1488
     """
 )
-# docs/adr/0032-waiting-for-a-pod-ends.md
+# requeue-for-the-pod
 WAITS: Final = _ids("38 41 79 358 1141 1460")
 DEVIATIONS: Final = KEPT_LISTS | WAITS
 

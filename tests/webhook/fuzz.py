@@ -32,7 +32,7 @@ DEPTH: Final = 8
 """Requests that a connection has under way."""
 IN_CHUNKS: Final = 1
 """Last digit of the seeds whose bodies come in chunks. Nothing follows them before their answer,
-which may be the last of a connection if much does (ADR 87)."""
+which may be the last of a connection if much does."""
 SILENCE_SECONDS: Final = 60.0
 """A server that says nothing for so long hangs."""
 

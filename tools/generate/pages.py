@@ -18,7 +18,9 @@ _EXAMPLES: Final = _ROOT / "examples"
 _PLACES: Final = {
     "../examples/": "examples/",
     "../sdk/README.md": "sdk.md",
+    "../CHANGELOG.md": "changelog.md",
     "../../docs/": "",
+    "docs/": "",
     "../usher)": "values.md)",
     "../kustomize)": "kustomize.md)",
     "../charts/kustomize)": "kustomize.md)",
@@ -87,4 +89,4 @@ def _decisions(files: Files) -> str:
         for file in pages
         if re.match(r"adr/\d", file.src_uri) and (title := _TITLE.search(file.content_string))
     )
-    return "\n".join(["# Decisions", "", "What was decided, and why.", "", *titles, ""])
+    return "\n".join(["# Design decisions", "", *titles, ""])

@@ -5,7 +5,7 @@ That is ``spec.evictionResponders`` in native mode, and the annotation
 set. Other controllers ignore the wrong one.
 
 Why: the pod could be evicted without its responders.
-Source: Usher's own; docs/modes.md.
+Source: Usher's own; docs/concepts.md.
 Admitted: spec.evictionResponders in native mode
 Refused: only the annotation in native mode
 """
