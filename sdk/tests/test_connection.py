@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import ssl
 import sys
 from datetime import UTC, datetime, timedelta
@@ -47,6 +48,7 @@ class ApiServer:
         self.folder, self.port = folder, 0
         self.lease = {"metadata": {"resourceVersion": "1"}, "spec": {}}
         self.is_hanging = False
+        self.headers = []
         self.set_token("first")
 
     def set_token(self, token):
@@ -64,6 +66,7 @@ class ApiServer:
         return self.folder / "config"
 
     async def handle(self, request):
+        self.headers += request.headers.items()
         if self.is_hanging:
             await asyncio.Event().wait()
         if "watch" in request.query:
@@ -132,6 +135,55 @@ async def test_reloads_kubeconfig_tokens_and_survives_a_failed_reload(server, mo
         assert await token_sent(api) == "second"
         file.unlink()
         assert await token_sent(api) == "second"
+
+
+async def test_impersonation_is_never_dropped(server):
+    user = {"as": "ops", "as-uid": "7", "as-groups": ["a", "b"], "as-user-extra": {"a/b": ["c"]}}
+    async with connect(server.kubeconfig(tokenFile="token", **user)) as api:
+        await token_sent(api)
+        async with client.ApiClient() as handlers_own:
+            with pytest.raises(ClusterError, match="impersonates a user"):
+                await token_sent(handlers_own)
+    assert [each for each in server.headers if each[0].startswith("Impersonate-")] == [
+        ("Impersonate-User", "ops"),
+        ("Impersonate-Uid", "7"),
+        ("Impersonate-Group", "a"),
+        ("Impersonate-Group", "b"),
+        ("Impersonate-Extra-a%2Fb", "c"),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("user", "message"),
+    [
+        ({"as-groups": ["a"]}, "needs a user name"),
+        ({"as": " "}, "needs a user name"),
+        ({"auth-provider": {"name": "azure"}}, "azure is not supported"),
+    ],
+)
+async def test_unusable_identity_is_rejected(server, user, message):
+    with pytest.raises(config.ConfigException, match=message):
+        await connect(server.kubeconfig(**user)).__aenter__()
+
+
+async def test_uses_an_oidc_id_token_and_never_sends_the_refresh_token(server):
+    settings = dict.fromkeys(("client-id", "client-secret", "refresh-token"), "x")
+    settings["idp-issuer-url"] = f"https://127.0.0.1:{server.port}"
+    user = {"auth-provider": {"name": "oidc", "config": settings}}
+    with pytest.raises(config.ConfigException, match="does not refresh"):
+        await connect(server.kubeconfig(**user)).__aenter__()
+    assert not server.headers
+    settings["id-token"] = "e30.e30.e30"
+    async with connect(server.kubeconfig(**user)) as api:
+        assert await token_sent(api) == "e30.e30.e30"
+
+
+async def test_chooses_the_context_and_credentials_that_kubectl_would(server):
+    user = {"tokenFile": "token", "token": "stale", "exec": {"command": "missing"}}
+    second = server.folder / "second"
+    second.write_text("current-context: other")
+    async with connect(f"{server.kubeconfig(**user)}{os.pathsep}{second}") as api:
+        assert await token_sent(api) == "first"
 
 
 async def test_missing_configuration_is_explained(server):

@@ -12,6 +12,8 @@ from typing import Final
 import aiohttp
 from kubernetes_asyncio import client, config
 
+from usher_responder.kubeconfig import Loader
+
 _TOKEN_RELOAD_SECONDS: Final = 60.0
 """client-go reloads token files at the same interval."""
 _TOKEN_KEY: Final = "BearerToken"  # noqa: S105 - a dictionary key
@@ -27,26 +29,44 @@ async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client
 
     Tries ``kubeconfig``, ``$KUBECONFIG``, ``~/.kube/config`` and the pod's service account, in that
     order. The result also becomes the library's default configuration, for handlers that create
-    their own clients. Raises ConfigException if there is no usable configuration.
+    their own clients, unless it impersonates a user. Raises ConfigException if there is no usable
+    configuration.
     """
     configuration = client.Configuration()
     configuration.disable_strict_ssl_verification = True
+    impersonation = []
     if path := kubeconfig or _default_kubeconfig():
-        await _load_kubeconfig(str(path), configuration)
+        impersonation = (await _load_kubeconfig(str(path), configuration)).impersonation()
     elif "KUBERNETES_SERVICE_HOST" in os.environ:
         config.load_incluster_config(configuration)  # type: ignore[no-untyped-call]
     else:
         raise config.ConfigException("found no kubeconfig, and not running in a pod")
-    client.Configuration.set_default(configuration)
+    client.Configuration.set_default(
+        _unusable_configuration(configuration.host) if impersonation else configuration
+    )
     async with client.ApiClient(configuration) as api:
         # The library takes no TLS context, so replace its session.
         await api.rest_client.pool_manager.close()
         api.rest_client.pool_manager = aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(ssl=_tls_context(configuration)),
+            headers=impersonation,
             trust_env=True,
             read_bufsize=_READ_BUFFER_BYTES,
         )
         yield api
+
+
+def _unusable_configuration(host: str) -> client.Configuration:
+    """Make the library's default clients fail, because they would drop the impersonation."""
+
+    def fail(_: client.Configuration) -> None:
+        raise config.ConfigException(
+            "the kubeconfig impersonates a user; create clients with usher_responder.connect()"
+        )
+
+    configuration = client.Configuration(host, api_key={_TOKEN_KEY: ""})
+    configuration.refresh_api_key_hook = fail
+    return configuration
 
 
 def _default_kubeconfig() -> str | None:
@@ -55,9 +75,10 @@ def _default_kubeconfig() -> str | None:
     return os.environ.get("KUBECONFIG") or (in_home if os.access(in_home, os.F_OK) else None)
 
 
-async def _load_kubeconfig(path: str, configuration: client.Configuration) -> None:
+async def _load_kubeconfig(path: str, configuration: client.Configuration) -> Loader:
     """Load a kubeconfig, and add the token reloading that the library has only in pods."""
-    loader = await config.load_kube_config(path, client_configuration=configuration)
+    loader = Loader(path)
+    await loader.load_and_set(configuration)
     context = (loader.current_context or {}).get("name")
     token, loaded_at = configuration.api_key.get(_TOKEN_KEY, ""), monotonic()
 
@@ -66,7 +87,7 @@ async def _load_kubeconfig(path: str, configuration: client.Configuration) -> No
         if monotonic() - loaded_at >= _TOKEN_RELOAD_SECONDS:
             loaded_at, fresh = monotonic(), client.Configuration()
             try:
-                await config.load_kube_config(path, context, fresh)
+                await Loader(path, context).load_and_set(fresh)
                 if fresh.host == target.host:  # never send another cluster's token
                     token = fresh.api_key[_TOKEN_KEY]
             except Exception as error:  # noqa: BLE001 - files and exec plugins fail in many ways
@@ -74,6 +95,7 @@ async def _load_kubeconfig(path: str, configuration: client.Configuration) -> No
         target.api_key[_TOKEN_KEY] = token.strip()
 
     configuration.refresh_api_key_hook = refresh
+    return loader
 
 
 def _tls_context(configuration: client.Configuration) -> ssl.SSLContext:
