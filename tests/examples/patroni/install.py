@@ -28,7 +28,7 @@ def install(prefix: Path) -> None:
 async def _create(prefix: Path) -> None:
     records = await rattler.solve(
         [CHANNEL],
-        ["postgresql 17.*", "python 3.13.* *_cp313"],
+        ["postgresql ==17.10", "python ==3.13.16 *_cp313"],
         virtual_packages=rattler.VirtualPackage.detect(),
     )
     await rattler.install(records, prefix, show_progress=False)
