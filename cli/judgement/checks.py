@@ -97,14 +97,14 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         Enforcement.DENY,
     ),
     GIVEN_NAMESPACE: (
-        """An object should have the namespace given by --namespace, or none.
+        """An object must have the namespace given by --namespace, or none.
 
-        Why: kubectl rejects a mismatch. With --strict this is an error.
+        Why: kubectl rejects a mismatch.
         Source: k8s.io/cli-runtime, RequireNamespace.
         Admitted: --namespace db and an object of 'db', or one without a namespace
         Refused: --namespace db and an object of 'web'
         """,
-        Enforcement.WARN,
+        Enforcement.DENY,
     ),
     EFFECTIVE_RESPONDERS: (
         """Responders should be declared where the cluster looks for them: in pods or templates.

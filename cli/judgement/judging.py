@@ -1,6 +1,5 @@
 """Turn a manifest into an admission request, run the rules, and collect the findings."""
 
-import dataclasses
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -98,31 +97,20 @@ def judge(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
             manifest = patched(
                 manifest, terms.stored, terms.patch, terms.field_manager, terms.subresource
             )
-        report = _validate(manifest, terms, alone=alone)
-        return dataclasses.replace(
-            report, findings=(*_other_namespace(manifest, terms), *report.findings)
-        )
+        return _validate(manifest, terms, alone=alone)
     except NoSingleMatch as error:
         return report_on(manifest, [broken_at(manifest, checks.STORED_OBJECT, str(error))])
     except PatchError as error:
         return report_on(manifest, [broken_at(manifest, checks.FITTING_PATCH, str(error))])
 
 
-def _other_namespace(manifest: Manifest, terms: Terms) -> Iterator[Finding]:
-    if terms.is_namespace_given and manifest.name.namespace not in ("", terms.namespace):
-        yield finding_at(
-            manifest,
-            checks.GIVEN_NAMESPACE,
-            f"must be '{terms.namespace}' to match --namespace",
-            Path("metadata.namespace"),
-            severity=Severity.ERROR if terms.strict else Severity.WARNING,
-            broken=terms.strict,
-        )
-
-
 def _validate(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
     """Validate a whole object, after any patch. Raises NoSingleMatch."""
     new, findings = _read(manifest)
+    if terms.is_namespace_given and manifest.name.namespace not in ("", terms.namespace):
+        message = f"must be '{terms.namespace}' to match --namespace"
+        path = Path("metadata.namespace")
+        findings.append(broken_at(manifest, checks.GIVEN_NAMESPACE, message, path))
     if findings:
         return report_on(manifest, findings)
     if manifest.shape is None:

@@ -237,7 +237,7 @@ def test_usage_that_would_do_something_else(
 
 def test_another_namespace_than_the_flag_names(usher: Usher) -> None:
     for namespace, code in (("shop", 0), ("db", 2)):
-        run = usher("validate", "--strict", "-n", namespace, "-", stdin=EVICTION)
+        run = usher("validate", "-n", namespace, "-", stdin=EVICTION)
         assert run.exit_code == code, run.stdout
     assert "metadata.namespace: must be 'db' to match --namespace" in run.stdout
     # Elsewhere than in the flag it is where objects belong that name none.
