@@ -95,9 +95,7 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
             "(native). Warns about pods that use only the other one."
         ),
     ] = "auto"
-    strict: Annotated[
-        bool, Option("Make unknown fields and a mismatch with --namespace errors.")
-    ] = False
+    strict: Annotated[bool, Option("Make unknown fields errors.")] = False
     mutations: Mutations = tuple(MUTATIONS)
     rules_url: Annotated[
         str,
