@@ -113,6 +113,8 @@ ALIASES |= {
     "cli.yaml_values": "cli.manifests.yaml_values",
     "cli.yaml_values:read_values": "cli.manifests.plain_yaml:read_values",
     "cli.zones.text:counted": "rules.texts:counted",
+    "cli.preflight.pods:DrainedStatus": "rules.pod_parts:ConditionsStatus",
+    "cli.nodes.budgets:ReadyStatus": "rules.pod_parts:ConditionsStatus",
 }
 
 install(ALIASES)

@@ -1,4 +1,4 @@
-"""Progress on standard error, for people who watch a terminal."""
+"""Progress indicators on standard error, shown only on a terminal."""
 
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sized
@@ -10,10 +10,10 @@ ItemT = TypeVar("ItemT")
 
 
 def track(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
-    """``items``, with a bar or a counter while they are worked off, if somebody can see it."""
+    """Iterate over ``items`` with a progress bar."""
     if not sys.stderr.isatty() or (isinstance(items, Sized) and len(items) == 1):
         return items
-    # Imported only where it is needed: it takes longer than judging a file.
+    # rich is imported lazily here and below: loading it takes longer than validating a file.
     from rich.console import Console  # noqa: PLC0415
     from rich.progress import track as bar  # noqa: PLC0415
 
@@ -21,16 +21,15 @@ def track(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
 
 
 Count = Callable[..., object]
-"""Is told ``advance=`` what was done since, or ``completed=`` all that is done."""
+"""Updates the progress by an increment (``advance=``) or to a total (``completed=``)."""
 
 
 @contextmanager
 def counting(description: str, total: float | None = None) -> Iterator[Count]:
-    """Shows how much is done, of ``total`` if that is known, to who watches."""
+    """Show a progress bar, or a counter if ``total`` is unknown."""
     if not sys.stderr.isatty():
         yield lambda **_: None
         return
-    # As above.
     from rich.console import Console  # noqa: PLC0415
     from rich.progress import BarColumn, Progress, TextColumn  # noqa: PLC0415
 
@@ -42,11 +41,11 @@ def counting(description: str, total: float | None = None) -> Iterator[Count]:
 
 @contextmanager
 def spinner(description: str) -> Iterator[None]:
-    """Shows that something goes on as long as the block runs."""
+    """Show a spinner while the block runs."""
     if not sys.stderr.isatty():
         yield
         return
-    from rich.console import Console  # noqa: PLC0415 - as above
+    from rich.console import Console  # noqa: PLC0415
 
     with Console(stderr=True).status(description):
         yield

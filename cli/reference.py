@@ -1,9 +1,8 @@
-"""The rules reference: what each rule demands, each mutation does, and each reason means.
+"""Builds the reference of rules, mutations, checks and drain reasons for ``usher explain``.
 
-It is read from their docstrings, and from the models. A docstring starts with the requirement, or
-with what is changed; lines that start with ``Why:``, ``Source:``, ``Admitted:``, ``Refused:``,
-``Before:``, ``After:`` and ``Example:`` begin sections, which go on until the next one. An example
-is YAML, indented, and shown as it stands.
+The text comes from docstrings and the API models. A docstring starts with the requirement or the
+change. Lines that start with ``Why:``, ``Source:``, ``Admitted:``, ``Refused:``, ``Before:``,
+``After:`` or ``Example:`` begin sections. An example is indented YAML and is shown verbatim.
 """
 
 import dataclasses
@@ -53,29 +52,29 @@ class Entry(Struct, frozen=True, rename="camel"):
 
     name: str
     requirement: str
-    """One sentence or two: what must hold, or what is done."""
+    """The requirement or change, in one or two sentences."""
     details: str
-    """What there is to say beyond it; may be ""."""
+    """Further explanation. May be empty."""
     why: str
     source: str
     admitted: str
     """An example that is admitted."""
     refused: str
-    """An example that is refused."""
+    """An example that is denied."""
     before: str
-    """An example of what a mutation changes, and"""
+    """An example of a mutation's input."""
     after: str
-    """what comes of it; only mutations have these."""
+    """The mutation's output for that example."""
     example: str
-    """A whole example: a refusal as comment, and YAML that avoids it; may be ""."""
+    """A denial message as a comment, followed by YAML that avoids it. May be empty."""
     tier: str
     """``built-in``, ``guard``, ``mutation``, ``check`` or ``reason``."""
     enforcement: str
-    """Of a reason what it may do; "" for mutations, which refuse nothing."""
+    """A rule's default enforcement or a drain reason's effects. Empty for mutations."""
     applies: tuple[str, ...]
-    """Kinds and operations."""
+    """The kinds and operations that the entry applies to."""
     fields: tuple[str, ...]
-    """The fields that declare it; empty unless it is a declared limit."""
+    """The fields that declare this constraint. Empty for other entries."""
 
 
 TIERS: Final = {
@@ -87,7 +86,7 @@ TIERS: Final = {
     "reason": "Reasons of 'usher drain': Why a pod is skipped (leave), cannot be evicted now "
     "(block), aborts the drain (refuse), or causes a warning (warn).",
 }
-"""Every tier, and what the reference says of it."""
+"""The heading and introduction of each tier."""
 
 
 _Documented: TypeAlias = Rule[Any] | Mutation[Any] | Reason
@@ -105,16 +104,16 @@ def entries() -> dict[str, Entry]:
 
 
 def _entry(rule: _Documented, tier: str) -> Entry:
-    # Text before, then name and text of each section in turns.
+    # The introduction, followed by alternating section names and texts.
     parts = _SECTION.split(inspect.cleandoc(rule.doc))
     requirement, _, details = parts[0].strip().partition("\n\n")
     texts = dict(zip(parts[1::2], parts[2::2], strict=True))
     example = textwrap.dedent(texts.pop("Example", "")).strip()
-    sections = {name: _joined(text) for name, text in texts.items()}
+    sections = {name: _one_line(text) for name, text in texts.items()}
     declared = [found for found in _declarations() if found.limit.rule == rule.name]
     return Entry(
         name=rule.name,
-        requirement=_joined(requirement),
+        requirement=_one_line(requirement),
         details=details.replace("``", "`").strip(),
         why=sections.get("Why", ""),
         source=sections.get("Source", ""),
@@ -136,13 +135,13 @@ def _enforcement(rule: _Documented) -> str:
     return "" if isinstance(rule, Mutation) else rule.enforcement
 
 
-def _joined(text: str) -> str:
+def _one_line(text: str) -> str:
     return " ".join(text.replace("``", "`").split())
 
 
 @dataclass(frozen=True, slots=True)
 class _Declaration:
-    """A limit of a field."""
+    """A constraint declared on a field."""
 
     kind: str
     path: Path
@@ -165,17 +164,17 @@ def _declarations() -> tuple[_Declaration, ...]:
     return tuple(
         _Declaration(kind, path, limit)
         for kind, model, _ in _KINDS
-        for path, limit in _limits(model, Path())
+        for path, limit in _constraints(model, Path())
     )
 
 
-def _limits(model: type[ApiType], root: Path) -> Iterator[tuple[Path, Constraint]]:
+def _constraints(model: type[ApiType], root: Path) -> Iterator[tuple[Path, Constraint]]:
     for field in fields_of(model):
         path = root.child(field.name)
         for limit in (*field.decisive, *field.others):
             yield path, limit
         if field.model is not None:
-            yield from _limits(field.model, Path(f"{path}[]") if field.is_list else path)
+            yield from _constraints(field.model, Path(f"{path}[]") if field.is_list else path)
 
 
 def _scope(rule: _Documented, tier: str, declared: list[_Declaration]) -> Iterator[str]:

@@ -1,3 +1,3 @@
-"""The API server, as a client sees it: for everything that reads or writes a cluster."""
+"""The Kubernetes API client, with informers, a work queue and leader election."""
 
 from cluster import _compat  # noqa: F401

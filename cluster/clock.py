@@ -1,8 +1,8 @@
-"""The machine's clock. Rules and plans take the instant as a value."""
+"""The local wall clock. Rules and planners take the time as an argument instead."""
 
 from datetime import UTC, datetime
 
 
 def now() -> datetime:
-    """The present, by the machine's clock, in UTC. Spans are measured by ``time.monotonic``."""
-    return datetime.now(UTC)  # noqa: TID251 - this is the rim, and its only clock
+    """Return the local clock's time in UTC. Use ``time.monotonic`` to measure durations."""
+    return datetime.now(UTC)  # noqa: TID251 - the only place that reads the wall clock

@@ -16,20 +16,20 @@ class Level(IntEnum):
 
     NONE = 0
     NOTABLE = 1
-    """What goes wrong, and evictions of pods that have responders of their own."""
+    """Failures, and evictions of pods that declare responders."""
     ALL = 2
-    """The course of every eviction: two Events and more for each pod that is drained."""
+    """The steps of every eviction: at least two Events per drained pod."""
 
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """Something that has happened to an object, in words for people."""
+    """The reason, message and type of a Kubernetes Event."""
 
     reason: str
     """In CamelCase, for machines."""
     message: str
     level: Level = Level.NOTABLE
-    """From which level on it is recorded."""
+    """The lowest level at which the Event is recorded."""
     is_warning: bool = False
 
 

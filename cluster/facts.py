@@ -1,7 +1,9 @@
-"""Gets the facts that are asked for: in parallel, remembered where that is safe, in time.
+"""Runs and caches the cluster lookups that guards, mutations and the gate need.
 
-A fact that a denying guard or a mutation asks for must be had: otherwise the request fails, and
-failurePolicy decides. One that only leads to a warning may be some seconds old, and may be missing.
+A lookup for a denying guard or a mutation is required: if it fails, so does the admission request,
+and failurePolicy decides. A lookup that can only cause a warning may be stale or missing.
+
+The time and size limits here are Usher's own, not Kubernetes'.
 """
 
 import asyncio
@@ -50,46 +52,47 @@ from rules.policy.reading import read_policies
 from rules.request import User
 
 ALLOWED_SECONDS: Final = 60.0
-"""How long a granted permission is believed; a revoked one works so much longer. Our own choice:
-API servers that ask a webhook themselves believe it for 5 minutes (``--authorization-webhook-cache-
-authorized-ttl``)."""
+"""Cache TTL of an allowed SubjectAccessReview, and so the delay of a revocation. The API server's
+``--authorization-webhook-cache-authorized-ttl`` is 5 minutes.
+"""
 DENIED_SECONDS: Final = 10.0
-"""How long a refused permission is believed: whoever has just been granted it should not wait. Our
-own choice; API servers have 30 s (``--authorization-webhook-cache-unauthorized-ttl``)."""
+"""Cache TTL of a denied SubjectAccessReview, short so that a new grant works soon. The API server's
+``--authorization-webhook-cache-unauthorized-ttl`` is 30 seconds.
+"""
 POD_SECONDS: Final = 5.0
-"""How long a pod is believed to be what it was, where a warning depends on it. Our own choice."""
+"""Cache TTL of a pod, for lookups that can only cause a warning."""
 POLICY_SECONDS: Final = 5.0
-"""How long policies, and the labels of a namespace, are believed to be what they were: somebody who
-has just written one should not wait for long. Our own choice."""
+"""Cache TTL of policies and namespace labels, short so that a new policy applies soon."""
 EVICTEE_SECONDS: Final = 2.0
-"""How long it is believed what a pod is that somebody wants to evict, and whether its node is
-cordoned. Our own choice: kubectl asks every 5 s, and others who drain the same node in between."""
+"""Cache TTL of a pod being evicted and of its node's cordon. kubectl retries every 5 seconds, and
+other tools that drain the same node call in between.
+"""
 NEIGHBOURS: Final = 8
-"""Pods of one node that somebody wants to evict within :data:`EVICTEE_SECONDS`: then it is drained,
-and all others are looked at together. Our own choice: few beside the hundreds of a full node, and
-more than anybody evicts there who does not drain it."""
+"""Number of pod lookups on one node within :data:`EVICTEE_SECONDS` that indicates a drain. The
+node's other pods are then prefetched with one list. A full node has hundreds.
+"""
 MODE_SECONDS: Final = 5.0
-"""How long it is believed where the API comes from. It changes hardly ever, but pods that are made
-meanwhile declare their responders where nobody may look. Our own choice."""
+"""Cache TTL of the API mode (built-in or CRDs). The mode rarely changes, but a stale value
+registers the responders of new pods in the wrong place.
+"""
 WARNING_SECONDS: Final = 1.0
-"""How long a request waits for an answer that only leads to a warning. Our own choice."""
+"""How long an admission request waits for a lookup that can only cause a warning."""
 MAX_REMEMBERED: Final = 8192
-"""Answers that are remembered: some 8 MB when full, as no key is longer than two names, and
-what the policies of the cluster take. Our own choice."""
+"""Maximum number of cached results: about 8 MB plus the policies, as keys are bounded in size."""
 _log = structlog.get_logger()
 
 
 class SilentClusterError(Exception):
-    """The cluster gave no answer to a question on which an answer depends."""
+    """A required lookup failed."""
 
 
 class _Digest(NamedTuple):
-    """What stands for an :class:`_Access` in the memory: users may be as large as they like."""
+    """The fixed-size cache key of a SubjectAccessReview, whose user info can be of any size."""
 
     digest: bytes
 
 
-class _Access(NamedTuple):
+class _AccessReview(NamedTuple):
     """One SubjectAccessReview."""
 
     user: User
@@ -99,52 +102,51 @@ class _Access(NamedTuple):
 
 
 class _PodNames(NamedTuple):
-    """The pods of a namespace by their UIDs."""
+    """The key of a request that lists a namespace's pod names by UID."""
 
     in_namespace: str
 
 
-_Plain: TypeAlias = (
+_SharedLookup: TypeAlias = (
     PodLookup | Policies | NamespaceLabels | NativeResponders | EvicteeLookup | Cordoned
 )
-_Key: TypeAlias = _Digest | _PodNames | _Plain
+_Key: TypeAlias = _Digest | _PodNames | _SharedLookup
 
 
 class Counts(Protocol):
-    """Counts where answers come from."""
+    """Metrics for cache hits and API requests."""
 
     def recalled(self, count: int) -> None:
-        """So many were remembered."""
+        """Count cache hits."""
 
     def asked(self, *, failed: bool) -> None:
-        """One was asked for."""
+        """Count one API request."""
 
 
 Connect: TypeAlias = Callable[[], AbstractAsyncContextManager[ClusterFacts | None]]
-"""Opens the connection to a cluster, in the event loop that is to use it; None: there is none."""
+"""Connects to the cluster in the running event loop. Yields None if there is no cluster."""
 
 
 class Finder(Protocol):
-    """Answers questions; in these, True marks what must be had."""
+    """Resolves lookups. ``questions`` maps each lookup to whether it is required."""
 
     def recall(self, user: User, questions: Mapping[Question, bool]) -> Facts | None:
-        """The answers to ``questions``, if the cluster need not be asked."""
+        """Return the results if no API request is needed, otherwise None."""
 
     async def find(
         self, user: User, questions: Mapping[Question, bool], seconds: float = inf
     ) -> Facts:
-        """The answers to ``questions``; those that need not be had may be left out.
+        """Return the results of the lookups, omitting optional ones that failed.
 
-        A question that was throttled or cut off is asked again, as long as ``seconds`` last. Raises
-        SilentClusterError if one that must be had could not be had.
+        Transient failures are retried for ``seconds``. Raises SilentClusterError if a required
+        lookup fails.
         """
 
 
 class Offline:
-    """A finder without a cluster, which leaves the guards and mutations out that need one."""
+    """Resolves no lookups, so guards and mutations that need a cluster are skipped."""
 
     def recall(self, user: User, questions: Mapping[Question, bool]) -> Facts:  # noqa: ARG002
-        """Nothing is known."""
         return NO_FACTS
 
     async def find(
@@ -153,41 +155,40 @@ class Offline:
         questions: Mapping[Question, bool],
         seconds: float = inf,  # noqa: ARG002
     ) -> Facts:
-        """Nothing can be found out."""
         return self.recall(user, questions)
 
 
 @dataclass(frozen=True, slots=True)
-class _Search:
-    """The search for the answers that one request needs."""
+class _LookupBatch:
+    """The running lookups of one admission request."""
 
     user: User
     deadline: float
-    """By the monotonic clock; no question is asked again after it."""
+    """The monotonic time after which no lookup is retried."""
     tasks: dict[Question, asyncio.Future[Answer]] = field(default_factory=dict)
 
 
 class FactFinder:
-    """Answers questions out of a memory and from a cluster; ``metrics`` count what it took."""
+    """Resolves lookups from a TTL cache or the API server."""
 
     def __init__(self, cluster: ClusterFacts, metrics: Counts) -> None:
         self._cluster = cluster
         self._metrics = metrics
-        self._memory: TLRUCache[_Key, Answer] = TLRUCache(
-            MAX_REMEMBERED, lambda key, answer, now: now + _seconds(key, answer), monotonic
+        self._cache: TLRUCache[_Key, Answer] = TLRUCache(
+            MAX_REMEMBERED, lambda key, answer, now: now + _ttl_seconds(key, answer), monotonic
         )
-        self._asked: dict[_Key, asyncio.Task[Answer]] = {}
+        self._in_flight: dict[_Key, asyncio.Task[Answer]] = {}
         self._looked_up: TTLCache[str, Iterator[int]] = TTLCache(MAX_REMEMBERED, EVICTEE_SECONDS)
-        """By node: numbers its pods that had to be looked up within a moment."""
-        self._lists: set[asyncio.Task[None]] = set()
+        """A counter of recent pod lookups for each node."""
+        self._prefetches: set[asyncio.Task[None]] = set()
 
     def recall(self, user: User, questions: Mapping[Question, bool]) -> Facts | None:
-        """The answers to ``questions``, if all are remembered."""
+        """Return the results if all are cached, otherwise None."""
         if not questions:
             return NO_FACTS
         answers: dict[Question, Answer] = {}
         for question, must in questions.items():
-            found = self._recall(user, question, must=must)
+            found = self._cached(user, question, must=must)
             if found is None:
                 return None
             answers[question] = found[0]
@@ -197,15 +198,11 @@ class FactFinder:
     async def find(
         self, user: User, questions: Mapping[Question, bool], seconds: float = inf
     ) -> Facts:
-        """The answers to ``questions``, asked in parallel.
-
-        The names of one permission are asked one after another: the first is mostly enough.
-        ``seconds`` and SilentClusterError are as :class:`Finder` has them.
-        """
-        search = _Search(user, monotonic() + seconds)
-        tasks = search.tasks
+        """Run the lookups concurrently. See :meth:`Finder.find`."""
+        batch = _LookupBatch(user, monotonic() + seconds)
+        tasks = batch.tasks
         for question, must in _with_targets(questions).items():
-            tasks[question] = asyncio.ensure_future(self._find(search, question, must=must))
+            tasks[question] = asyncio.ensure_future(self._find(batch, question, must=must))
         try:
             await asyncio.wait(tasks.values(), timeout=WARNING_SECONDS)
             if needed := [tasks[question] for question, must in questions.items() if must]:
@@ -220,67 +217,71 @@ class FactFinder:
                 answers[question] = task.result()
             elif questions.get(question):
                 raise SilentClusterError(
-                    f"{_words(question)}: {error or type(error).__name__}"
+                    f"{_describe(question)}: {error or type(error).__name__}"
                 ) from error
             elif question in questions:
-                _log.warning("not known", question=_words(question), error=repr(error))
+                _log.warning(
+                    "optional lookup failed", question=_describe(question), error=repr(error)
+                )
         return Facts(answers)
 
-    def _recall(self, user: User, question: Question, *, must: bool) -> tuple[Answer] | None:
-        """The remembered answer in a tuple of its own; None if there is none good enough."""
+    def _cached(self, user: User, question: Question, *, must: bool) -> tuple[Answer] | None:
+        """Return the cached result as a 1-tuple, because None is a result too. None is a miss."""
         match question:
             case Permission():
-                known = [self._memory.get(each.key) for each in _accesses(user, question)]
+                known = [self._cache.get(each.key) for each in _access_reviews(user, question)]
                 if True in known:
                     return (True,)
                 return None if None in known else (False,)
             case TargetLookup():
-                return self._recall_target(user, question, must=must)
+                return self._cached_target(user, question, must=must)
             case EvictionRight(target):
-                return self._recall_right(user, target, must=must)
+                return self._cached_eviction_permission(user, target, must=must)
         if must and isinstance(question, PodLookup):
             return None
-        found = self._memory.get(_key(question), _UNKNOWN)
+        found = self._cache.get(_cache_key(question), _UNKNOWN)
         return None if found is _UNKNOWN else (found,)
 
-    def _recall_target(
+    def _cached_target(
         self, user: User, target: TargetLookup, *, must: bool
     ) -> tuple[Target] | None:
-        """Only of one pod that has both: who else has the UID is not remembered."""
-        found = self._recall(user, PodLookup(target.namespace, target.name), must=must)
+        """Return a cached pod that matches both name and UID. Searches by UID are not cached."""
+        found = self._cached(user, PodLookup(target.namespace, target.name), must=must)
         live = found[0] if found is not None else None
         if not isinstance(live, LivePod) or live.uid != target.uid:
             return None
         return (Target(live, NamedPod(target.name, live)),)
 
-    def _recall_right(self, user: User, target: TargetLookup, *, must: bool) -> tuple[Right] | None:
-        if self._recall_target(user, target, must=must) is None:
+    def _cached_eviction_permission(
+        self, user: User, target: TargetLookup, *, must: bool
+    ) -> tuple[Right] | None:
+        if self._cached_target(user, target, must=must) is None:
             return None
         permission = may_evict(target.name, target.namespace)
-        granted = self._recall(user, permission, must=must)
+        granted = self._cached(user, permission, must=must)
         return None if granted is None else (Right(target.name, granted[0] is True),)
 
-    async def _find(self, search: _Search, question: Question, *, must: bool) -> Answer:
-        found = self._recall(search.user, question, must=must)
+    async def _find(self, batch: _LookupBatch, question: Question, *, must: bool) -> Answer:
+        found = self._cached(batch.user, question, must=must)
         if found is not None:
             self._metrics.recalled(1)
             return found[0]
         match question:
             case Permission():
-                return await self._find_permission(search, question)
+                return await self._find_permission(batch, question)
             case TargetLookup():
-                return await self._find_target(search, question, must=must)
+                return await self._find_target(batch, question, must=must)
             case EvictionRight(target):
-                return await self._find_right(search, target)
-        nothing: Answer = _nothing(question)
+                return await self._find_eviction_permission(batch, target)
+        nothing: Answer = _result_if_invalid(question)
         if nothing is not _UNKNOWN:
             return nothing
-        key = _key(question)
-        # A pod that is already on its way may be older than what the request claims.
-        anew = must and isinstance(key, PodLookup)
-        return await self._ask(search, key, lambda: self._get(key), anew=anew)
+        key = _cache_key(question)
+        # A read that is already in flight may predate the state that the request claims.
+        fresh = must and isinstance(key, PodLookup)
+        return await self._fetch_with_retry(batch, key, lambda: self._get(key), fresh=fresh)
 
-    async def _get(self, key: _Plain) -> Answer:
+    async def _get(self, key: _SharedLookup) -> Answer:
         match key:
             case PodLookup():
                 return await self._cluster.find_pod(key)
@@ -296,107 +297,110 @@ class FactFinder:
             case Cordoned(node):
                 return await self._cluster.is_cordoned(node)
 
-    async def _find_permission(self, search: _Search, permission: Permission) -> bool:
-        """Ask under each name, the full one first: it is the one that most roles list."""
-        for user, _, name, key in _accesses(search.user, permission):
-            known = self._memory.get(key)
+    async def _find_permission(self, batch: _LookupBatch, permission: Permission) -> bool:
+        """Check each resource name in order. The full name is first because most roles list it."""
+        for user, _, name, key in _access_reviews(batch.user, permission):
+            known = self._cache.get(key)
             if known is None:
                 ask = partial(self._cluster.has_permission, user, permission, name)
-                known = await self._ask(search, key, ask)
+                known = await self._fetch_with_retry(batch, key, ask)
             if known is True:
                 return True
         return False
 
-    async def _find_right(self, search: _Search, target: TargetLookup) -> Right:
-        found = cast("Target", await asyncio.shield(search.tasks[target]))
+    async def _find_eviction_permission(self, batch: _LookupBatch, target: TargetLookup) -> Right:
+        found = cast("Target", await asyncio.shield(batch.tasks[target]))
         pod = found.bearer.name if found.bearer is not None else target.name
         permission = may_evict(pod, target.namespace)
-        return Right(pod, await self._find_permission(search, permission))
+        return Right(pod, await self._find_permission(batch, permission))
 
-    async def _find_target(self, search: _Search, target: TargetLookup, *, must: bool) -> Target:
-        """Look for the name first: only if that pod has another UID, all of them are listed."""
+    async def _find_target(
+        self, batch: _LookupBatch, target: TargetLookup, *, must: bool
+    ) -> Target:
+        """Get the pod by name, and list the namespace only if the UID does not match."""
         namespace, name, uid = target.namespace, target.name, target.uid
         named = cast(
-            "LivePod | None", await self._find(search, PodLookup(namespace, name), must=must)
+            "LivePod | None", await self._find(batch, PodLookup(namespace, name), must=must)
         )
         if named is not None and named.uid == uid:
             return Target(named, NamedPod(name, named))
         if not (formats.is_short_name(namespace) and formats.is_uuid(uid)):
             return Target(named)
-        bearer = (await self._list_pods(search, namespace)).get(uid)
+        bearer = (await self._list_pods(batch, namespace)).get(uid)
         if bearer is None:
             return Target(named)
         pod = cast(
-            "LivePod | None", await self._find(search, PodLookup(namespace, bearer), must=True)
+            "LivePod | None", await self._find(batch, PodLookup(namespace, bearer), must=True)
         )
         if pod is None or pod.uid != uid:
-            return Target(named)  # it has gone meanwhile
+            return Target(named)  # deleted since the list
         return Target(pod if bearer == name else named, NamedPod(bearer, pod))
 
-    async def _list_pods(self, search: _Search, namespace: str) -> Mapping[str, str]:
-        """UID → name, by one list at a time for each namespace, which begins after this call."""
+    async def _list_pods(self, batch: _LookupBatch, namespace: str) -> Mapping[str, str]:
+        """Return pod names by UID from a fresh list. Each namespace runs one list at a time."""
         key = _PodNames(namespace)
-        if (begun := self._asked.get(key)) is not None:
+        if (begun := self._in_flight.get(key)) is not None:
             await asyncio.wait([begun])
-        names = await self._ask(search, key, partial(self._cluster.list_pods, namespace))
+        names = await self._fetch_with_retry(
+            batch, key, partial(self._cluster.list_pods, namespace)
+        )
         return cast("Mapping[str, str]", names)
 
-    async def _ask(
+    async def _fetch_with_retry(
         self,
-        search: _Search,
+        batch: _LookupBatch,
         key: _Key,
         ask: Callable[[], Coroutine[Any, Any, Answer]],
         *,
-        anew: bool = False,
+        fresh: bool = False,
     ) -> Answer:
-        """Ask the cluster; unless ``anew``, once however many want to know it at the same time.
+        """Call the API server, sharing an identical call in flight unless ``fresh`` is set.
 
-        What was throttled or cut off is asked again within the time of the request: questions
-        change nothing.
+        Lookups have no side effects, so transient failures are retried until the deadline.
         """
         for wait in waits():
-            task = None if anew else self._asked.get(key)
+            task = None if fresh else self._in_flight.get(key)
             if task is None:
-                task = self._asked[key] = asyncio.create_task(ask())
-                task.add_done_callback(partial(self._remember, key))
+                task = self._in_flight[key] = asyncio.create_task(ask())
+                task.add_done_callback(partial(self._cache_result, key))
             try:
                 return await asyncio.shield(task)
             except TRANSIENT as failure:
                 seconds = pause(failure, wait)
-                if monotonic() + seconds >= search.deadline:
+                if monotonic() + seconds >= batch.deadline:
                     raise
                 await asyncio.sleep(seconds)
         raise AssertionError("waits() has no end")
 
-    def _remember(self, key: _Key, task: asyncio.Task[Answer]) -> None:
-        if self._asked.get(key) is task:
-            del self._asked[key]
+    def _cache_result(self, key: _Key, task: asyncio.Task[Answer]) -> None:
+        if self._in_flight.get(key) is task:
+            del self._in_flight[key]
         failed = task.cancelled() or task.exception() is not None
         self._metrics.asked(failed=failed)
         if not failed and not isinstance(key, _PodNames):
-            self._memory[key] = task.result()
+            self._cache[key] = task.result()
 
     async def _find_evictee(self, lookup: EvicteeLookup) -> Evictee | None:
         evictee = await self._cluster.find_evictee(lookup)
         if evictee is not None and evictee.node:
             numbers = self._looked_up.setdefault(evictee.node, count(1))
             if next(numbers) == NEIGHBOURS:
-                task = asyncio.create_task(self._remember_neighbours(evictee.node))
-                self._lists.add(task)  # nobody else holds it
-                task.add_done_callback(self._lists.discard)
+                task = asyncio.create_task(self._prefetch_node_pods(evictee.node))
+                self._prefetches.add(task)  # the event loop holds only a weak reference
+                task.add_done_callback(self._prefetches.discard)
         return evictee
 
-    async def _remember_neighbours(self, node: str) -> None:
-        """Look at all pods of a node that is drained; if that fails, each is still looked up."""
+    async def _prefetch_node_pods(self, node: str) -> None:
+        """Cache all pods of a draining node. On failure they are looked up individually."""
         try:
             evictees = await self._cluster.list_evictees(node)
         except (ClusterFailure, DecodeError) as failure:
-            _log.warning("pods are looked up one by one", node=node, error=str(failure))
+            _log.warning("cannot prefetch the node's pods", node=node, error=str(failure))
             self._metrics.asked(failed=True)
             return
         for lookup, evictee in evictees.items():
-            # Who was looked up meanwhile may be known better: the list is from a cache.
-            self._memory.setdefault(lookup, evictee)
+            # The list comes from the watch cache, so an existing entry may be newer.
+            self._cache.setdefault(lookup, evictee)
         self._metrics.asked(failed=False)
 
 
@@ -404,7 +408,7 @@ _UNKNOWN: Final[Any] = object()
 
 
 def _with_targets(questions: Mapping[Question, bool]) -> dict[Question, bool]:
-    """``questions`` and, before them, what else has to be known to answer them."""
+    """Return the lookups, each preceded by the target lookup that it depends on."""
     wanted: dict[Question, bool] = {}
     for question, must in questions.items():
         if isinstance(question, EvictionRight):
@@ -413,7 +417,7 @@ def _with_targets(questions: Mapping[Question, bool]) -> dict[Question, bool]:
     return wanted
 
 
-def _seconds(key: _Key, answer: Answer) -> float:
+def _ttl_seconds(key: _Key, answer: Answer) -> float:
     match key:
         case _Digest():
             return ALLOWED_SECONDS if answer else DENIED_SECONDS
@@ -427,21 +431,21 @@ def _seconds(key: _Key, answer: Answer) -> float:
             return POLICY_SECONDS
 
 
-def _key(question: Question) -> _Plain:
-    """Under what the answer to a question is remembered that is the same for every user."""
-    assert isinstance(question, _Plain)  # noqa: S101 - the others have been answered before
+def _cache_key(question: Question) -> _SharedLookup:
+    """Return the cache key of a lookup whose result is the same for every user."""
+    assert isinstance(question, _SharedLookup)  # noqa: S101 - callers handle the other types first
     return question
 
 
-def _nothing(question: Question) -> Any:
-    """The answer about what no cluster can have; :data:`_UNKNOWN` about anything else.
+def _result_if_invalid(question: Question) -> Any:
+    """Return an empty result if the lookup has an invalid name, otherwise :data:`_UNKNOWN`.
 
-    Who sends reviews may put anything there: it should become no part of a URL, nor be remembered.
+    Names in a review are untrusted. Invalid ones must not reach a URL or the cache.
     """
     match question:
         case PodLookup(namespace, name) | EvicteeLookup(namespace, name):
-            lawful = formats.is_short_name(namespace) and formats.is_long_name(name)
-            return _UNKNOWN if lawful else None
+            is_valid = formats.is_short_name(namespace) and formats.is_long_name(name)
+            return _UNKNOWN if is_valid else None
         case Policies(namespace):
             return _UNKNOWN if not namespace or formats.is_short_name(namespace) else ()
         case NamespaceLabels(namespace):
@@ -450,38 +454,33 @@ def _nothing(question: Question) -> Any:
             return _UNKNOWN
 
 
-def _accesses(user: User, permission: Permission) -> list[_Access]:
-    return [_access(user, permission, name) for name in permission.names]
+def _access_reviews(user: User, permission: Permission) -> list[_AccessReview]:
+    return [_access_review(user, permission, name) for name in permission.names]
 
 
-def _access(user: User, permission: Permission, name: str) -> _Access:
+def _access_review(user: User, permission: Permission, name: str) -> _AccessReview:
     text = msgspec.json.encode([*user, *permission._replace(names=(name,))])
-    return _Access(user, permission, name, _Digest(blake2b(text, digest_size=16).digest()))
+    return _AccessReview(user, permission, name, _Digest(blake2b(text, digest_size=16).digest()))
 
 
-def _words(question: Question) -> str:
+def _describe(question: Question) -> str:  # noqa: PLR0911 - one case per lookup type
+    """Name a lookup for error messages and logs."""
     match question:
         case PodLookup(namespace, name) | EvicteeLookup(namespace, name):
-            return f"is there a pod {name} in namespace {namespace}?"
+            return f"get pod {namespace}/{name}"
         case TargetLookup(namespace, name, uid):
-            return f"which pods of namespace {namespace} have the name {name} and the UID {uid}?"
+            return f"find pod {namespace}/{name} with UID {uid}"
         case EvictionRight(target):
-            return f"may the caller evict pod {target.name} in namespace {target.namespace}?"
+            return f"check permission to evict pod {target.namespace}/{target.name}"
         case Permission():
-            where = f"namespace {question.namespace}"
-            return f"is there the permission {question.rule} in {where}?"
+            return f"check permission {question.rule} in namespace {question.namespace}"
+        case Policies(namespace):
+            return f"list policies in {f'namespace {namespace}' if namespace else 'the cluster'}"
+        case NamespaceLabels(namespace):
+            return f"get namespace {namespace}"
+        case Cordoned(node):
+            return f"get node {node}"
+        case NativeResponders():
+            return "check whether pods have spec.evictionResponders"
         case _:
-            return _words_of_mutations(question)
-
-
-def _words_of_mutations(question: Question) -> str:
-    if isinstance(question, Policies):
-        where = f"namespace {question.namespace}" if question.namespace else "the cluster"
-        return f"which policies has {where}?"
-    if isinstance(question, NamespaceLabels):
-        return f"which labels has namespace {question.namespace}?"
-    if isinstance(question, Cordoned):
-        return f"is node {question.node} cordoned?"
-    if isinstance(question, NativeResponders):
-        return "have pods the field spec.evictionResponders?"
-    return "who writes?"
+            return "identify the user"

@@ -1,4 +1,4 @@
-"""What the kubelet and Prometheus ask each program, over plain HTTP on a port of its own."""
+"""The health and metrics endpoints, served over plain HTTP on a separate port."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
@@ -14,7 +14,7 @@ from prometheus_client.openmetrics import exposition as openmetrics
 from cluster.listening import listen
 
 Reasons = Callable[[], Sequence[str] | Awaitable[Sequence[str]]]
-"""Why not; empty: all is well."""
+"""Returns the reasons why a probe fails, or none if it passes."""
 
 _OPENMETRICS: Final = "application/openmetrics-text"
 
@@ -28,7 +28,7 @@ async def serving(
     not_ready: Reasons,
     registry: CollectorRegistry,
 ) -> AsyncIterator[list[str]]:
-    """Serve /livez, /readyz and /metrics; gives the addresses. Raises AddressError."""
+    """Serve /livez, /readyz and /metrics, and yield the addresses. Raises AddressError."""
     app = application(not_live=not_live, not_ready=not_ready, registry=registry)
     runner = web.AppRunner(app, access_log=None)
     await runner.setup()
@@ -43,15 +43,15 @@ async def serving(
 def application(
     *, not_live: Reasons, not_ready: Reasons, registry: CollectorRegistry
 ) -> web.Application:
-    """What answers /livez, /readyz and /metrics."""
+    """Build the application for /livez, /readyz and /metrics."""
     app = web.Application()
-    app.router.add_get("/livez", _reporting(not_live))
-    app.router.add_get("/readyz", _reporting(not_ready))
-    app.router.add_get("/metrics", _metrics(registry))
+    app.router.add_get("/livez", _probe_handler(not_live))
+    app.router.add_get("/readyz", _probe_handler(not_ready))
+    app.router.add_get("/metrics", _metrics_handler(registry))
     return app
 
 
-def _reporting(reasons: Reasons) -> Callable[[web.Request], Awaitable[web.Response]]:
+def _probe_handler(reasons: Reasons) -> Callable[[web.Request], Awaitable[web.Response]]:
     async def answer(_: web.Request) -> web.Response:
         given = reasons()
         found = await given if isawaitable(given) else given
@@ -61,9 +61,11 @@ def _reporting(reasons: Reasons) -> Callable[[web.Request], Awaitable[web.Respon
     return answer
 
 
-def _metrics(registry: CollectorRegistry) -> Callable[[web.Request], Awaitable[web.Response]]:
+def _metrics_handler(
+    registry: CollectorRegistry,
+) -> Callable[[web.Request], Awaitable[web.Response]]:
     async def answer(request: web.Request) -> web.Response:
-        # Not prometheus_client's own choice: it fails on versions that are no numbers.
+        # prometheus_client's content negotiation fails on non-numeric versions.
         if _OPENMETRICS in request.headers.get(hdrs.ACCEPT, ""):
             body = openmetrics.generate_latest(registry)  # type: ignore[no-untyped-call]
             kind = openmetrics.CONTENT_TYPE_LATEST

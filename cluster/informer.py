@@ -29,25 +29,24 @@ from rules.decode import DecodeError, Encoded
 ValueT = TypeVar("ValueT")
 
 Read = Callable[[Encoded], ValueT | Packed[Any]]
-"""What to keep of an object. Raises DecodeError."""
+"""Decodes an object into the value to cache. Raises DecodeError."""
 
 _log = structlog.get_logger()
-_FIRST_PAUSE: Final = 0.5
-_LONGEST_PAUSE: Final = 30.0
-"""Seconds between attempts, doubling from the first to the longest."""
-_SMALL: Final = 5000
-"""Objects: ten pages of a list. So few are listed anew rather than waited for. Our own choice."""
+_FIRST_BACKOFF: Final = 0.5
+_MAX_BACKOFF: Final = 30.0
+"""The longest retry delay in seconds. The delay doubles up to this value."""
+_MAX_EAGER_RELIST: Final = 5000
+"""Up to this many objects (ten list pages), catching up relists without waiting for the watch."""
 _CATCH_UP_SECONDS: Final = 10.0
-"""For how long a watch of more objects is waited for: where there are so many, something happens
-all the time. Our own choice."""
+"""How long a larger cache waits for its watch to catch up. Large resources change constantly."""
 _SHORT_WATCH: Final = 1.0
-"""Seconds; API servers let a watch go on for minutes."""
+"""An empty watch shorter than this many seconds was cut off. A normal watch lasts minutes."""
 
 
 class Informer(Generic[ValueT]):
-    """One resource, watched in one namespace or in all."""
+    """Lists and watches one resource, in one namespace or in all."""
 
-    def __init__(  # noqa: PLR0913 - what to watch, what to keep, whom to tell
+    def __init__(  # noqa: PLR0913
         self,
         cluster: Cluster,
         resource: Resource,
@@ -61,12 +60,11 @@ class Informer(Generic[ValueT]):
         namespace: str = "",
         fields: str = "",
     ) -> None:
-        """``changed`` is called for every change, in order.
+        """Set up an informer that calls ``changed`` for every change, in order.
 
-        ``saw`` is called for every object that others have written, as the API server tells it.
-        ``failures`` counts what went wrong, by resource and kind. ``selector``: only objects whose
-        labels fit, as ``kubectl get -l`` has it; ``namespace``: only of that one; ``fields``: only
-        those whose fields fit, as ``--field-selector`` has it.
+        ``saw`` receives the raw form of every object written by another client. ``failures`` counts
+        errors by resource and type. ``selector`` is a label selector and ``fields`` a field
+        selector.
         """
         self._cluster = cluster
         self.resource = resource
@@ -79,86 +77,89 @@ class Informer(Generic[ValueT]):
         self._fields = fields
         self._version = ""
         self._failures = failures
-        self._pause = _FIRST_PAUSE
+        self._backoff = _FIRST_BACKOFF
         self._is_watchable = True
-        """Whether the last watch was of any use; else lists must not follow each other at once."""
+        """Whether the last watch worked. If not, relists back off."""
         self._logged = ""
         self._progress = asyncio.Event()
-        """Set whenever the API server has told something."""
+        """Set on every successful list and watch event."""
         self._watching: asyncio.Timeout | None = None
         self.synced = asyncio.Event()
         """Set after the first complete list."""
         self.heard = monotonic()
-        """When the API server last said anything (monotonic clock, in seconds)."""
+        """The monotonic time of the last response or event from the API server."""
         self.is_watching = False
-        """Whether a watch has ever stood: from then on nothing escapes it."""
+        """Whether a watch has been established at least once."""
         self.failure: ClusterFailure | None = None
-        """The last one, if the resource can't be read at present."""
+        """The latest error, while the resource cannot be read."""
         self.trouble: str | None = "not listed yet"
-        """Why the resource can't be read at present, for /readyz; None if it can."""
+        """Why the resource cannot be read, for /readyz. None if it can."""
         self.lateness: str | None = self.trouble
-        """Why what is known may be old; None also where the resource can only be listed."""
+        """Why the cache may be stale. None while lists succeed, even if watches fail."""
         self.is_served = True
-        """Whether the API server knew the resource when it was last asked."""
+        """Whether the API server served the resource at the last attempt."""
 
     async def run(self) -> None:
-        """Never returns. Every failure is waited out: there is nobody else who could help."""
+        """List and watch forever, retrying every failure with backoff."""
         while True:
             try:
                 if not self._version:
                     await self._list()
-                await self._watch_until_renewed()
+                await self._watch_until_interrupted()
             except Gone as failure:
                 self._version = ""
-                if not self._is_watchable:  # a server that has always forgotten
-                    await self._wait_out(failure)
+                if not self._is_watchable:  # repeated 410s must not cause a busy loop
+                    await self._back_off(failure)
                     continue
-                self._count(failure)
+                self._count_failure(failure)
                 self._is_watchable = False
-                _log.info("the watch is too old, listing again", resource=str(self.resource))
+                _log.info("watch expired; relisting", resource=str(self.resource))
             except ClusterFailure as failure:
-                await self._wait_out(failure)
+                await self._back_off(failure)
 
     async def look(self) -> None:
-        """List once; :meth:`run` goes on from there. What was wrong stands in :attr:`trouble`."""
+        """List once and record any error in :attr:`trouble`. :meth:`run` resumes from this list."""
         try:
             await self._list()
         except ClusterFailure as failure:
-            self.failure, self.trouble = failure, _explained(failure, self.resource)
+            self.failure, self.trouble = failure, _describe_failure(failure, self.resource)
 
     async def catch_up(self) -> None:
-        """Return when everything is known that had happened when this was called.
+        """Wait until the cache has every change made before this call.
 
-        A watch tells nothing while nothing happens, so that one that is silent for good looks the
-        same. Where it has not told of the present in time, everything is listed anew, on a new
-        watch. Waits as long as the resource can't be read.
+        An idle watch looks like a dead one, so this relists if the watch does not reach the current
+        resource version in time. It blocks while the resource cannot be read.
         """
-        present = await self._present()
-        if len(self.store) > _SMALL:
+        present = await self._current_version()
+        if len(self.store) > _MAX_EAGER_RELIST:
             with suppress(TimeoutError):
                 async with asyncio.timeout(_CATCH_UP_SECONDS):
-                    await self._reached(present)
+                    await self._wait_for_version(present)
         if self.store.seen < present:
             self._version = ""
             if self._watching is not None:
                 self._watching.reschedule(0)
-            await self._reached(present)
+            await self._wait_for_version(present)
 
-    async def _present(self) -> int:
+    async def _current_version(self) -> int:
         while True:
             try:
                 return version_of(await self._cluster.version(self.resource))
             except ClusterFailure as failure:
-                _log.info("not read yet", resource=str(self.resource), error=str(failure))
-                await sleep(jittered(_FIRST_PAUSE))
+                _log.info(
+                    "cannot get the resource version",
+                    resource=str(self.resource),
+                    error=str(failure),
+                )
+                await sleep(jittered(_FIRST_BACKOFF))
 
-    async def _reached(self, version: int) -> None:
+    async def _wait_for_version(self, version: int) -> None:
         while self.store.seen < version:
             self._progress.clear()
             await self._progress.wait()
 
     def learn(self, document: Encoded) -> None:
-        """Take over the answer to an own request, which the watch mostly tells later."""
+        """Cache an object from an API response, which usually arrives before its watch event."""
         if version_of(_metadata_of(document).resource_version) <= self.store.seen:
             return
         if (entry := self._entry(document)) is not None:
@@ -174,15 +175,15 @@ class Informer(Generic[ValueT]):
         ) as pages:
             async for page in pages:
                 version = page.version
-                # Cut down page by page, so that never more than one is held in full.
-                entries += filter(None, map(self._listed, page.items))
+                # Decode page by page, so that only one raw page is in memory.
+                entries += filter(None, map(self._listed_entry, page.items))
         self._notify(self.store.replace(entries, version_of(version)))
         self._version = version
-        self._is_well()
+        self._mark_healthy()
         self.synced.set()
 
-    async def _watch_until_renewed(self) -> None:
-        """Watch; where somebody wants to know the present, see :meth:`catch_up`, no longer."""
+    async def _watch_until_interrupted(self) -> None:
+        """Watch until the stream ends or :meth:`catch_up` interrupts it."""
         try:
             async with asyncio.timeout(None) as self._watching:
                 await self._watch()
@@ -193,32 +194,32 @@ class Informer(Generic[ValueT]):
 
     async def _watch(self) -> None:
         began = monotonic()
-        has_told = False
+        has_events = False
         watch = self._cluster.watch(
             self.resource,
             self._version,
-            self._stands,
+            self._watch_established,
             selector=self._selector,
             namespace=self._namespace,
             fields=self._fields,
         )
         async with aclosing(watch) as events:
             async for event in events:
-                has_told = self._is_watchable = True
-                self._take(event)
-                self._is_well()
-        if not has_told and monotonic() - began < _SHORT_WATCH:
-            # Something between us and the API server cuts it off.
-            raise Silent(f"watch {self.resource}: it ended at once")
-        self._is_watchable = True  # it ended in good order
+                has_events = self._is_watchable = True
+                self._handle_event(event)
+                self._mark_healthy()
+        if not has_events and monotonic() - began < _SHORT_WATCH:
+            # A proxy or load balancer is closing the watch.
+            raise Silent(f"watch {self.resource}: closed immediately")
+        self._is_watchable = True  # the watch ended normally
         self.heard = monotonic()
 
-    def _take(self, event: WatchEvent) -> None:
+    def _handle_event(self, event: WatchEvent) -> None:
         metadata = _metadata_of(event.object)
         if event.type == "DELETED":
             self._notify(self.store.delete(*metadata.identity))
         elif event.type == "BOOKMARK" or self.store.knows(*metadata.identity):
-            # An own write is known since its answer.
+            # Our own writes were already cached from their responses.
             self.store.saw(version_of(metadata.resource_version))
         else:
             self._saw(event.object)
@@ -226,8 +227,8 @@ class Informer(Generic[ValueT]):
                 self._notify(self.store.put(entry))
         self._version = metadata.resource_version
 
-    def _listed(self, document: Encoded) -> Entry[ValueT] | None:
-        """What is known of an object already, if it has not changed; mostly nothing has."""
+    def _listed_entry(self, document: Encoded) -> Entry[ValueT] | None:
+        """Return a listed object's entry, reusing the cached one if the object is unchanged."""
         key, uid, version = _metadata_of(document).identity
         known = self.store.get(key)
         if known is not None and (known.uid, known.version) == (uid, version) and version > -1:
@@ -241,7 +242,7 @@ class Informer(Generic[ValueT]):
         except DecodeError as error:
             metadata = _metadata_of(document)
             _log.error(
-                "an object can't be read and is left alone",
+                "skipping an object that cannot be decoded",
                 resource=str(self.resource),
                 namespace=metadata.namespace,
                 name=metadata.name,
@@ -253,39 +254,39 @@ class Informer(Generic[ValueT]):
         for change in changes:
             self._changed(change)
 
-    def _stands(self) -> None:
+    def _watch_established(self) -> None:
         self.is_watching = True
-        self._is_well()
+        self._mark_healthy()
 
-    def _is_well(self) -> None:
+    def _mark_healthy(self) -> None:
         self.is_served = True
         self.heard = monotonic()
         self._progress.set()
         if self._is_watchable:
-            self._pause = _FIRST_PAUSE
+            self._backoff = _FIRST_BACKOFF
         if self._logged:
             _log.info("the resource can be read again", resource=str(self.resource))
         self.trouble, self.lateness, self._logged = None, None, ""
         self.failure = None
 
-    async def _wait_out(self, failure: ClusterFailure) -> None:
-        self._count(failure)
+    async def _back_off(self, failure: ClusterFailure) -> None:
+        self._count_failure(failure)
         self.is_served = not isinstance(failure, Missing)
         self._is_watchable = self._is_watchable and not isinstance(failure, Silent)
         if isinstance(failure, (Missing, ServerFailure, Silent)):
-            # Each may mean that the API is not what it was. What is known is kept: an API server
-            # that has just started serves no custom resources for a moment.
+            # The API may have changed, so relist. Keep the cache: an API server that has just
+            # started briefly serves no custom resources.
             self._version = ""
-        self.failure, self.trouble = failure, _explained(failure, self.resource)
+        self.failure, self.trouble = failure, _describe_failure(failure, self.resource)
         self.lateness = None if isinstance(failure, Silent) else self.trouble
-        if self.trouble != self._logged:  # once, not every time
+        if self.trouble != self._logged:  # log each problem once
             _log.warning(self.trouble, resource=str(self.resource), error=str(failure))
             self._logged = self.trouble
         wanted = failure.retry_after if isinstance(failure, (Busy, ServerFailure)) else None
-        await sleep(jittered(max(self._pause, wanted or 0)))
-        self._pause = min(self._pause * 2, _LONGEST_PAUSE)
+        await sleep(jittered(max(self._backoff, wanted or 0)))
+        self._backoff = min(self._backoff * 2, _MAX_BACKOFF)
 
-    def _count(self, failure: ClusterFailure) -> None:
+    def _count_failure(self, failure: ClusterFailure) -> None:
         self._failures.labels(str(self.resource), type(failure).__name__).inc()
 
 
@@ -293,10 +294,10 @@ def _metadata_of(document: Encoded) -> Metadata:
     try:
         return metadata_of(document)
     except DecodeError as error:
-        raise ServerFailure(f"an object that can't be told from others: {error}") from None
+        raise ServerFailure(f"cannot decode an object's metadata: {error}") from None
 
 
-def _explained(failure: ClusterFailure, resource: Resource) -> str:
+def _describe_failure(failure: ClusterFailure, resource: Resource) -> str:
     if isinstance(failure, Missing):
         return (
             f"waiting for {resource} to be served; install the CustomResourceDefinitions "

@@ -1,17 +1,17 @@
-"""Names of objects."""
+"""The key that identifies an object within its resource."""
 
 from typing import NamedTuple
 
 
 class Key(NamedTuple):
-    """A namespaced object, of whatever kind."""
+    """An object's namespace and name."""
 
     namespace: str
     name: str
 
     @classmethod
     def parse(cls, text: str) -> "Key":
-        """The key ``<namespace>/<name>``, as work queues hold it. Raises ValueError."""
+        """Parse ``<namespace>/<name>``. Raises ValueError."""
         namespace, slash, name = text.partition("/")
         if not (namespace and slash and name) or "/" in name:
             raise ValueError("must be <namespace>/<name>")

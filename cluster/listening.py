@@ -1,4 +1,4 @@
-"""Sockets to listen on: several addresses, one port."""
+"""Opens listening sockets for several addresses on one port."""
 
 import errno
 import os
@@ -14,7 +14,7 @@ _ANY_IPV6: Final = "::"
 
 
 class AddressError(OSError):
-    """An address can't be listened on."""
+    """An address cannot be bound."""
 
     def __init__(self, host: str, port: int, error: OSError) -> None:
         is_named = isinstance(error, socket.gaierror) or error.errno is None
@@ -25,10 +25,10 @@ class AddressError(OSError):
 
 
 def listen(hosts: Sequence[str], port: int) -> list[socket.socket]:
-    """Listen on ``port`` of every one of ``hosts``.
+    """Listen on ``port`` at each of ``hosts``. Raises AddressError.
 
-    Connections queue from now on. Port 0 takes a free one, the same for all. A machine without IPv6
-    has no "::"; that is no error while there is another host. Raises AddressError.
+    Port 0 picks one free port for all hosts. On a machine without IPv6, "::" is skipped if an
+    earlier host was bound.
     """
     sockets: list[socket.socket] = []
     with ExitStack() as stack:

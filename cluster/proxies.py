@@ -1,7 +1,7 @@
-"""Which proxy the environment names, read as all programs of a cluster that are written in Go do.
+"""Selects a proxy from the environment by the rules of golang.org/x/net/http/httpproxy.
 
-The rules are those of golang.org/x/net/http/httpproxy. Distributions set the variables for all
-pods, with the ranges of Services and pods in ``NO_PROXY``, which Python's functions can't read.
+Some distributions set the proxy variables on all pods, with the Service and pod CIDRs in
+``NO_PROXY``. Python's standard library does not understand CIDRs there.
 """
 
 from collections.abc import Mapping
@@ -12,27 +12,26 @@ from urllib.parse import urlsplit
 Address = IPv4Address | IPv6Address
 
 _PORTS: Final = {"http": "80", "https": "443"}
-"""Where a URL names none."""
+"""The default port of each scheme."""
 
 
 def environment_proxy(url: str, environment: Mapping[str, str]) -> str | None:
-    """The URL of the proxy for requests to ``url``; None if there is none, or it may not be used.
+    """Return the proxy URL for ``url``, or None for a direct connection.
 
-    ``HTTPS_PROXY`` or ``HTTP_PROXY``, by the scheme of ``url``, and ``NO_PROXY``; capital letters
-    go before small ones.
+    Reads ``HTTPS_PROXY`` or ``HTTP_PROXY``, and ``NO_PROXY``. Upper-case names take precedence.
     """
     parts = urlsplit(url)
-    proxy = _value(environment, f"{parts.scheme}_proxy")
+    proxy = _variable(environment, f"{parts.scheme}_proxy")
     if not proxy or _is_bypassed(
         (parts.hostname or "").lower(),
         str(parts.port or _PORTS.get(parts.scheme, "")),
-        _value(environment, "no_proxy"),
+        _variable(environment, "no_proxy"),
     ):
         return None
     return proxy if "://" in proxy else f"http://{proxy}"
 
 
-def _value(environment: Mapping[str, str], name: str) -> str:
+def _variable(environment: Mapping[str, str], name: str) -> str:
     return environment.get(name.upper()) or environment.get(name) or ""
 
 
@@ -41,16 +40,16 @@ def _is_bypassed(host: str, port: str, exceptions: str) -> bool:
     if host == "localhost" or (address and address.is_loopback):
         return True
     entries = (entry.strip().lower() for entry in exceptions.split(","))
-    return any(_fits(entry, host, address, port) for entry in entries if entry)
+    return any(_matches(entry, host, address, port) for entry in entries if entry)
 
 
-def _fits(entry: str, host: str, address: Address | None, port: str) -> bool:
-    """Whether ``entry`` of ``NO_PROXY`` means ``host``, which is ``address`` if it is one."""
+def _matches(entry: str, host: str, address: Address | None, port: str) -> bool:
+    """Whether a ``NO_PROXY`` entry matches ``host``. ``address`` is set if the host is an IP."""
     if entry == "*":
         return True
     if (network := _network(entry)) is not None:
         return address is not None and address in network
-    name, wanted_port = _split(entry)
+    name, wanted_port = _split_host_port(entry)
     if not name or wanted_port not in ("", port):
         return False
     if address is not None:
@@ -59,8 +58,8 @@ def _fits(entry: str, host: str, address: Address | None, port: str) -> bool:
     return host.endswith(name) if name[0] == "." else f".{host}".endswith(f".{name}")
 
 
-def _split(entry: str) -> tuple[str, str]:
-    """Host and port, ``""`` if it names none. An IPv6 address has its port behind brackets."""
+def _split_host_port(entry: str) -> tuple[str, str]:
+    """Split an entry into host and port ("" if absent). IPv6 with a port needs brackets."""
     if entry.startswith("["):
         host, colon, port = entry[1:].partition("]:")
     elif entry.count(":") == 1:

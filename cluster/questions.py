@@ -1,4 +1,4 @@
-"""Asks an API server what guards want to know."""
+"""The API requests behind the lookups of guards, mutations and the gate."""
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
@@ -37,55 +37,48 @@ from rules.facts import (
     Permission,
     PodLookup,
 )
+from rules.pod_parts import PhaseStatus, ScheduledPodSpec
 from rules.request import User
 
 _REVIEWS: Final = Resource("authorization.k8s.io", "v1", "subjectaccessreviews")
 _REVIEW: Final = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview"}
 
 
-class _PodSpec(PodSpec):
-    node_name: str = ""
-
-
-class _PodStatus(ApiType):
-    phase: str = ""
-
-
 class _Pod(ApiType):
-    """A pod that runs, as far as guards and the gate look at one."""
+    """The fields of a pod that guards and the gate read."""
 
     metadata: ObjectMeta = ObjectMeta()
-    spec: _PodSpec = _PodSpec()
-    status: _PodStatus = _PodStatus()
+    spec: ScheduledPodSpec = ScheduledPodSpec()
+    status: PhaseStatus = PhaseStatus()
 
 
 class ClusterFacts:
-    """The answers of one API server. Any exception but a cancellation means: no answer."""
+    """Performs uncached lookups on an API server. Any exception means that the lookup failed."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
 
     @property
     def time(self) -> ServerTime:
-        """What is known of the API server's time."""
+        """The estimate of the API server's clock."""
         return self.cluster.time
 
     @property
     def clock_ahead(self) -> timedelta:
-        """How far the machine's clock is ahead of it."""
+        """How far the local clock is ahead of the API server's."""
         return self.cluster.clock_ahead
 
     async def ask_time(self) -> None:
-        """Have it told anew."""
+        """Refresh the estimate of the API server's clock."""
         await self.cluster.ask_time()
 
     async def has_permission(self, user: User, permission: Permission, name: str) -> bool:
-        """Whether ``user`` has ``permission`` under ``name``.
+        """Whether ``user`` has ``permission`` for the resource name ``name``.
 
-        A SubjectAccessReview leaves nothing behind: dry runs may ask, too.
+        A SubjectAccessReview has no side effects, so this is safe in a dry run.
         """
         if not user.name:
-            return False  # nobody has permissions, and API servers refuse to review one
+            return False  # the API server rejects a review without a user
         spec = {
             "user": user.name,
             "groups": user.groups,
@@ -105,12 +98,12 @@ class ClusterFacts:
         if status["allowed"] is True:
             return True
         if error := status.get("evaluationError"):
-            # An authorizer has failed that might have granted it: that is no refusal.
-            raise ServerFailure(f"no authorizer could tell: {error}")
+            # The failed authorizer might have allowed the request, so this is not a denial.
+            raise ServerFailure(f"SubjectAccessReview evaluation failed: {error}")
         return False
 
     async def find_pod(self, lookup: PodLookup) -> LivePod | None:
-        """Get the pod from the API server's storage, not from a cache of its."""
+        """Get the pod with a consistent read."""
         try:
             pod = await self.cluster.get(PODS, Key(lookup.namespace, lookup.name))
         except Missing:
@@ -118,7 +111,7 @@ class ClusterFacts:
         return _live_pod(decode_model(_Pod, pod))
 
     async def list_pods(self, namespace: str) -> Mapping[str, str]:
-        """UID → name of every pod of ``namespace``, from the API server's storage as well."""
+        """Return the names of a namespace's pods by UID, with a consistent read."""
         pages = self.cluster.pages(PODS, namespace, is_metadata_enough=True)
         return {
             pod["metadata"]["uid"]: pod["metadata"]["name"]
@@ -127,9 +120,9 @@ class ClusterFacts:
         }
 
     async def list_policies(self, namespace: str) -> list[Document]:
-        """The ResponderPolicies of ``namespace``; where it is "", the ClusterResponderPolicies.
+        """List a namespace's ResponderPolicies, or the ClusterResponderPolicies if it is "".
 
-        A cluster that does not know the kind has none.
+        The list is empty if the CRD is not installed.
         """
         resource = POLICIES if namespace else CLUSTER_POLICIES
         try:
@@ -139,7 +132,7 @@ class ClusterFacts:
             return []
 
     async def find_labels(self, namespace: str) -> Mapping[str, str]:
-        """Get the namespace; one that has just been deleted has no labels."""
+        """Return a namespace's labels, or none if it was deleted."""
         try:
             document = await self.cluster.get(NAMESPACES, Key("", namespace))
         except Missing:
@@ -148,10 +141,9 @@ class ClusterFacts:
         return labels
 
     async def find_evictee(self, lookup: EvicteeLookup) -> Evictee | None:
-        """Get the pod from the API server's cache, unless one of that name is new or going there.
+        """Get the pod from the watch cache, or consistently if it is missing or terminating.
 
-        The cache is a moment behind the storage: who has just come may be missing there, or be the
-        last one of that name.
+        The watch cache lags, so it may lack a new pod or still hold an older pod of that name.
         """
         cached = await self.get_evictee(lookup, is_cache_enough=True)
         if cached is not None and not cached.is_terminating:
@@ -168,7 +160,7 @@ class ClusterFacts:
         return _evictee(decode_model(_Pod, pod))
 
     async def list_evictees(self, node: str) -> Mapping[EvicteeLookup, Evictee]:
-        """All pods of ``node`` that :meth:`find_evictee` would take from the cache, from there."""
+        """List a node's non-terminating pods from the watch cache."""
         fields = f"spec.nodeName={node}"
         pages = self.cluster.encoded_pages(PODS, fields=fields, is_cache_enough=True)
         pods = [decode(_Pod, text) async for page in pages for text in page.items]
@@ -178,7 +170,7 @@ class ClusterFacts:
         return {lookup: each for lookup, each in evictees.items() if not each.is_terminating}
 
     async def is_cordoned(self, node: str) -> bool:
-        """Get the node; one that is gone is not cordoned."""
+        """Whether the node exists and is unschedulable."""
         try:
             document = await self.cluster.get(NODES, Key("", node))
         except Missing:
@@ -186,7 +178,7 @@ class ClusterFacts:
         return document["spec"].get("unschedulable", False) is True
 
     async def has_native_responders(self) -> bool:
-        """Ask who serves the API: pods have the field where the API server itself does."""
+        """Whether pods have ``spec.evictionResponders``, which is so if the API is built in."""
         return await self.cluster.is_built_in(EVICTIONS)
 
 
@@ -220,9 +212,9 @@ def _evictee(pod: _Pod) -> Evictee:
 
 @asynccontextmanager
 async def connected(kubeconfig: Kubeconfig | None) -> AsyncIterator[ClusterFacts]:
-    """The API server that ``kubeconfig`` names; None: the one of the cluster that we run in.
+    """Connect with ``kubeconfig``, or with the in-cluster configuration if it is None.
 
-    Raises ConfigurationError where there is no usable configuration.
+    Raises ConfigurationError if the configuration is unusable.
     """
     async with Cluster(kubeconfig, "usher-webhook") as cluster:
         yield ClusterFacts(cluster)

@@ -1,8 +1,7 @@
 """Records Kubernetes Events, as client-go's ``EventRecorder`` does.
 
-Nobody waits for them. They are sent one after the other beside the work, and one that can't be sent
-is lost: nobody may rely on Events. Each is one request: it is created, and never changed, so that
-"create" is the only permission that is needed.
+Events are sent one at a time in the background and are not retried. They are never updated, so
+"create" is the only RBAC verb needed.
 """
 
 import asyncio
@@ -24,24 +23,26 @@ from cluster.resources import EVENTS
 from rules.times import format_time
 
 REPEAT_SECONDS: Final = 600.0
-"""For how long the same Event is not sent again for the same object; it is counted instead."""
+"""For this long, repeats of an Event on the same object are counted instead of sent."""
 MAX_MESSAGE: Final = 1024
-"""Characters of an Event's message (``maxNote``, pkg/apis/core/validation/events.go)."""
+"""Maximum characters in a message (``maxNote``, pkg/apis/core/validation/events.go)."""
 MAX_WAITING: Final = 4096
-"""Events that wait to be sent; more are lost. A few MB. Our own choice."""
-_MAX_REMEMBERED: Final = 4096
+"""Maximum number of queued Events, a few MB. Further Events are dropped."""
+_MAX_SERIES: Final = 4096
 _NAMESPACE: Final = "default"
-"""Of Events about what is in none (``legacyValidateEvent``, pkg/apis/core/validation/events.go)."""
+"""The namespace of Events about cluster-scoped objects (``legacyValidateEvent``,
+pkg/apis/core/validation/events.go).
+"""
 
 _log = structlog.get_logger()
 
 Record: TypeAlias = Callable[[Event, Iterable[ObjectReference]], None]
-"""What :meth:`Recorder.record` does."""
+"""The signature of :meth:`Recorder.record`."""
 
 
 @dataclass(slots=True)
 class _Series:
-    """An Event of one object, and how often it has happened again since it was sent."""
+    """The repeats of one Event on one object since it was last sent."""
 
     sent: float
     """Monotonic clock, in seconds."""
@@ -50,10 +51,10 @@ class _Series:
 
 
 class Recorder:
-    """Sends each Event once, up to a level."""
+    """Filters Events by level, deduplicates them and sends them."""
 
     def __init__(self, cluster: Cluster, level: Level, counter: Counter, component: str) -> None:
-        """``counter`` has one label: what became of an Event. ``component``: whose Events."""
+        """``counter`` has one label, the result of sending. ``component`` is the Events' source."""
         self._cluster = cluster
         self._level = level
         self._counter = counter
@@ -64,22 +65,22 @@ class Recorder:
         self._is_denied = False
 
     def record(self, event: Event, regarding: Iterable[ObjectReference]) -> None:
-        """Record that ``event`` has happened to each of these objects. Never waits, never fails."""
+        """Queue ``event`` for each object. Never blocks or raises."""
         if event.level > self._level:
             return
         now = clock.now()
         for reference in regarding:
-            if series := self._due(reference["uid"], event, now):
+            if series := self._series_to_send(reference["uid"], event, now):
                 document = _document(reference, event, series, now)
-                self._send_later(document | self._source)
+                self._enqueue(document | self._source)
 
     async def run(self) -> None:
-        """Send what is recorded; never returns."""
+        """Send queued Events forever."""
         while True:
             await self._send(await self._waiting.get())
 
-    def _due(self, uid: str, event: Event, now: datetime) -> _Series | None:
-        """What to send for the object with that UID; None if the same was sent a while ago."""
+    def _series_to_send(self, uid: str, event: Event, now: datetime) -> _Series | None:
+        """Return the series to send, or None if the same Event was sent recently."""
         key = (uid, event.reason, event.message)
         known = self._series.get(key)
         if known and monotonic() - known.sent < REPEAT_SECONDS:
@@ -88,11 +89,11 @@ class Recorder:
             return None
         self._series.pop(key, None)
         self._series[key] = _Series(monotonic(), now)
-        while len(self._series) > _MAX_REMEMBERED:
+        while len(self._series) > _MAX_SERIES:
             del self._series[next(iter(self._series))]  # the one sent longest ago
         return known if known and known.repeated else _Series(0.0, now)
 
-    def _send_later(self, event: Document) -> None:
+    def _enqueue(self, event: Document) -> None:
         try:
             self._waiting.put_nowait(event)
         except asyncio.QueueFull:
@@ -103,7 +104,7 @@ class Recorder:
             await self._cluster.create(EVENTS, event["metadata"]["namespace"], event)
         except ClusterFailure as failure:
             self._counter.labels("lost").inc()
-            _log.debug("an Event is lost", error=str(failure))
+            _log.debug("cannot create an Event", error=str(failure))
             if isinstance(failure, Denied) and not failure.is_terminating and not self._is_denied:
                 _log.warning(failure.explanation)
                 self._is_denied = True

@@ -1,6 +1,6 @@
-"""Which Usher this is."""
+"""Usher's version."""
 
 from typing import Final
 
 VERSION: Final = "0.2.0"
-"""Of everything that is released together; pyproject.toml reads it here."""
+"""Shared by all release artifacts. pyproject.toml reads it from here."""

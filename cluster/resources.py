@@ -11,19 +11,16 @@ from rules.policies import POLICY_GROUP, POLICY_VERSION
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """A resource, namespaced or not."""
+    """An API resource's group, version and plural name."""
 
     group: str
-    """"" for the core group."""
+    """Empty for the core group."""
     version: str
     name: str
     """The plural, in lower case."""
 
     def path(self, namespace: str = "", name: str = "", subresource: str = "") -> str:
-        """The URL path of an object, of its subresource, or of all objects.
-
-        Whatever the names hold, it leads nowhere else.
-        """
+        """Return the URL path of a collection, object or subresource, with names escaped."""
         prefix = f"/apis/{self.group}" if self.group else "/api"
         scope = ("namespaces", _segment(namespace)) if namespace else ()
         parts = (self.version, *scope, self.name, _segment(name), subresource)
@@ -31,7 +28,7 @@ class Resource:
 
     @property
     def of_version(self) -> "Resource":
-        """The version of the API group itself, which tells what is in it."""
+        """The discovery endpoint of this resource's group and version."""
         return Resource(self.group, self.version, "")
 
     def path_of(self, key: Key, subresource: str = "") -> str:
@@ -46,7 +43,7 @@ PODS: Final = Resource("", "v1", "pods")
 
 
 def _segment(name: str) -> str:
-    """``name`` as one segment of a path; dots alone would be steps in it."""
+    """Escape ``name`` as one path segment, including "." and ".."."""
     return quote(name, safe="") if name.strip(".") else name.replace(".", "%2E")
 
 

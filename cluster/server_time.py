@@ -1,8 +1,8 @@
-"""The API server's time, by a clock that nobody sets.
+"""Tracks the API server's time independently of the local wall clock.
 
-Every answer of an API server bears its ``Date``. That tells the time at one moment between question
-and answer, to a second; a steady clock carries it on. The machine's own clock counts for nothing,
-so that it may be wrong, or be set, without anybody being interrupted too early. See ADR 46.
+Each response's ``Date`` header gives the time, to a second, at some point during the request. The
+monotonic clock advances that estimate, so a wrong or adjusted local clock cannot interrupt a
+responder early.
 """
 
 from collections.abc import Callable
@@ -15,50 +15,49 @@ from cluster import clock
 from rules.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
 
 SETTLING: Final = HEARTBEAT_DEADLINE
-"""How long the API server's time must have agreed with itself after a jump before anything may end
-by it: what was reported before the jump says nothing about silence, and who lives has reported
-again by then. Our own choice."""
+"""How long timeouts are suspended after the API server's clock jumps. Heartbeats from before the
+jump cannot be compared with it, and a live responder sends another within this time.
+"""
 _RESOLUTION: Final = 1.0
-"""Seconds to which ``Date`` is told; what is cut off was up to so much later (RFC 9110, 5.6.7)."""
+"""The resolution of ``Date`` in seconds. Fractions are truncated (RFC 9110, 5.6.7)."""
 
 
 class _Offset(NamedTuple):
-    """What the steady clock is to be set forward by, in seconds since 1970: between these two."""
+    """Bounds on the API server's Unix time minus the monotonic clock, in seconds."""
 
     least: float
     most: float
 
 
 class ServerTime:
-    """What the answers tell, and what follows from that."""
+    """Estimates the API server's time from Date headers and detects clock jumps."""
 
     def __init__(self, steady: Callable[[], float] = monotonic) -> None:
-        """``steady`` is a clock that never jumps, in seconds."""
-        self._steady = steady
+        """``steady`` is a monotonic clock in seconds."""
+        self._monotonic = steady
         self._offset: _Offset | None = None
         self._text: str | None = None
-        self._told = 0.0
+        self._last_date = 0.0
         self.jumps = 0
-        """How often it has jumped, as far as was heard."""
+        """The number of clock jumps observed."""
         self._first = 0.0
-        """When it was heard first, by the steady clock."""
+        """The monotonic time of the first response."""
         self._steady_since = float("-inf")
-        """Since when it has agreed with itself, as far as anybody knows, by the steady clock."""
+        """The monotonic time of the last known jump."""
 
     def heard(self, date: str, asked: float, answered: float) -> timedelta:
-        """Take note of the ``Date`` of an answer; ``asked`` and ``answered`` by the steady clock.
+        """Record a ``Date`` header, with the monotonic times of its request and response.
 
-        Returns by how much the API server's time has jumped against all that it has told before;
-        zero if it has not, or if ``date`` is no date, as something in between may have taken it
-        away.
+        Returns the size of the clock jump that it reveals. Returns zero if there is none or if
+        ``date`` is invalid, since a proxy may strip the header.
         """
         if date != self._text:
             try:
-                self._told = parsedate_to_datetime(date).timestamp()
+                self._last_date = parsedate_to_datetime(date).timestamp()
             except ValueError:
                 return timedelta()
             self._text = date
-        told = _Offset(self._told - answered, self._told + _RESOLUTION - asked)
+        told = _Offset(self._last_date - answered, self._last_date + _RESOLUTION - asked)
         if self._offset is None:
             self._first = answered
         known = self._offset or told
@@ -66,7 +65,7 @@ class ServerTime:
         if both.least <= both.most:
             self._offset = both
             return timedelta()
-        # Clocks run a little faster or slower, and the API servers of a cluster differ by a moment.
+        # Tolerate clock drift and small differences between a cluster's API servers.
         self._offset = told
         ahead = told.least - known.most
         jump = timedelta(seconds=ahead if ahead > 0 else told.most - known.least)
@@ -77,45 +76,45 @@ class ServerTime:
         return jump
 
     def now(self) -> datetime:
-        """The present: never later than the API server's, and not two seconds earlier.
+        """Return the API server's time, never ahead of it and less than two seconds behind.
 
-        As long as it is not known, the machine's clock.
+        Falls back to the local clock until the first response.
         """
         if self._offset is None:
             return clock.now()
-        return datetime.fromtimestamp(self._offset.least + self._steady(), UTC)
+        return datetime.fromtimestamp(self._offset.least + self._monotonic(), UTC)
 
     @property
     def is_known(self) -> bool:
-        """Whether an API server has told it."""
+        """Whether a Date header has been received."""
         return self._offset is not None
 
     @property
     def is_settled(self) -> bool:
-        """Whether something may end because of its age: it is known, and has not jumped lately."""
-        return self.is_known and self._is_past(self._steady_since)
+        """Whether timeouts may fire: the time is known and has not jumped recently."""
+        return self.is_known and self._has_settled_since(self._steady_since)
 
     @property
     def steady_since(self) -> datetime | None:
-        """Since when it has agreed with itself, by itself; None: nobody knows of a jump."""
+        """The server time of the last known jump, or None."""
         if self._steady_since == float("-inf"):
             return None
-        return self.now() - timedelta(seconds=self._steady() - self._steady_since)
+        return self.now() - timedelta(seconds=self._monotonic() - self._steady_since)
 
     def inherit(self, told: datetime, steady_since: datetime | None) -> None:
-        """Learn from somebody to whom it was ``told`` a moment ago, and who knew as much of it.
+        """Adopt the previous leader's last timestamp, ``told``, and its last known clock jump.
 
-        Who has just begun knows of no jump. If it has gone on since otherwise than by a moment, it
-        may have jumped now; the other one may also have been gone for long.
+        A new process has seen no jumps. A large gap since ``told`` counts as one, although the
+        previous leader may simply have stopped long ago.
         """
         present = self.now()
-        if self.is_known and self._is_past(max(self._first, self._steady_since)):
-            return  # we know as much ourselves
+        if self.is_known and self._has_settled_since(max(self._first, self._steady_since)):
+            return  # our own history is long enough
         if abs(present - told) >= CLOCK_SKEW:
-            self._steady_since = self._steady()
+            self._steady_since = self._monotonic()
         elif steady_since is not None:
-            since = self._steady() - (present - steady_since).total_seconds()
+            since = self._monotonic() - (present - steady_since).total_seconds()
             self._steady_since = max(self._steady_since, since)
 
-    def _is_past(self, since: float) -> bool:
-        return self._steady() - since >= SETTLING.total_seconds()
+    def _has_settled_since(self, since: float) -> bool:
+        return self._monotonic() - since >= SETTLING.total_seconds()

@@ -1,7 +1,7 @@
-"""What is known of the objects of one resource: the newest state of each, with indexes.
+"""An informer's indexed cache of one resource. Pure.
 
-Knowledge comes from lists, from watches, and from the answers to the controller's own writes, which
-are earlier than the watch. Pure: no I/O, no clock.
+It is filled from lists, watch events and the responses to our own writes, which usually arrive
+before their watch events.
 """
 
 import sys
@@ -18,33 +18,34 @@ from rules.decode import Encoded, decode
 ValueT = TypeVar("ValueT")
 
 MAX_DELETED: Final = 16_384
-"""Of so many objects that are gone it is remembered that they are: 3 MB at most. Our own choice:
-more than are deleted in the minutes within which anybody asks. What is forgotten is read anew."""
+"""Maximum number of deleted UIDs to keep (3 MB), enough for several minutes of deletions. Callers
+check older UIDs with the API server.
+"""
 
 
 class Packed(Generic[ValueT]):
-    """A small form in which something is kept that is hardly ever looked at."""
+    """The compact form of a cached value that is rarely read."""
 
     __slots__ = ()
 
     def unpack(self) -> ValueT:
-        """What it stands for."""
+        """Return the original value."""
         raise NotImplementedError
 
 
 class Entry(NamedTuple, Generic[ValueT]):
-    """One object."""
+    """A cached object with its key, UID and resource version."""
 
     key: Key
     uid: str
     version: int
-    """Its resource version; -1 where that is no number."""
+    """The resource version, or -1 if it is not numeric."""
     kept: Any
-    """What is kept of it: the value, or something :class:`Packed` that stands for it."""
+    """The cached value or its :class:`Packed` form."""
 
     @property
     def value(self) -> ValueT:
-        """What is kept of it, unpacked: some 15 µs where it was packed."""
+        """The cached value. Unpacking one takes about 15 µs."""
         kept = self.kept
         value: ValueT = kept.unpack() if isinstance(kept, Packed) else kept
         return value
@@ -58,7 +59,7 @@ class Change(NamedTuple, Generic[ValueT]):
 
 
 class Metadata(ApiType):
-    """What tells an object of the API, and its versions, from others."""
+    """The metadata fields that identify an object and its version."""
 
     name: str = ""
     namespace: str = ""
@@ -72,33 +73,33 @@ class Metadata(ApiType):
         return key, self.uid, version_of(self.resource_version)
 
 
-class _Identified(ApiType):
+class _MetadataOnly(ApiType):
     metadata: Metadata = Metadata()
 
 
 def metadata_of(document: Encoded) -> Metadata:
-    """What identifies an object of the API. Raises DecodeError."""
-    return decode(_Identified, document).metadata
+    """Decode only an object's identifying metadata. Raises DecodeError."""
+    return decode(_MetadataOnly, document).metadata
 
 
 def entry_of(document: Encoded, kept: ValueT | Packed[Any]) -> Entry[ValueT]:
-    """The entry for an object of the API, of which ``kept`` is kept. Raises DecodeError."""
+    """Build the entry that caches ``kept`` for an object. Raises DecodeError."""
     return Entry(*metadata_of(document).identity, kept)
 
 
 def version_of(text: str) -> int:
-    """A resource version as a number that can be compared, -1 if it is none.
+    """Parse a resource version as an integer, or return -1.
 
-    Since 1.35 Kubernetes promises that they can be compared; before it just was so.
+    Kubernetes guarantees their order since 1.35. Earlier releases behave the same in practice.
     """
     return int(text) if text.isdecimal() and text.isascii() else -1
 
 
 class Index(Generic[ValueT]):
-    """Finds entries by something else than their names, in an order.
+    """An ordered secondary index of cache entries.
 
-    Most values have one entry, which is held without a list around it; thousands cost no more than
-    a search in a sorted list for each that comes or goes.
+    Most index values have one entry, which is stored without a list to save memory. Several entries
+    are kept in a sorted list.
     """
 
     def __init__(
@@ -106,21 +107,20 @@ class Index(Generic[ValueT]):
         value_of: Callable[[Entry[ValueT]], Hashable | None],
         rank_of: Callable[[Entry[ValueT]], Any] = lambda entry: entry.key,
     ) -> None:
-        """``value_of``: under what an entry is to be found; None: not at all.
+        """Index entries by ``value_of``, skipping those for which it returns None.
 
-        ``rank_of``: by what those of one value are ordered; no two have the same.
+        ``rank_of`` orders the entries of one value and must be unique among them.
         """
         self._value_of = value_of
         self._rank_of = rank_of
         self._found: dict[Hashable, Entry[ValueT] | list[Entry[ValueT]]] = {}
 
     def find(self, value: Hashable) -> Sequence[Entry[ValueT]]:
-        """The entries of that value, in order; not to be kept."""
+        """Return the entries for ``value`` in order. The result is valid until the next change."""
         found = self._found.get(value, ())
         return (found,) if isinstance(found, Entry) else found
 
     def add(self, entry: Entry[ValueT]) -> None:
-        """From now on ``entry`` is found."""
         value = self._value_of(entry)
         if value is None:
             return
@@ -133,7 +133,7 @@ class Index(Generic[ValueT]):
             insort(found, entry, key=self._rank_of)
 
     def remove(self, entry: Entry[ValueT]) -> None:
-        """``entry`` was added, and is not found any more."""
+        """Remove an entry, which must have been added before."""
         value = self._value_of(entry)
         if value is None:
             return
@@ -145,25 +145,25 @@ class Index(Generic[ValueT]):
 
 
 class Store(Generic[ValueT]):
-    """The objects of one resource."""
+    """Caches the latest state of each object of one resource."""
 
     def __init__(self, **indexes: Index[ValueT]) -> None:
-        """``indexes``, by the names under which :meth:`find` knows them."""
+        """The keyword of each index is its name in :meth:`find`."""
         self._entries: dict[Key, Entry[ValueT]] = {}
         self._indexes = indexes
         self._seen = -1
         self._deleted: OrderedDict[str, None] = OrderedDict()
-        """UIDs, the one deleted last at the end."""
+        """UIDs of deleted objects, oldest first."""
 
     @property
     def seen(self) -> int:
-        """Everything up to this version is known."""
+        """The resource version up to which the cache is complete."""
         return self._seen
 
     def was_deleted(self, uid: str) -> bool:
-        """Whether the API server has told that the object with that UID is gone.
+        """Whether the deletion of this UID was observed recently.
 
-        False says nothing: it may be there, or gone for long.
+        False does not prove that the object exists.
         """
         return uid in self._deleted
 
@@ -174,19 +174,17 @@ class Store(Generic[ValueT]):
         return iter(tuple(self._entries.values()))
 
     def get(self, key: Key) -> Entry[ValueT] | None:
-        """The object of that name."""
         return self._entries.get(key)
 
     def find(self, index: str, value: Hashable, most: int | None = None) -> Sequence[Entry[ValueT]]:
-        """The objects that an index holds under ``value``, in its order, at most so many."""
+        """Return up to ``most`` entries for ``value``, in the order of the named index."""
         return tuple(islice(self._indexes[index].find(value), most))
 
     def replace(self, entries: Iterable[Entry[ValueT]], version: int) -> list[Change[ValueT]]:
-        """Take over a complete list as of ``version``; returns what that changes.
+        """Replace the contents with a complete list at ``version`` and return the changes.
 
-        Answers to own writes that came while the list was on its way are newer than it. A list
-        that is older than what was seen is of a cluster restored from a backup, in which nothing
-        of that has happened.
+        Newer entries, from our own writes during the list, are kept. A list older than the cache
+        means that the cluster was restored from a backup, and then it replaces everything.
         """
         is_restored = version < self._seen
         self._seen = version
@@ -202,35 +200,34 @@ class Store(Generic[ValueT]):
         return changes
 
     def saw(self, version: int) -> None:
-        """The watch has told everything up to ``version``."""
+        """Record that the watch has reached ``version``."""
         self._seen = max(self._seen, version)
 
     def knows(self, key: Key, uid: str, version: int) -> bool:
-        """Whether that version of the object, or a later one, is known; never reads the object."""
+        """Whether this or a later version of the object is cached. Unpacks nothing."""
         known = self._entries.get(key)
         return known is not None and known.uid == uid and -1 < version <= known.version
 
     def put(self, entry: Entry[ValueT]) -> list[Change[ValueT]]:
-        """Take over an event of the watch."""
+        """Apply an ADDED or MODIFIED watch event."""
         self.saw(entry.version)
         if self.knows(entry.key, entry.uid, entry.version):
-            return []  # the answer to our own write, this one or a later one, came first
+            return []  # already cached from the response to our own write
         return self._put(entry)
 
     def delete(self, key: Key, uid: str, version: int) -> list[Change[ValueT]]:
-        """Take over the event of the watch that an object is gone."""
+        """Apply a DELETED watch event."""
         self.saw(version)
-        self._bury(uid)
+        self._record_deletion(uid)
         known = self._entries.get(key)
         if known is None or known.uid != uid:
             return []
         return self._remove(key)
 
     def learn(self, entry: Entry[ValueT]) -> list[Change[ValueT]]:
-        """Take over the answer to an own write, unless the watch knows more already.
+        """Cache the response to our own write, unless the watch has passed its version.
 
-        What the watch has been told up to is the judge: an object that was deleted in the meantime
-        would come back to life otherwise, and for good.
+        Without that check, an object deleted in the meantime would stay in the cache forever.
         """
         if entry.version <= self._seen:
             return []
@@ -243,7 +240,7 @@ class Store(Generic[ValueT]):
         known = self._entries.get(entry.key)
         changes: list[Change[ValueT]] = []
         if known is not None and known.uid != entry.uid:
-            changes += self._remove(entry.key)  # a namesake
+            changes += self._remove(entry.key)  # an older object with the same name
             known = None
         if known is not None:
             self._unindex(known)
@@ -257,10 +254,10 @@ class Store(Generic[ValueT]):
     def _remove(self, key: Key) -> list[Change[ValueT]]:
         entry = self._entries.pop(key)
         self._unindex(entry)
-        self._bury(entry.uid)
+        self._record_deletion(entry.uid)
         return [Change(entry, None)]
 
-    def _bury(self, uid: str) -> None:
+    def _record_deletion(self, uid: str) -> None:
         self._deleted[uid] = None
         if len(self._deleted) > MAX_DELETED:
             self._deleted.popitem(last=False)

@@ -1,8 +1,7 @@
-"""What is to be looked at, each item once, and when; and whose turn it is.
+"""A deduplicating work queue with delays, priorities and fairness between namespaces.
 
-An item added several times is worked off once; one that is added while somebody works on its flow
-is worked off after that. Items of one flow are never worked on at the same time. Namespaces take
-turns, so that nobody waits for all the work of somebody else. See ADR 47.
+An item added several times is processed once. Items with the same flow key never run concurrently.
+Namespaces are served round-robin, so a backlog in one does not starve the others.
 """
 
 import asyncio
@@ -18,58 +17,58 @@ from typing import Final, Generic, NamedTuple, Protocol, TypeVar
 
 FIRST_BACKOFF: Final = 0.25
 LONGEST_BACKOFF: Final = 300.0
-"""Seconds after the first failure of an item, doubling with each further one up to the longest."""
+"""The longest retry delay in seconds. An item's delay doubles with each failure."""
 _MAX_DOUBLINGS: Final = 30
 _NEVER: Final = sys.maxsize
 
 
 class Queued(Protocol):
-    """What a queue needs to know of its items, besides that they are hashable."""
+    """The interface of a work queue item, which must also be hashable."""
 
     @property
     def flow(self) -> Hashable:
-        """Of the items with one flow only one is worked on at a time."""
+        """The serialization key: items with the same flow run one at a time."""
 
     @property
     def namespace(self) -> str:
-        """Who takes turns with others."""
+        """The fairness key: namespaces are served round-robin."""
 
     @property
     def priority(self) -> int:
-        """In a namespace lower ones go first; items of negative ones go before those of all."""
+        """Lower values run first within a namespace. Negative values run first across all."""
 
     @property
     def pool(self) -> str:
-        """Whose work it is: each pool has workers of its own."""
+        """The name of the worker pool that processes the item."""
 
 
 ItemT = TypeVar("ItemT", bound=Queued)
 
 
 class Taken(NamedTuple, Generic[ItemT]):
-    """An item to work on, and how long it has waited since it was due."""
+    """A dequeued item and the seconds that it waited after becoming due."""
 
     item: ItemT
     waited: float
 
 
-class _Rota(Generic[ItemT]):
-    """The flows with something to do for one pool: namespaces in turn, lower priorities first."""
+class _RoundRobin(Generic[ItemT]):
+    """One pool's candidate items, served round-robin by namespace and then by priority."""
 
     def __init__(self) -> None:
         self._offers: OrderedDict[str, list[tuple[int, int, ItemT]]] = OrderedDict()
-        """Namespace → a heap; who comes next is at the front."""
+        """A heap for each namespace. The first namespace is served next."""
 
     def __bool__(self) -> bool:
         return bool(self._offers)
 
     def offer(self, item: ItemT, number: int) -> None:
-        """``item`` may be taken; of one priority the lowest number goes first."""
+        """Add a candidate. ``number`` breaks ties between equal priorities, lowest first."""
         offers = self._offers.setdefault(item.namespace, [])
         heapq.heappush(offers, (item.priority, number, item))
 
     def next(self, may: Callable[[str], bool]) -> ItemT | None:
-        """The next item of a namespace that ``may`` have one more; it is not offered any more."""
+        """Pop the next item from a namespace for which ``may`` returns true."""
         for _ in range(len(self._offers)):
             namespace, offers = next(iter(self._offers.items()))
             if may(namespace):
@@ -84,37 +83,36 @@ class _Rota(Generic[ItemT]):
 
 
 class _Flow(Generic[ItemT]):
-    """The ready items of one flow, in the order in which they are to be worked off."""
+    """The ready items of one flow, in processing order."""
 
     def __init__(self) -> None:
         self.busy = False
         self.items: dict[str, list[tuple[int, int, ItemT]]] = {}
         """Pool → a heap by priority and number."""
         self.offered: dict[str, int] = {}
-        """Pool → the priority of the item that it is offered at present."""
+        """Pool → the priority of this flow's current candidate."""
 
 
 class Schedule(Generic[ItemT]):
-    """The queue as a value: instants come from outside, in seconds of any steady clock.
+    """The work queue's state, without I/O. Callers pass in monotonic times in seconds.
 
-    Everything costs as much as a step in a heap, however many items wait in a flow.
+    Each operation costs one heap operation, however many items wait in a flow.
     """
 
     def __init__(self, shares: Mapping[str, int] = MappingProxyType({})) -> None:
-        """``shares``: pool → how many of its workers one namespace may have at a time."""
+        """``shares`` limits how many of each pool's workers one namespace may occupy."""
         self._shares = shares
         self._numbers = itertools.count()
         self._due: dict[ItemT, float] = {}
         self._later: list[tuple[float, int, ItemT]] = []
-        """A heap; what no longer agrees with ``_due`` is void."""
+        """A heap of delayed items. Entries that disagree with ``_due`` are stale."""
         self._ready: dict[ItemT, float] = {}
         self._flows: dict[Hashable, _Flow[ItemT]] = {}
-        self._urgent: defaultdict[str, _Rota[ItemT]] = defaultdict(_Rota)
-        self._rotas: defaultdict[str, _Rota[ItemT]] = defaultdict(_Rota)
-        """Pool → what its workers may take. An item whose flow has become busy since, or has been
-        given a better one, is void."""
+        self._urgent: defaultdict[str, _RoundRobin[ItemT]] = defaultdict(_RoundRobin)
+        self._regular: defaultdict[str, _RoundRobin[ItemT]] = defaultdict(_RoundRobin)
+        """Each pool's candidates. One is stale if its flow is busy or has a more urgent item."""
         self._working: Counter[tuple[str, str]] = Counter()
-        """Pool and namespace → how many items are worked on."""
+        """The number of running items by pool and namespace."""
         self._failures: defaultdict[ItemT, int] = defaultdict(int)
 
     def __len__(self) -> int:
@@ -122,21 +120,21 @@ class Schedule(Generic[ItemT]):
 
     @property
     def delayed(self) -> int:
-        """How many items wait for their time."""
+        """The number of items that are not due yet."""
         return len(self._due)
 
     def has_line(self, pool: str) -> bool:
-        """Whether a worker of ``pool`` could take an item, as far as is known."""
-        return bool(self._urgent[pool] or self._rotas[pool])
+        """Whether ``pool`` has candidate items, some of which may be stale."""
+        return bool(self._urgent[pool] or self._regular[pool])
 
     def add(self, item: ItemT, now: float, delay: float = 0.0) -> None:
-        """``item`` is due after ``delay``, or when it was already, if that is earlier."""
+        """Schedule ``item`` after ``delay``, unless it is already due sooner."""
         if item in self._ready:
             return
         due = now + delay
         if delay <= 0:
             self._due.pop(item, None)
-            self._line_up(item, now)
+            self._mark_ready(item, now)
         elif due < self._due.get(item, float("inf")):
             self._due[item] = due
             heapq.heappush(self._later, (due, next(self._numbers), item))
@@ -148,41 +146,38 @@ class Schedule(Generic[ItemT]):
         return self._later[0][0] if self._later else None
 
     def take(self, now: float, pool: str) -> Taken[ItemT] | None:
-        """The next item for ``pool`` that is ready and whose flow is free.
-
-        Its flow is busy until ``done``.
-        """
-        for rota in (self._urgent[pool], self._rotas[pool]):
-            while (offered := rota.next(partial(self._may_work, pool))) is not None:
+        """Dequeue the next ready item of an idle flow, and mark the flow busy until ``done``."""
+        for candidates in (self._urgent[pool], self._regular[pool]):
+            while (offered := candidates.next(partial(self._is_below_share, pool))) is not None:
                 flow = self._flows.get(offered.flow)
                 if flow is None:
                     continue
                 flow.offered.pop(pool, None)
                 if not flow.busy and flow.items.get(pool):
-                    return self._taken(flow, pool, now)
+                    return self._dequeue(flow, pool, now)
         return None
 
     def ripen(self, now: float) -> bool:
-        """What was due until ``now`` is ready; returns whether that is anything new."""
+        """Mark the items due by ``now`` as ready, and return whether there were any."""
         before = len(self._ready)
         while (due := self.next_due()) is not None and due <= now:
             item = heapq.heappop(self._later)[2]
             del self._due[item]
-            self._line_up(item, due)
+            self._mark_ready(item, due)
         return len(self._ready) > before
 
-    def _taken(self, flow: _Flow[ItemT], pool: str, now: float) -> Taken[ItemT]:
+    def _dequeue(self, flow: _Flow[ItemT], pool: str, now: float) -> Taken[ItemT]:
         item = heapq.heappop(flow.items[pool])[2]
         flow.busy = True
         self._working[pool, item.namespace] += 1
         return Taken(item, max(0.0, now - self._ready.pop(item)))
 
-    def _may_work(self, pool: str, namespace: str) -> bool:
+    def _is_below_share(self, pool: str, namespace: str) -> bool:
         share = self._shares.get(pool)
         return share is None or self._working[pool, namespace] < share
 
     def done(self, item: ItemT) -> None:
-        """The flow of ``item`` is free again."""
+        """Release the flow of a finished item."""
         self._working[item.pool, item.namespace] -= 1
         if not self._working[item.pool, item.namespace]:
             del self._working[item.pool, item.namespace]
@@ -205,7 +200,7 @@ class Schedule(Generic[ItemT]):
         """Forget the failures of ``item``."""
         self._failures.pop(item, None)
 
-    def _line_up(self, item: ItemT, due: float) -> None:
+    def _mark_ready(self, item: ItemT, due: float) -> None:
         if item in self._ready:
             return
         self._ready[item] = due
@@ -216,48 +211,45 @@ class Schedule(Generic[ItemT]):
             self._offer(flow, item.pool)
 
     def _offer(self, flow: _Flow[ItemT], pool: str) -> None:
-        """Offer the first item of ``flow``, unless one as urgent is offered already."""
+        """Make the flow's first item a candidate, unless an equally urgent one already is."""
         priority, number, item = flow.items[pool][0]
         if flow.offered.get(pool, _NEVER) <= priority:
             return
         flow.offered[pool] = priority
-        rotas = self._urgent if priority < 0 else self._rotas
-        rotas[pool].offer(item, number)
+        by_pool = self._urgent if priority < 0 else self._regular
+        by_pool[pool].offer(item, number)
 
 
 class WorkQueue(Generic[ItemT]):
-    """A schedule that several workers wait on."""
+    """An asyncio queue that hands scheduled items to pools of workers."""
 
     def __init__(
         self,
         clock: Callable[[], float] = monotonic,
         shares: Mapping[str, int] = MappingProxyType({}),
     ) -> None:
-        """``shares``: see :class:`Schedule`."""
+        """Create an empty queue. :class:`Schedule` describes ``shares``."""
         self._clock = clock
         self._shares = shares
         self.schedule: Schedule[ItemT] = Schedule(shares)
         self._waiters: defaultdict[str, deque[asyncio.Future[None]]] = defaultdict(deque)
-        """Pool → who waits for something to do."""
+        """The idle workers of each pool."""
         self._timer: asyncio.TimerHandle | None = None
         self._timer_due = 0.0
 
     def add(self, item: ItemT, delay: float = 0.0) -> None:
-        """``item`` is due after ``delay`` seconds; see :meth:`Schedule.add`."""
+        """Schedule ``item`` after ``delay`` seconds, unless it is already due sooner."""
         self.schedule.add(item, self._clock(), delay)
         self._wake()
 
     async def get(self, pool: str) -> Taken[ItemT]:
-        """The next item for ``pool``, as soon as there is one.
-
-        Whoever takes it says ``done`` in the end.
-        """
+        """Wait for the next item of ``pool``. The caller must call :meth:`done` afterwards."""
         while True:
             if self.schedule.ripen(self._clock()):
-                self._wake()  # others may have waited for it
+                self._wake()  # the items may belong to other pools
             taken = self.schedule.take(self._clock(), pool)
             if taken is not None:
-                self._wake()  # there may be another one
+                self._wake()  # more items may be ready
                 return taken
             waiter = asyncio.get_running_loop().create_future()
             self._waiters[pool].append(waiter)
@@ -266,11 +258,11 @@ class WorkQueue(Generic[ItemT]):
                 await waiter
             except asyncio.CancelledError:
                 if waiter.done() and not waiter.cancelled():
-                    self._wake()  # it was our turn, and we can't take it
+                    self._wake()  # pass the wake-up on to another worker
                 raise
 
     def done(self, item: ItemT) -> None:
-        """The work on ``item`` has ended."""
+        """Mark ``item`` as finished, so that the next item of its flow can run."""
         self.schedule.done(item)
         self._wake()
 
@@ -281,7 +273,7 @@ class WorkQueue(Generic[ItemT]):
         return delay
 
     def clear(self) -> None:
-        """Forget everything; nobody may be at work."""
+        """Drop all items. No item may be running."""
         self.schedule = Schedule(self._shares)
 
     def _wake(self) -> None:
@@ -295,7 +287,7 @@ class WorkQueue(Generic[ItemT]):
         self._set_timer()
 
     def _set_timer(self) -> None:
-        """See to it that the next delayed item finds its worker."""
+        """Set a timer that wakes a worker when the next delayed item is due."""
         due = self.schedule.next_due()
         if self._timer is not None:
             if due == self._timer_due:
@@ -305,9 +297,9 @@ class WorkQueue(Generic[ItemT]):
         if due is not None and any(self._waiters.values()):
             loop = asyncio.get_running_loop()
             self._timer_due = due
-            self._timer = loop.call_later(max(0.0, due - self._clock()), self._ring)
+            self._timer = loop.call_later(max(0.0, due - self._clock()), self._on_timer)
 
-    def _ring(self) -> None:
+    def _on_timer(self) -> None:
         self._timer = None
         self.schedule.ripen(self._clock())
         self._wake()

@@ -71,6 +71,8 @@ ALIASES |= {
     "controller.node_health.reconciler:NodeReconciler.special": "handlers",
     "controller.node_health.reconciler:NodeReconciler.note": "stored_budgets",
     "controller.node_health.zone_budgets:ZoneBudgets.note": "stored",
+    "controller.eviction.planning.snapshot:PodMeta": "rules.pod_parts:BasePodMeta",
+    "controller.node_health.planning.pods:PodStatus": "rules.pod_parts:PhaseStatus",
 }
 
 install(ALIASES)

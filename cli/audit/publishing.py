@@ -1,4 +1,4 @@
-"""Writes PolicyReports into the cluster that they are about."""
+"""Writes an audit's PolicyReports to the cluster."""
 
 from contextlib import suppress
 from typing import Any, Final
@@ -15,16 +15,16 @@ _SELECTOR: Final = ",".join(f"{name}={value}" for name, value in LABELS.items())
 
 
 async def publish(cluster: Cluster, report: Report, namespace: str) -> int:
-    """Replace the reports about ``namespace``, "" for all, and return how many there are now.
+    """Replace the reports of ``namespace`` ("" for all) and return how many were written.
 
-    Raises ClusterFailure, and ClusterError where the cluster knows no such reports.
+    Raises ClusterFailure, or ClusterError if the cluster serves no report API.
     """
     api, stored = await _find_api(cluster, namespace)
     written = 0
     for resource, key, document in policy_reports(report, api):
         stored.pop((resource, key), None)
         written += await _apply(cluster, resource, key, document)
-    # Of namespaces in which nothing is left to be judged.
+    # Delete the reports of namespaces that no longer have audited objects.
     for (resource, key), uid in stored.items():
         with suppress(Missing, Conflict):
             await cluster.delete(resource, key, uid)
@@ -32,7 +32,7 @@ async def publish(cluster: Cluster, report: Report, namespace: str) -> int:
 
 
 async def _apply(cluster: Cluster, resource: Resource, key: Key, document: Document) -> bool:
-    """Write a report, unless its namespace has gone since it was read."""
+    """Apply a report. Return False if its namespace is terminating or deleted."""
     try:
         await cluster.apply(resource, key, document, manager=NAME)
     except Missing:
@@ -45,11 +45,11 @@ async def _apply(cluster: Cluster, resource: Resource, key: Key, document: Docum
 
 
 _Stored = dict[tuple[Resource, Key], str]
-"""Each report of an earlier run, and its UID."""
+"""The UID of each report from an earlier run."""
 
 
 async def _find_api(cluster: Cluster, namespace: str) -> tuple[ReportApi, _Stored]:
-    """The first API that the cluster has, and the reports that are there."""
+    """Return the first report API that the cluster serves, and Usher's existing reports."""
     for api in APIS:
         if not await cluster.serves(api.namespaced):
             continue
@@ -62,8 +62,7 @@ async def _find_api(cluster: Cluster, namespace: str) -> tuple[ReportApi, _Store
         }
     groups = " nor ".join(f"{a.namespaced.group}/{a.namespaced.version}" for a in APIS)
     raise ClusterError(
-        f"the cluster serves neither {groups}, in which reports are written. Install the "
-        "definitions of openreports.io, or leave out --report."
+        f"the cluster serves neither {groups}. Install the openreports.io CRDs, or omit --report."
     )
 
 

@@ -23,6 +23,7 @@ from cluster.resources import CLUSTER_POLICIES, PODS, Resource
 from rules.api import GROUP, TERMINAL_PHASES, ApiType, Pod
 from rules.decode import SHAPES, Shape, load, read
 from rules.facts import LivePod, NamedPod
+from rules.pod_parts import PhaseStatus
 from webhook.review import plural
 
 _may_declare = re.compile(rb"usher|evict|respon", re.IGNORECASE).search
@@ -46,13 +47,9 @@ class _Metadata(ApiType):
     uid: str = ""
 
 
-class _PodStatus(ApiType):
-    phase: str = ""
-
-
 class _Pod(ApiType):
     metadata: _Metadata = _Metadata()
-    status: _PodStatus = _PodStatus()
+    status: PhaseStatus = PhaseStatus()
 
 
 class _Claim(NamedTuple):

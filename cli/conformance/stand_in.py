@@ -22,7 +22,7 @@ from controller.eviction.planning.admission import as_request
 from controller.eviction.planning.deadline import ended_in_time
 from controller.eviction.planning.eviction import plan_eviction
 from controller.eviction.planning.metadata import Role
-from controller.eviction.planning.snapshot import Pod, PodMeta, Snapshot
+from controller.eviction.planning.snapshot import Pod, Snapshot
 from controller.eviction.planning.writes import Plan, Write, eviction_write
 from rules.api import (
     API_VERSION,
@@ -177,7 +177,7 @@ class SimulatedController:
     def _with_test_responders(self, pod: Pod, eviction: Eviction) -> Pod:
         """Return a copy of ``pod`` that declares only the test's responders."""
         names = [name for name in (FIRST, self._responder) if name in eviction.metadata.labels]
-        metadata: PodMeta = replace(pod.metadata, annotations={})
+        metadata = replace(pod.metadata, annotations={})
         spec = replace(pod.spec, eviction_responders=declared(*names))
         return replace(pod, metadata=metadata, spec=spec)
 

@@ -4,30 +4,22 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from cluster.key import Key
-from controller.node_health.planning.pods import GRACE, NodePod, PodMeta, PodObject, PodStatus
+from controller.node_health.planning.pods import GRACE, NodePod, PodMeta, PodObject
 from controller.node_health.planning.zones import Node
-from rules.api import Condition
 from rules.budgets import READY, DisruptionBudget, GuardedPod, guards_of, refusal_of
+from rules.pod_parts import ConditionsStatus
 from rules.states import is_true
 
 
 class LabelledMeta(PodMeta):
-    """The fields of a pod's metadata that count."""
-
     labels: dict[str, str] = {}
 
 
-class ReadyStatus(PodStatus):
-    """The fields of a pod's status that count."""
-
-    conditions: tuple[Condition, ...] = ()
-
-
 class GuardedObject(PodObject):
-    """A pod, as the API serves it."""
+    """A pod, with the labels and conditions that a PDB check needs."""
 
     metadata: LabelledMeta = LabelledMeta()
-    status: ReadyStatus = ReadyStatus()
+    status: ConditionsStatus = ConditionsStatus()
 
     @property
     def guarded(self) -> GuardedPod:

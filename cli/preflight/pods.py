@@ -3,8 +3,9 @@
 from typing import Any
 
 from cluster.key import Key
-from rules.api import TERMINAL_PHASES, ApiType, Condition, OwnerReference, Pod, PodSpec
+from rules.api import TERMINAL_PHASES, ApiType, OwnerReference, Pod
 from rules.budgets import READY, GuardedPod
+from rules.pod_parts import ConditionsStatus, ScheduledPodSpec
 from rules.responders import declaration_of, responders_of
 from rules.states import is_true
 
@@ -15,25 +16,17 @@ class Volume(ApiType):
     empty_dir: Any = None
 
 
-class DrainedSpec(PodSpec):
+class DrainedSpec(ScheduledPodSpec):
     """The spec fields that a drain reads."""
 
-    node_name: str = ""
     volumes: tuple[Volume, ...] = ()
-
-
-class DrainedStatus(ApiType):
-    """The status fields that a drain reads."""
-
-    phase: str = ""
-    conditions: tuple[Condition, ...] = ()
 
 
 class DrainedPod(Pod):
     """A pod, decoded for a drain."""
 
     spec: DrainedSpec = DrainedSpec()
-    status: DrainedStatus = DrainedStatus()
+    status: ConditionsStatus = ConditionsStatus()
 
     @property
     def key(self) -> Key:

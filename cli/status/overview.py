@@ -12,6 +12,7 @@ from cli.status.leadership import Leadership
 from cluster.key import Key
 from controller.evictor.planning import Answer, Attempts
 from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
+from rules.pod_parts import NodeNameSpec
 from rules.progress import STUCK_TERMINATING_PREFIX, EvictionProgress, Stage, classify
 from rules.relevance import relevant_eviction
 from rules.requests import blocker_of, deadline_of, is_queued, wants_eviction
@@ -23,10 +24,6 @@ class _PodMeta(ApiType):
     uid: str = ""
     deletion_timestamp: Time | None = None
     finalizers: tuple[str, ...] = ()
-
-
-class _PodSpec(ApiType):
-    node_name: str = ""
 
 
 class PodSummary(NamedTuple):
@@ -43,7 +40,7 @@ class StatusPod(ApiType):
     """A pod, decoded for ``usher status``."""
 
     metadata: _PodMeta = _PodMeta()
-    spec: _PodSpec = _PodSpec()
+    spec: NodeNameSpec = NodeNameSpec()
 
 
 def place_of(pod: StatusPod) -> PodSummary:

@@ -19,7 +19,7 @@ from cluster.store import Entry, Index, Store
 from controller.eviction.ownership import ManagedFields, without_foreign_requesters
 from controller.eviction.packing import Compressed, pack_eviction, pack_request
 from controller.eviction.planning.progression import evictor_turn
-from controller.eviction.planning.snapshot import Pod, PodMeta, PodSpec, PodStatus, Snapshot
+from controller.eviction.planning.snapshot import Pod, PodSpec, PodStatus, Snapshot
 from rules.api import (
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,
@@ -34,6 +34,7 @@ from rules.api import (
 from rules.budgets import READY, DisruptionBudget
 from rules.decode import Encoded, decode, read
 from rules.mutation import Mode
+from rules.pod_parts import BasePodMeta
 from rules.requests import HEEDED_ANNOTATIONS, wants_eviction
 from rules.slots import workload_of
 from rules.times import ZERO
@@ -216,7 +217,7 @@ def read_budget(document: Encoded) -> DisruptionBudget:
     return decode(DisruptionBudget, document)
 
 
-class _WatchedPodMeta(PodMeta):
+class _WatchedPodMeta(BasePodMeta):
     labels: dict[str, str] = {}
     owner_references: tuple[OwnerReference, ...] = ()
 
@@ -273,7 +274,7 @@ def kept_of(pod: Pod, mode: Mode) -> bytes:
     annotations = {} if mode is Mode.NATIVE else metadata.annotations
     responders = annotations.get(RESPONDERS_ANNOTATION)
     kept = Pod(
-        metadata=PodMeta(
+        metadata=BasePodMeta(
             name=metadata.name,
             namespace=metadata.namespace,
             uid=metadata.uid,

@@ -14,6 +14,7 @@ from controller.surge import model
 from controller.surge.model import Reason, Trouble
 from rules.api import TERMINAL_PHASES, ApiType, Condition, ConditionStatus, ObjectMeta
 from rules.api import OwnerReference as Owner
+from rules.pod_parts import ConditionsStatus, NodeNameSpec
 from rules.policies import LabelRequirement, LabelSelector, Operator
 
 COST: Final = "controller.kubernetes.io/pod-deletion-cost"
@@ -84,9 +85,7 @@ class ContainerStatus(ApiType):
     state: ContainerState = ContainerState()
 
 
-class PodStatus(ApiType):
-    phase: str = ""
-    conditions: tuple[Condition, ...] = ()
+class PodStatus(ConditionsStatus):
     init_container_statuses: tuple[ContainerStatus, ...] = ()
     container_statuses: tuple[ContainerStatus, ...] = ()
 
@@ -109,8 +108,7 @@ class SpreadConstraint(ApiType):
         return ",".join(filter(None, (query(self.label_selector), *same)))
 
 
-class PodSpec(ApiType):
-    node_name: str = ""
+class PodSpec(NodeNameSpec):
     topology_spread_constraints: tuple[SpreadConstraint, ...] = ()
 
 

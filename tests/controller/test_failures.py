@@ -246,7 +246,7 @@ async def told(
     script: Script, monkeypatch: pytest.MonkeyPatch, first_pause: float = 0.0
 ) -> tuple[list[str], Informer[str]]:
     """What the informer has told when the script is over."""
-    monkeypatch.setattr(informer_module, "_FIRST_PAUSE", first_pause)
+    monkeypatch.setattr(informer_module, "_FIRST_BACKOFF", first_pause)
     changes: list[str] = []
 
     def note(change: Change[str]) -> None:

@@ -17,15 +17,7 @@ from rules.api import (
     PodReference,
     Time,
 )
-
-
-class PodMeta(ApiType):
-    name: str = ""
-    namespace: str = ""
-    uid: str = ""
-    deletion_timestamp: Time | None = None
-    """The end of a terminating pod's grace period."""
-    annotations: dict[str, str] = {}
+from rules.pod_parts import BasePodMeta, PhaseStatus
 
 
 class InitContainer(ApiType):
@@ -55,8 +47,7 @@ class ContainerStatus(ApiType):
     state: ContainerState = ContainerState()
 
 
-class PodStatus(ApiType):
-    phase: str = ""
+class PodStatus(PhaseStatus):
     container_statuses: tuple[ContainerStatus, ...] = ()
     init_container_statuses: tuple[ContainerStatus, ...] = ()
 
@@ -64,7 +55,7 @@ class PodStatus(ApiType):
 class Pod(ApiType):
     """A pod, as far as its eviction is concerned."""
 
-    metadata: PodMeta = PodMeta()
+    metadata: BasePodMeta = BasePodMeta()
     spec: PodSpec = PodSpec()
     status: PodStatus = PodStatus()
 

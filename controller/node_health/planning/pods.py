@@ -24,9 +24,9 @@ from rules.api import (
     Int64,
     Intent,
     OwnerReference,
-    Time,
 )
 from rules.mutation import Mode
+from rules.pod_parts import BasePodMeta, NodeNameSpec, PhaseStatus
 from rules.states import is_true
 
 _EXISTS: Final = "Exists"
@@ -69,24 +69,14 @@ class Tolerance(NamedTuple):
         return bool(self.key) and self.operator in _EQUAL and value == self.value
 
 
-class PodMeta(ApiType):
-    name: str = ""
-    namespace: str = ""
-    uid: str = ""
-    deletion_timestamp: Time | None = None
-    annotations: dict[str, str] = {}
+class PodMeta(BasePodMeta):
     owner_references: tuple[OwnerReference, ...] = ()
 
 
-class PodSpec(ApiType):
-    node_name: str = ""
+class PodSpec(NodeNameSpec):
     tolerations: tuple[Toleration, ...] = ()
     scheduling_group: Any = None
     eviction_responders: Any = None
-
-
-class PodStatus(ApiType):
-    phase: str = ""
 
 
 class PodObject(ApiType):
@@ -94,7 +84,7 @@ class PodObject(ApiType):
 
     metadata: PodMeta = PodMeta()
     spec: PodSpec = PodSpec()
-    status: PodStatus = PodStatus()
+    status: PhaseStatus = PhaseStatus()
 
 
 @dataclass(frozen=True, slots=True)

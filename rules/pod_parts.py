@@ -1,0 +1,29 @@
+"""Parts shared by the Pod decoders. For speed, each decoder declares only the fields it reads."""
+
+from rules.api import ApiType, Condition, PodSpec, Time
+
+
+class BasePodMeta(ApiType):
+    """A pod's identity, deletion timestamp and annotations."""
+
+    name: str = ""
+    namespace: str = ""
+    uid: str = ""
+    deletion_timestamp: Time | None = None
+    annotations: dict[str, str] = {}
+
+
+class NodeNameSpec(ApiType):
+    node_name: str = ""
+
+
+class ScheduledPodSpec(PodSpec):
+    node_name: str = ""
+
+
+class PhaseStatus(ApiType):
+    phase: str = ""
+
+
+class ConditionsStatus(PhaseStatus):
+    conditions: tuple[Condition, ...] = ()
