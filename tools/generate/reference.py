@@ -13,14 +13,14 @@ from rules.crd import definitions
 
 _COMMANDS: Final = """# Commands
 
-What `--help` says of each. Every flag can stand in the environment (`USHER_PORT` for `--port`) and,
-with `--config`, in a YAML file; a flag on the command line wins. Exit codes: 0 clean, 1 violations,
-2 bad usage or input, 3 internal or cluster failure, 130 interrupted.
+Flags can also come from the environment or a [configuration file](configuration.md). The exit codes
+are 0 for success, 1 for violations, 2 for bad usage or input, 3 for an internal or cluster failure,
+and 130 for Ctrl-C.
 """
 _API: Final = """# API
 
-The fields of both groups, as the definitions describe them (`usher crds`). [Rules](rules.md) has
-what holds between fields and between writes.
+These descriptions come from the CRDs (`usher crds`). [Rules](rules.md) lists the validation that
+spans fields and updates.
 """
 _FENCE: Final = "```"
 
@@ -50,7 +50,7 @@ def _command(path: str, command: click.Command) -> str:
         rows = "".join(_option(each, context) for each in command.params)
     text += f"\n{_FENCE}text\n{path} {usage}\n{_FENCE}\n"
     if rows:
-        text += f"\n| option | default | what |\n|---|---|---|\n{rows}"
+        text += f"\n| Option | Default | Description |\n|---|---|---|\n{rows}"
     _, marked, examples = (command.epilog or "").partition("Examples:\n")
     if marked:
         lines = examples.splitlines()
@@ -81,7 +81,7 @@ def _kind(definition: dict[str, Any]) -> str:
     rows = "".join(_fields(schema, ""))
     return (
         f"\n## {spec['names']['kind']}\n\n`{spec['group']}/{version['name']}`. "
-        f"{schema['description']}\n\n| field | type | what |\n|---|---|---|\n{rows}"
+        f"{schema['description']}\n\n| Field | Type | Description |\n|---|---|---|\n{rows}"
     )
 
 
