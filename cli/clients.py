@@ -123,10 +123,10 @@ def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
     except ConfigurationError as error:
         raise InputError(f"{error}. Look at the kubeconfig, or name another one.") from None
     except ClusterFailure as failure:
-        raise ClusterError(explained(failure, page=page)) from None
+        raise ClusterError(explain_failure(failure, page=page)) from None
 
 
-def explained(failure: ClusterFailure, *, page: str) -> str:
+def explain_failure(failure: ClusterFailure, *, page: str) -> str:
     """What has failed, and the way out; see :func:`run`."""
     if isinstance(failure, Missing):
         return (

@@ -150,7 +150,7 @@ _fraction: Final = re.compile(r"\.(\d{1,6})").search
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class ResponseSummary:
     """The parts of an admission response that do not depend on wording."""
 
     uid: str
@@ -159,7 +159,7 @@ class Answer:
     """(type, field) of each cause."""
 
 
-def read_answer(value: Any) -> Answer:
+def read_answer(value: Any) -> ResponseSummary:
     """The decision in an AdmissionReview with a response, or in ``{"review": …}`` with one.
 
     Raises DecodeError.
@@ -171,7 +171,7 @@ def read_answer(value: Any) -> Answer:
     status = response.get("status", {})
     details = status.get("details", {}) if isinstance(status, dict) else {}
     causes = details.get("causes", []) if isinstance(details, dict) else []
-    return Answer(
+    return ResponseSummary(
         uid=str(response.get("uid", "")),
         allowed=response["allowed"],
         causes=frozenset(
@@ -182,7 +182,7 @@ def read_answer(value: Any) -> Answer:
     )
 
 
-def differences(recorded: Answer, now: Answer) -> Iterator[str]:
+def differences(recorded: ResponseSummary, now: ResponseSummary) -> Iterator[str]:
     """What differs between the recorded answer and the one that is given now."""
     if recorded.uid and recorded.uid != now.uid:
         yield f"uid: recorded '{recorded.uid}', the request has '{now.uid}'"

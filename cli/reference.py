@@ -47,7 +47,7 @@ _SLOTS: Final = {
 }
 
 
-class Entry(Struct, frozen=True, rename="camel"):
+class ReferenceEntry(Struct, frozen=True, rename="camel"):
     """One rule, mutation, check or reason, as the reference shows it."""
 
     name: str
@@ -93,7 +93,7 @@ _Documented: TypeAlias = Rule[Any] | Mutation[Any] | Reason
 
 
 @cache
-def entries() -> dict[str, Entry]:
+def entries() -> dict[str, ReferenceEntry]:
     """Every rule, mutation, check and reason by its name, in the order of the reference."""
     found = [_entry(rule, "guard" if rule.guard else "built-in") for rule in RULES.values()]
     found.sort(key=lambda entry: entry.tier == "guard")
@@ -103,7 +103,7 @@ def entries() -> dict[str, Entry]:
     return {entry.name: entry for entry in found}
 
 
-def _entry(rule: _Documented, tier: str) -> Entry:
+def _entry(rule: _Documented, tier: str) -> ReferenceEntry:
     # The introduction, followed by alternating section names and texts.
     parts = _SECTION.split(inspect.cleandoc(rule.doc))
     requirement, _, details = parts[0].strip().partition("\n\n")
@@ -111,7 +111,7 @@ def _entry(rule: _Documented, tier: str) -> Entry:
     example = textwrap.dedent(texts.pop("Example", "")).strip()
     sections = {name: _one_line(text) for name, text in texts.items()}
     declared = [found for found in _declarations() if found.limit.rule == rule.name]
-    return Entry(
+    return ReferenceEntry(
         name=rule.name,
         requirement=_one_line(requirement),
         details=details.replace("``", "`").strip(),

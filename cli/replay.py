@@ -14,7 +14,7 @@ from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
 from cli.judgement.options import (
     GuardOptions,
 )
-from cli.judgement.unanswered import RBAC, USER, left_out
+from cli.judgement.skipped_guards import RBAC, USER, explain_skipped_guards
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
 from cli.options import PATH
 from cli.progress import track
@@ -26,7 +26,7 @@ from cli.settings.model import Option
 from cli.settings.values import Now
 from cluster import clock
 from rules.decode import DecodeError
-from rules.evaluate import ADMITTED, Inquiry, Policy
+from rules.evaluate import ADMITTED, Policy, Validation
 from rules.facts import Facts
 from rules.texts import counted, printable
 from webhook.response import respond
@@ -75,7 +75,7 @@ def replay(options: ReplayOptions) -> int:
         _compare(answers, answers_from, tally)
     if tally.unanswered:
         given = [USER] if authorizer is None else [USER, RBAC]
-        click.echo(left_out(tally.unanswered, given), err=True)
+        click.echo(explain_skipped_guards(tally.unanswered, given), err=True)
     click.echo(tally.summary, err=True)
     return tally.exit_code(fail_on_deny=options.fail_on_deny)
 
@@ -141,7 +141,7 @@ def _answer(
         return _Answer(line, {"file": line.file, "line": line.number, "error": str(error)})
     verdict = ADMITTED
     if review.request is not None:
-        inquiry = Inquiry(review.request, policy)
+        inquiry = Validation(review.request, policy)
         facts = recorded.facts
         if authorizer is not None:
             found = authorizer.facts(review.user, inquiry.questions())

@@ -12,7 +12,7 @@ import click
 import structlog
 
 from cli.exits import InputError
-from cli.judgement.unanswered import NEEDS, USER
+from cli.judgement.skipped_guards import NEEDS, USER
 from cli.settings.serve import ServeOptions
 from cluster.clock import now
 from cluster.facts import Connect
@@ -79,7 +79,7 @@ def _connector(options: ServeOptions) -> Connect:
         raise InputError(f"{error.message} {_OFFLINE_HINT}") from None
     context = kubeconfig.context if kubeconfig else ""
     _log.info("cluster", mode=mode, context=context, offline=False, off=[])
-    from cluster.questions import connected  # noqa: PLC0415 - offline servers need no client
+    from cluster.lookups import connected  # noqa: PLC0415 - offline servers need no client
 
     connect = partial(connected, kubeconfig)
 

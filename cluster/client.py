@@ -8,16 +8,16 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import aiohttp
 from msgspec import Raw, field
 
+from cluster.backoff import jittered
 from cluster.failures import (
     Missing,
     ServerFailure,
     Unreachable,
 )
 from cluster.key import Key
-from cluster.pauses import jittered
 from cluster.resources import PODS, Resource
 from cluster.responses import Call, decode, describe_error, raise_for_status
-from cluster.transport import JSON, STREAM_TIMEOUT, Request, Transport
+from cluster.transport import JSON, STREAM_TIMEOUT, HttpRequest, Transport
 from cluster.watch import WATCH_SECONDS, WatchEvent, read_events
 from rules.api import ApiType
 from rules.decode import Encoded
@@ -136,7 +136,7 @@ class Cluster(Transport):
             "timeoutSeconds": str(round(jittered(WATCH_SECONDS))),
         }
         call = Call("watch", resource, namespace)
-        request = Request("GET", call, resource.path(namespace), query, timeout=STREAM_TIMEOUT)
+        request = HttpRequest("GET", call, resource.path(namespace), query, timeout=STREAM_TIMEOUT)
         response = await self._open(request)
         try:
             await raise_for_status(response, call)
@@ -160,7 +160,7 @@ class Cluster(Transport):
 
     async def ask_time(self) -> None:
         """Update :attr:`time` from the Date header of a request that needs no permission."""
-        response = await self._open(Request("GET", Call("get", _VERSION), "/version"))
+        response = await self._open(HttpRequest("GET", Call("get", _VERSION), "/version"))
         response.release()
 
     async def serves(self, resource: Resource) -> bool:
@@ -185,7 +185,7 @@ class Cluster(Transport):
         """
         key = Key(namespace, PROBE)
         call = Call("get", resource, key.namespace)
-        request = Request("GET", call, resource.path_of(key), accept=_PROTOBUF)
+        request = HttpRequest("GET", call, resource.path_of(key), accept=_PROTOBUF)
         response = await self._open(request)
         response.release()
         if response.status == HTTPStatus.NOT_ACCEPTABLE:
@@ -290,7 +290,7 @@ class Cluster(Transport):
         *,
         accept: str = JSON,
     ) -> bytes:
-        request = Request(method, call, path, query, body, content_type, accept=accept)
+        request = HttpRequest(method, call, path, query, body, content_type, accept=accept)
         return await self._request(request)
 
 

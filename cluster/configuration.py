@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 import structlog
 
-from cluster.connections import Trust, context_of
+from cluster.connections import TlsSettings, context_of
 from cluster.kubeconfig import (
     IN_POD,
     SERVICE_ACCOUNT,
@@ -35,7 +35,7 @@ _RELOAD_SECONDS: Final = 60.0
 """How often files are checked for changes. The kubelet updates mounted files about as often."""
 
 
-class Access(NamedTuple):
+class ConnectionSettings(NamedTuple):
     """The address, credentials and TLS settings for a request."""
 
     server: str
@@ -57,7 +57,7 @@ class _Loaded(NamedTuple):
 
     server: str
     authorization: str
-    trust: Trust
+    trust: TlsSettings
     server_name: str | None
     proxy: str | None
     files: Mapping[Path, bytes | None]
@@ -65,18 +65,18 @@ class _Loaded(NamedTuple):
 
 
 class Configuration:
-    """Keeps :class:`Access` current, checking its files once a minute and on demand."""
+    """Keeps :class:`ConnectionSettings` current, checking its files once a minute and on demand."""
 
     def __init__(self, kubeconfig: Kubeconfig | None) -> None:
         """Use ``kubeconfig``, or the pod's service account if it is None."""
         self._kubeconfig = kubeconfig or Kubeconfig((), "")
         self._lock = asyncio.Lock()
-        self._access: Access
+        self._access: ConnectionSettings
         self._loaded: _Loaded | None = None
         self._next_check = 0.0
         self._last_error = ""
 
-    async def load(self) -> Access:
+    async def load(self) -> ConnectionSettings:
         """Reload everything. On ConfigurationError the previous credentials stay in use."""
         try:
             if not self._kubeconfig.files:
@@ -92,7 +92,7 @@ class Configuration:
         for header, value in (("Authorization", read.authorization), *impersonation):
             if any(map(is_control, value)):
                 raise ConfigurationError(f"the {header} header would contain a control character")
-        self._access = Access(
+        self._access = ConnectionSettings(
             read.server, read.authorization, context, read.server_name, proxy, impersonation
         )
         self._loaded = read
@@ -106,7 +106,7 @@ class Configuration:
             return self._access.context  # Keep the pooled connections.
         return context_of(read.trust)
 
-    async def access(self) -> Access:
+    async def access(self) -> ConnectionSettings:
         """Return credentials at most a minute old. The first load can raise ConfigurationError."""
         if self._loaded is None:
             return await self.load()
@@ -129,7 +129,7 @@ class Configuration:
                 _log.warning("cannot load the changed credentials", error=message)
         self._last_error = message
 
-    async def renew(self, used: Access) -> bool:
+    async def renew(self, used: ConnectionSettings) -> bool:
         """Reload after ``used`` was rejected, and return whether anything changed.
 
         Concurrent callers share one reload. Raises ConfigurationError.
@@ -169,7 +169,7 @@ def _load_in_cluster(environment: Mapping[str, str]) -> _Loaded:
     return _Loaded(
         server=f"https://{f'[{host}]' if ':' in host else host}:{port}",
         authorization=f"Bearer {_nonempty_text(token, files[token]).strip()}",
-        trust=Trust(_nonempty_text(authorities, files[authorities])),
+        trust=TlsSettings(_nonempty_text(authorities, files[authorities])),
         server_name=None,
         proxy=None,
         files=files,
@@ -203,7 +203,7 @@ async def _load_kubeconfig(kubeconfig: Kubeconfig) -> _Loaded:
     return _Loaded(
         server=found.host,
         authorization=found.api_key.get("BearerToken", ""),
-        trust=Trust(
+        trust=TlsSettings(
             _nonempty_text(named[0], others[named[0]] or b"") if named else None,
             found.verify_ssl,
             found.cert_file,

@@ -23,7 +23,7 @@ _TCP_OPTIONS: Final = {
 """Looked up by name, because not every platform has all of them."""
 
 
-class Trust(NamedTuple):
+class TlsSettings(NamedTuple):
     """TLS settings. Connections can be reused while these stay equal."""
 
     authorities: str | None
@@ -38,7 +38,7 @@ class Trust(NamedTuple):
     """The content of both files, to detect rotation."""
 
 
-def context_of(trust: Trust) -> ssl.SSLContext:
+def context_of(trust: TlsSettings) -> ssl.SSLContext:
     """Build a TLS context that accepts the same certificates as Go. Raises SSLError.
 
     Contexts are never modified: new settings get a new one, and open connections are unaffected.

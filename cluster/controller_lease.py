@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, Protocol
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from cluster.leader_election import LeaderElector, Terms
+from cluster.leader_election import ElectionTimings, LeaderElector
 from rules.times import format_time
 
 BUDGETS: Final = "usher.dev/node-health-budgets"
@@ -45,7 +45,7 @@ def annotation(lease: Document | None, name: str) -> str:
     return str((metadata.get("annotations") or {}).get(name, ""))
 
 
-def instant_of(text: str | None) -> datetime | None:
+def parse_lease_time(text: str | None) -> datetime | None:
     """Parse a timestamp from the Lease, or return None if it is missing or invalid."""
     try:
         return datetime.fromisoformat(text or "").astimezone(UTC)
@@ -64,10 +64,10 @@ def pause_of(lease: Document) -> Pause | None:
     """Return the pause that is set on ``lease``, if any."""
     if PAUSED not in (lease["metadata"].get("annotations") or {}):
         return None
-    return Pause(annotation(lease, PAUSED), instant_of(annotation(lease, PAUSED_TIME)))
+    return Pause(annotation(lease, PAUSED), parse_lease_time(annotation(lease, PAUSED_TIME)))
 
 
-class Lead(Protocol):
+class LeaderRole(Protocol):
     """A replica's leadership, with or without an election."""
 
     @property
@@ -109,7 +109,7 @@ class Lead(Protocol):
         """Give up the leadership."""
 
 
-class Alone:
+class SoleLeader:
     """Leadership without an election: always the leader, never paused, with no stored state."""
 
     @property
@@ -160,7 +160,7 @@ class Elector(LeaderElector):
         cluster: Cluster,
         key: Key,
         identity: str,
-        terms: Terms,
+        terms: ElectionTimings,
         changed: Callable[[bool], None],
         budgets: Callable[[], str | None] = lambda: None,
         annotations: Callable[[], Mapping[str, str]] = dict,
@@ -206,8 +206,8 @@ class Elector(LeaderElector):
 
     def _before_takeover(self, lease: Document) -> None:
         """Adopt the previous leader's history of the API server's clock."""
-        renewed = instant_of((lease.get("spec") or {}).get("renewTime"))
-        since = instant_of(annotation(lease, STEADY_SINCE))
+        renewed = parse_lease_time((lease.get("spec") or {}).get("renewTime"))
+        since = parse_lease_time(annotation(lease, STEADY_SINCE))
         self._cluster.time.inherit(renewed or _NEVER, since)
 
     def _before_write(self, lease: Document, *, is_leader: bool) -> Document:

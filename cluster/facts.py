@@ -21,30 +21,30 @@ import msgspec
 import structlog
 from cachetools import TLRUCache, TTLCache
 
+from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.failures import ClusterFailure
-from cluster.pauses import TRANSIENT, pause, waits
-from cluster.questions import ClusterFacts
+from cluster.lookups import ClusterFacts
 from rules import formats
 from rules.decode import DecodeError
 from rules.facts import (
     NO_FACTS,
-    Answer,
     Cordoned,
     Evictee,
     EvicteeLookup,
-    EvictionRight,
+    EvictionAccess,
+    EvictionAccessLookup,
     Facts,
     LivePod,
+    Lookup,
+    LookupResult,
     NamedPod,
     NamespaceLabels,
     NativeResponders,
     Permission,
     PodLookup,
     Policies,
-    Question,
-    Right,
-    Target,
     TargetLookup,
+    TargetPods,
     may_evict,
 )
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
@@ -113,7 +113,7 @@ _SharedLookup: TypeAlias = (
 _Key: TypeAlias = _Digest | _PodNames | _SharedLookup
 
 
-class Counts(Protocol):
+class LookupMetrics(Protocol):
     """Metrics for cache hits and API requests."""
 
     def recalled(self, count: int) -> None:
@@ -130,11 +130,11 @@ Connect: TypeAlias = Callable[[], AbstractAsyncContextManager[ClusterFacts | Non
 class Finder(Protocol):
     """Resolves lookups. ``questions`` maps each lookup to whether it is required."""
 
-    def recall(self, user: User, questions: Mapping[Question, bool]) -> Facts | None:
+    def recall(self, user: User, questions: Mapping[Lookup, bool]) -> Facts | None:
         """Return the results if no API request is needed, otherwise None."""
 
     async def find(
-        self, user: User, questions: Mapping[Question, bool], seconds: float = inf
+        self, user: User, questions: Mapping[Lookup, bool], seconds: float = inf
     ) -> Facts:
         """Return the results of the lookups, omitting optional ones that failed.
 
@@ -143,16 +143,16 @@ class Finder(Protocol):
         """
 
 
-class Offline:
+class OfflineFinder:
     """Resolves no lookups, so guards and mutations that need a cluster are skipped."""
 
-    def recall(self, user: User, questions: Mapping[Question, bool]) -> Facts:  # noqa: ARG002
+    def recall(self, user: User, questions: Mapping[Lookup, bool]) -> Facts:  # noqa: ARG002
         return NO_FACTS
 
     async def find(
         self,
         user: User,
-        questions: Mapping[Question, bool],
+        questions: Mapping[Lookup, bool],
         seconds: float = inf,  # noqa: ARG002
     ) -> Facts:
         return self.recall(user, questions)
@@ -165,28 +165,28 @@ class _LookupBatch:
     user: User
     deadline: float
     """The monotonic time after which no lookup is retried."""
-    tasks: dict[Question, asyncio.Future[Answer]] = field(default_factory=dict)
+    tasks: dict[Lookup, asyncio.Future[LookupResult]] = field(default_factory=dict)
 
 
 class FactFinder:
     """Resolves lookups from a TTL cache or the API server."""
 
-    def __init__(self, cluster: ClusterFacts, metrics: Counts) -> None:
+    def __init__(self, cluster: ClusterFacts, metrics: LookupMetrics) -> None:
         self._cluster = cluster
         self._metrics = metrics
-        self._cache: TLRUCache[_Key, Answer] = TLRUCache(
+        self._cache: TLRUCache[_Key, LookupResult] = TLRUCache(
             MAX_REMEMBERED, lambda key, answer, now: now + _ttl_seconds(key, answer), monotonic
         )
-        self._in_flight: dict[_Key, asyncio.Task[Answer]] = {}
+        self._in_flight: dict[_Key, asyncio.Task[LookupResult]] = {}
         self._looked_up: TTLCache[str, Iterator[int]] = TTLCache(MAX_REMEMBERED, EVICTEE_SECONDS)
         """A counter of recent pod lookups for each node."""
         self._prefetches: set[asyncio.Task[None]] = set()
 
-    def recall(self, user: User, questions: Mapping[Question, bool]) -> Facts | None:
+    def recall(self, user: User, questions: Mapping[Lookup, bool]) -> Facts | None:
         """Return the results if all are cached, otherwise None."""
         if not questions:
             return NO_FACTS
-        answers: dict[Question, Answer] = {}
+        answers: dict[Lookup, LookupResult] = {}
         for question, must in questions.items():
             found = self._cached(user, question, must=must)
             if found is None:
@@ -196,7 +196,7 @@ class FactFinder:
         return Facts(answers)
 
     async def find(
-        self, user: User, questions: Mapping[Question, bool], seconds: float = inf
+        self, user: User, questions: Mapping[Lookup, bool], seconds: float = inf
     ) -> Facts:
         """Run the lookups concurrently. See :meth:`Finder.find`."""
         batch = _LookupBatch(user, monotonic() + seconds)
@@ -210,7 +210,7 @@ class FactFinder:
         finally:
             for task in tasks.values():
                 task.cancel()
-        answers: dict[Question, Answer] = {}
+        answers: dict[Lookup, LookupResult] = {}
         for question, task in tasks.items():
             error = task.exception() if task.done() else TimeoutError()
             if error is None:
@@ -225,7 +225,7 @@ class FactFinder:
                 )
         return Facts(answers)
 
-    def _cached(self, user: User, question: Question, *, must: bool) -> tuple[Answer] | None:
+    def _cached(self, user: User, question: Lookup, *, must: bool) -> tuple[LookupResult] | None:
         """Return the cached result as a 1-tuple, because None is a result too. None is a miss."""
         match question:
             case Permission():
@@ -235,7 +235,7 @@ class FactFinder:
                 return None if None in known else (False,)
             case TargetLookup():
                 return self._cached_target(user, question, must=must)
-            case EvictionRight(target):
+            case EvictionAccessLookup(target):
                 return self._cached_eviction_permission(user, target, must=must)
         if must and isinstance(question, PodLookup):
             return None
@@ -244,24 +244,24 @@ class FactFinder:
 
     def _cached_target(
         self, user: User, target: TargetLookup, *, must: bool
-    ) -> tuple[Target] | None:
+    ) -> tuple[TargetPods] | None:
         """Return a cached pod that matches both name and UID. Searches by UID are not cached."""
         found = self._cached(user, PodLookup(target.namespace, target.name), must=must)
         live = found[0] if found is not None else None
         if not isinstance(live, LivePod) or live.uid != target.uid:
             return None
-        return (Target(live, NamedPod(target.name, live)),)
+        return (TargetPods(live, NamedPod(target.name, live)),)
 
     def _cached_eviction_permission(
         self, user: User, target: TargetLookup, *, must: bool
-    ) -> tuple[Right] | None:
+    ) -> tuple[EvictionAccess] | None:
         if self._cached_target(user, target, must=must) is None:
             return None
         permission = may_evict(target.name, target.namespace)
         granted = self._cached(user, permission, must=must)
-        return None if granted is None else (Right(target.name, granted[0] is True),)
+        return None if granted is None else (EvictionAccess(target.name, granted[0] is True),)
 
-    async def _find(self, batch: _LookupBatch, question: Question, *, must: bool) -> Answer:
+    async def _find(self, batch: _LookupBatch, question: Lookup, *, must: bool) -> LookupResult:
         found = self._cached(batch.user, question, must=must)
         if found is not None:
             self._metrics.recalled(1)
@@ -271,9 +271,9 @@ class FactFinder:
                 return await self._find_permission(batch, question)
             case TargetLookup():
                 return await self._find_target(batch, question, must=must)
-            case EvictionRight(target):
+            case EvictionAccessLookup(target):
                 return await self._find_eviction_permission(batch, target)
-        nothing: Answer = _result_if_invalid(question)
+        nothing: LookupResult = _result_if_invalid(question)
         if nothing is not _UNKNOWN:
             return nothing
         key = _cache_key(question)
@@ -281,7 +281,7 @@ class FactFinder:
         fresh = must and isinstance(key, PodLookup)
         return await self._fetch_with_retry(batch, key, lambda: self._get(key), fresh=fresh)
 
-    async def _get(self, key: _SharedLookup) -> Answer:
+    async def _get(self, key: _SharedLookup) -> LookupResult:
         match key:
             case PodLookup():
                 return await self._cluster.find_pod(key)
@@ -308,33 +308,35 @@ class FactFinder:
                 return True
         return False
 
-    async def _find_eviction_permission(self, batch: _LookupBatch, target: TargetLookup) -> Right:
-        found = cast("Target", await asyncio.shield(batch.tasks[target]))
+    async def _find_eviction_permission(
+        self, batch: _LookupBatch, target: TargetLookup
+    ) -> EvictionAccess:
+        found = cast("TargetPods", await asyncio.shield(batch.tasks[target]))
         pod = found.bearer.name if found.bearer is not None else target.name
         permission = may_evict(pod, target.namespace)
-        return Right(pod, await self._find_permission(batch, permission))
+        return EvictionAccess(pod, await self._find_permission(batch, permission))
 
     async def _find_target(
         self, batch: _LookupBatch, target: TargetLookup, *, must: bool
-    ) -> Target:
+    ) -> TargetPods:
         """Get the pod by name, and list the namespace only if the UID does not match."""
         namespace, name, uid = target.namespace, target.name, target.uid
         named = cast(
             "LivePod | None", await self._find(batch, PodLookup(namespace, name), must=must)
         )
         if named is not None and named.uid == uid:
-            return Target(named, NamedPod(name, named))
+            return TargetPods(named, NamedPod(name, named))
         if not (formats.is_short_name(namespace) and formats.is_uuid(uid)):
-            return Target(named)
+            return TargetPods(named)
         bearer = (await self._list_pods(batch, namespace)).get(uid)
         if bearer is None:
-            return Target(named)
+            return TargetPods(named)
         pod = cast(
             "LivePod | None", await self._find(batch, PodLookup(namespace, bearer), must=True)
         )
         if pod is None or pod.uid != uid:
-            return Target(named)  # deleted since the list
-        return Target(pod if bearer == name else named, NamedPod(bearer, pod))
+            return TargetPods(named)  # deleted since the list
+        return TargetPods(pod if bearer == name else named, NamedPod(bearer, pod))
 
     async def _list_pods(self, batch: _LookupBatch, namespace: str) -> Mapping[str, str]:
         """Return pod names by UID from a fresh list. Each namespace runs one list at a time."""
@@ -350,15 +352,15 @@ class FactFinder:
         self,
         batch: _LookupBatch,
         key: _Key,
-        ask: Callable[[], Coroutine[Any, Any, Answer]],
+        ask: Callable[[], Coroutine[Any, Any, LookupResult]],
         *,
         fresh: bool = False,
-    ) -> Answer:
+    ) -> LookupResult:
         """Call the API server, sharing an identical call in flight unless ``fresh`` is set.
 
         Lookups have no side effects, so transient failures are retried until the deadline.
         """
-        for wait in waits():
+        for wait in backoff_delays():
             task = None if fresh else self._in_flight.get(key)
             if task is None:
                 task = self._in_flight[key] = asyncio.create_task(ask())
@@ -366,13 +368,13 @@ class FactFinder:
             try:
                 return await asyncio.shield(task)
             except TRANSIENT as failure:
-                seconds = pause(failure, wait)
+                seconds = retry_delay(failure, wait)
                 if monotonic() + seconds >= batch.deadline:
                     raise
                 await asyncio.sleep(seconds)
         raise AssertionError("waits() has no end")
 
-    def _cache_result(self, key: _Key, task: asyncio.Task[Answer]) -> None:
+    def _cache_result(self, key: _Key, task: asyncio.Task[LookupResult]) -> None:
         if self._in_flight.get(key) is task:
             del self._in_flight[key]
         failed = task.cancelled() or task.exception() is not None
@@ -407,17 +409,17 @@ class FactFinder:
 _UNKNOWN: Final[Any] = object()
 
 
-def _with_targets(questions: Mapping[Question, bool]) -> dict[Question, bool]:
+def _with_targets(questions: Mapping[Lookup, bool]) -> dict[Lookup, bool]:
     """Return the lookups, each preceded by the target lookup that it depends on."""
-    wanted: dict[Question, bool] = {}
+    wanted: dict[Lookup, bool] = {}
     for question, must in questions.items():
-        if isinstance(question, EvictionRight):
+        if isinstance(question, EvictionAccessLookup):
             wanted[question.target] = wanted.get(question.target, False) or must
         wanted[question] = wanted.get(question, False) or must
     return wanted
 
 
-def _ttl_seconds(key: _Key, answer: Answer) -> float:
+def _ttl_seconds(key: _Key, answer: LookupResult) -> float:
     match key:
         case _Digest():
             return ALLOWED_SECONDS if answer else DENIED_SECONDS
@@ -431,13 +433,13 @@ def _ttl_seconds(key: _Key, answer: Answer) -> float:
             return POLICY_SECONDS
 
 
-def _cache_key(question: Question) -> _SharedLookup:
+def _cache_key(question: Lookup) -> _SharedLookup:
     """Return the cache key of a lookup whose result is the same for every user."""
     assert isinstance(question, _SharedLookup)  # noqa: S101 - callers handle the other types first
     return question
 
 
-def _result_if_invalid(question: Question) -> Any:
+def _result_if_invalid(question: Lookup) -> Any:
     """Return an empty result if the lookup has an invalid name, otherwise :data:`_UNKNOWN`.
 
     Names in a review are untrusted. Invalid ones must not reach a URL or the cache.
@@ -463,14 +465,14 @@ def _access_review(user: User, permission: Permission, name: str) -> _AccessRevi
     return _AccessReview(user, permission, name, _Digest(blake2b(text, digest_size=16).digest()))
 
 
-def _describe(question: Question) -> str:  # noqa: PLR0911 - one case per lookup type
+def _describe(question: Lookup) -> str:  # noqa: PLR0911 - one case per lookup type
     """Name a lookup for error messages and logs."""
     match question:
         case PodLookup(namespace, name) | EvicteeLookup(namespace, name):
             return f"get pod {namespace}/{name}"
         case TargetLookup(namespace, name, uid):
             return f"find pod {namespace}/{name} with UID {uid}"
-        case EvictionRight(target):
+        case EvictionAccessLookup(target):
             return f"check permission to evict pod {target.namespace}/{target.name}"
         case Permission():
             return f"check permission {question.rule} in namespace {question.namespace}"

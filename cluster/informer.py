@@ -10,6 +10,7 @@ from typing import Any, Final, Generic, TypeVar
 import structlog
 from prometheus_client import Counter
 
+from cluster.backoff import jittered
 from cluster.client import Cluster
 from cluster.failures import (
     Busy,
@@ -20,7 +21,6 @@ from cluster.failures import (
     ServerFailure,
     Silent,
 )
-from cluster.pauses import jittered
 from cluster.resources import Resource
 from cluster.store import Change, Entry, Metadata, Packed, Store, entry_of, metadata_of, version_of
 from cluster.watch import WatchEvent

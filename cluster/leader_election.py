@@ -15,10 +15,10 @@ from typing import Any, Final, NamedTuple
 
 import structlog
 
+from cluster.backoff import jittered
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Conflict, Denied, Missing
 from cluster.key import Key
-from cluster.pauses import jittered
 from cluster.resources import LEASES
 
 ATTEMPTS: Final = 3
@@ -28,7 +28,7 @@ _log = structlog.get_logger()
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class ElectionTimings:
     """Election timings in seconds. The defaults are those of Kubernetes' controllers."""
 
     duration: float = 15.0
@@ -44,7 +44,7 @@ class Terms:
         return self.renew / ATTEMPTS
 
 
-class Sight(NamedTuple):
+class LeaseObservation(NamedTuple):
     """A candidate's last observation of the Lease."""
 
     holder: str = ""
@@ -56,22 +56,22 @@ class Sight(NamedTuple):
     """When this version was first observed, on the monotonic clock."""
 
 
-def seen(before: Sight, lease: Document, now: float) -> Sight:
+def observe_lease(before: LeaseObservation, lease: Document, now: float) -> LeaseObservation:
     """Update the observation ``before`` with the ``lease`` that was read at ``now``."""
     spec = lease.get("spec") or {}
     version = lease["metadata"]["resourceVersion"]
     since = before.since if version == before.version else now
     duration = float(spec.get("leaseDurationSeconds") or 0)
-    return Sight(spec.get("holderIdentity") or "", version, duration, since)
+    return LeaseObservation(spec.get("holderIdentity") or "", version, duration, since)
 
 
-def may_take(sight: Sight, identity: str, now: float) -> bool:
+def may_take(sight: LeaseObservation, identity: str, now: float) -> bool:
     """Whether the Lease is free, expired or already held by ``identity``."""
     return sight.holder in ("", identity) or now >= sight.since + sight.duration
 
 
-def claimed(
-    lease: Document, identity: str, terms: Terms, now: datetime, *, released: bool = False
+def claimed_lease(
+    lease: Document, identity: str, terms: ElectionTimings, now: datetime, *, released: bool = False
 ) -> Document:
     """Return the Lease that ``identity`` writes to acquire, renew or release it."""
     spec = lease.get("spec") or {}
@@ -100,7 +100,7 @@ class LeaderElector:
         cluster: Cluster,
         key: Key,
         identity: str,
-        terms: Terms,
+        terms: ElectionTimings,
         changed: Callable[[bool], None],
     ) -> None:
         """``key`` names the Lease. ``changed`` is called when this candidate wins or loses it."""
@@ -110,7 +110,7 @@ class LeaderElector:
         self._terms = terms
         self._changed = changed
         self._lock = asyncio.Lock()
-        self._observed = Sight()
+        self._observed = LeaseObservation()
         self._held: Document | None = None
         self._renew_deadline = 0.0
         self._logged = ""
@@ -215,7 +215,7 @@ class LeaderElector:
                 await self._cluster.create(LEASES, self._key.namespace, body), began
             )
             return
-        self._observed = seen(self._observed, lease, monotonic())
+        self._observed = observe_lease(self._observed, lease, monotonic())
         if may_take(self._observed, self._identity, monotonic()):
             self._before_takeover(lease)
             self._record_renewal(
@@ -224,7 +224,7 @@ class LeaderElector:
 
     def _claim(self, lease: Document, *, released: bool = False) -> Document:
         now = self._cluster.time.now()
-        lease = claimed(lease, self._identity, self._terms, now, released=released)
+        lease = claimed_lease(lease, self._identity, self._terms, now, released=released)
         return self._before_write(lease, is_leader=released or self._held is not None)
 
     async def _renew(self) -> None:

@@ -37,7 +37,7 @@ pkg/apis/core/validation/events.go).
 _log = structlog.get_logger()
 
 Record: TypeAlias = Callable[[Event, Iterable[ObjectReference]], None]
-"""The signature of :meth:`Recorder.record`."""
+"""The signature of :meth:`EventRecorder.record`."""
 
 
 @dataclass(slots=True)
@@ -50,7 +50,7 @@ class _Series:
     repeated: int = 0
 
 
-class Recorder:
+class EventRecorder:
     """Filters Events by level, deduplicates them and sends them."""
 
     def __init__(self, cluster: Cluster, level: Level, counter: Counter, component: str) -> None:

@@ -14,7 +14,7 @@ import msgspec
 import structlog
 
 from cluster import clock
-from cluster.configuration import Access, Configuration
+from cluster.configuration import Configuration, ConnectionSettings
 from cluster.connections import make_connector
 from cluster.failures import (
     Busy,
@@ -46,7 +46,7 @@ NO_ANSWER: Final = "<error>"
 """The status of a request without a response, as in client-go's metrics."""
 
 
-class Request(NamedTuple):
+class HttpRequest(NamedTuple):
     method: str
     call: Call
     path: str
@@ -101,7 +101,7 @@ class Transport:
     ) -> None:
         await self._session.close()
 
-    async def _request(self, request: Request) -> bytes:
+    async def _request(self, request: HttpRequest) -> bytes:
         """Return the body of a successful response, retrying as ``Retry-After`` asks."""
         for _ in range(self._retries):
             try:
@@ -114,7 +114,7 @@ class Transport:
                 await asyncio.sleep(failure.retry_after)
         return await self._request_once(request)
 
-    async def _request_once(self, request: Request) -> bytes:
+    async def _request_once(self, request: HttpRequest) -> bytes:
         response = await self._open(request)
         try:
             await raise_for_status(response, request.call)
@@ -124,7 +124,7 @@ class Transport:
         finally:
             response.release()
 
-    async def _open(self, request: Request) -> aiohttp.ClientResponse:
+    async def _open(self, request: HttpRequest) -> aiohttp.ClientResponse:
         """Send a request. After a 401 or a certificate error, reload credentials and retry once."""
         access = await self._configuration.access()
         try:
@@ -140,13 +140,15 @@ class Transport:
             await self._renew(access, request)
         return await self._attempt(await self._configuration.access(), request)
 
-    async def _renew(self, used: Access, request: Request) -> bool:
+    async def _renew(self, used: ConnectionSettings, request: HttpRequest) -> bool:
         try:
             return await self._configuration.renew(used)
         except ConfigurationError as error:
             raise Unreachable(f"{request.call}: {error}") from None
 
-    async def _attempt(self, access: Access, request: Request) -> aiohttp.ClientResponse:
+    async def _attempt(
+        self, access: ConnectionSettings, request: HttpRequest
+    ) -> aiohttp.ClientResponse:
         asked = monotonic()
         try:
             async with asyncio.timeout(_TIMEOUT_SECONDS):
@@ -170,7 +172,7 @@ class Transport:
         self._compare_clocks(response.headers.get("Date", ""), asked)
         return response
 
-    def _headers(self, access: Access, request: Request) -> list[tuple[str, str]]:
+    def _headers(self, access: ConnectionSettings, request: HttpRequest) -> list[tuple[str, str]]:
         headers = {
             "Accept": request.accept,
             "Content-Type": request.content_type,

@@ -8,10 +8,10 @@ from typing import Final, NamedTuple
 import aiohttp
 from msgspec import Raw
 
+from cluster.backoff import JITTER
 from cluster.failures import (
     Silent,
 )
-from cluster.pauses import JITTER
 from cluster.responses import Call, decode, failure_from_status
 from rules.api import ApiType
 from rules.decode import Encoded

@@ -22,7 +22,7 @@ _MAX_DOUBLINGS: Final = 30
 _NEVER: Final = sys.maxsize
 
 
-class Queued(Protocol):
+class QueueItem(Protocol):
     """The interface of a work queue item, which must also be hashable."""
 
     @property
@@ -42,10 +42,10 @@ class Queued(Protocol):
         """The name of the worker pool that processes the item."""
 
 
-ItemT = TypeVar("ItemT", bound=Queued)
+ItemT = TypeVar("ItemT", bound=QueueItem)
 
 
-class Taken(NamedTuple, Generic[ItemT]):
+class DequeuedItem(NamedTuple, Generic[ItemT]):
     """A dequeued item and the seconds that it waited after becoming due."""
 
     item: ItemT
@@ -123,7 +123,7 @@ class Schedule(Generic[ItemT]):
         """The number of items that are not due yet."""
         return len(self._due)
 
-    def has_line(self, pool: str) -> bool:
+    def has_candidates(self, pool: str) -> bool:
         """Whether ``pool`` has candidate items, some of which may be stale."""
         return bool(self._urgent[pool] or self._regular[pool])
 
@@ -145,7 +145,7 @@ class Schedule(Generic[ItemT]):
             heapq.heappop(self._later)
         return self._later[0][0] if self._later else None
 
-    def take(self, now: float, pool: str) -> Taken[ItemT] | None:
+    def take(self, now: float, pool: str) -> DequeuedItem[ItemT] | None:
         """Dequeue the next ready item of an idle flow, and mark the flow busy until ``done``."""
         for candidates in (self._urgent[pool], self._regular[pool]):
             while (offered := candidates.next(partial(self._is_below_share, pool))) is not None:
@@ -157,7 +157,7 @@ class Schedule(Generic[ItemT]):
                     return self._dequeue(flow, pool, now)
         return None
 
-    def ripen(self, now: float) -> bool:
+    def promote_due(self, now: float) -> bool:
         """Mark the items due by ``now`` as ready, and return whether there were any."""
         before = len(self._ready)
         while (due := self.next_due()) is not None and due <= now:
@@ -166,11 +166,11 @@ class Schedule(Generic[ItemT]):
             self._mark_ready(item, due)
         return len(self._ready) > before
 
-    def _dequeue(self, flow: _Flow[ItemT], pool: str, now: float) -> Taken[ItemT]:
+    def _dequeue(self, flow: _Flow[ItemT], pool: str, now: float) -> DequeuedItem[ItemT]:
         item = heapq.heappop(flow.items[pool])[2]
         flow.busy = True
         self._working[pool, item.namespace] += 1
-        return Taken(item, max(0.0, now - self._ready.pop(item)))
+        return DequeuedItem(item, max(0.0, now - self._ready.pop(item)))
 
     def _is_below_share(self, pool: str, namespace: str) -> bool:
         share = self._shares.get(pool)
@@ -242,10 +242,10 @@ class WorkQueue(Generic[ItemT]):
         self.schedule.add(item, self._clock(), delay)
         self._wake()
 
-    async def get(self, pool: str) -> Taken[ItemT]:
+    async def get(self, pool: str) -> DequeuedItem[ItemT]:
         """Wait for the next item of ``pool``. The caller must call :meth:`done` afterwards."""
         while True:
-            if self.schedule.ripen(self._clock()):
+            if self.schedule.promote_due(self._clock()):
                 self._wake()  # the items may belong to other pools
             taken = self.schedule.take(self._clock(), pool)
             if taken is not None:
@@ -279,7 +279,7 @@ class WorkQueue(Generic[ItemT]):
     def _wake(self) -> None:
         """Wake one worker of each pool that has something to do."""
         for pool, waiters in self._waiters.items():
-            while waiters and self.schedule.has_line(pool):
+            while waiters and self.schedule.has_candidates(pool):
                 waiter = waiters.popleft()
                 if not waiter.done():
                     waiter.set_result(None)
@@ -301,5 +301,5 @@ class WorkQueue(Generic[ItemT]):
 
     def _on_timer(self) -> None:
         self._timer = None
-        self.schedule.ripen(self._clock())
+        self.schedule.promote_due(self._clock())
         self._wake()

@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import Any
 
 from cluster.client import Cluster
-from cluster.controller_lease import Lead
+from cluster.controller_lease import LeaderRole
 from cluster.informer import Informer
 from cluster.recorder import Record
 from cluster.store import Change
@@ -36,7 +36,7 @@ class Core:
     learn: Mapping[str, Callable[[Encoded], None]]
     """By resource name, the function that puts a freshly read object into its cache."""
     writer: Writer
-    lead: Lead
+    lead: LeaderRole
     record: Record
     metrics: Metrics
     enqueue: Callable[[Item, float], None]

@@ -12,13 +12,13 @@ from typing import Any, Final, TypeAlias
 
 import structlog
 
+from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
-from cluster.controller_lease import Alone, Elector, Lead
+from cluster.controller_lease import Elector, LeaderRole, SoleLeader
 from cluster.failures import ClusterFailure
 from cluster.health import serving
 from cluster.informer import Informer
-from cluster.pauses import pause, waits
-from cluster.recorder import Recorder
+from cluster.recorder import EventRecorder
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS
 from cluster.store import Change
 from cluster.work_queue import WorkQueue
@@ -110,7 +110,7 @@ class Controller:
         )
         self._lead = lead = self._create_elector()
         self._lifecycle = LeaderLifecycle(lead, self._work_as_leader, metrics.paused)
-        self._recorder = Recorder(cluster, settings.events, metrics.events, AGENT)
+        self._recorder = EventRecorder(cluster, settings.events, metrics.events, AGENT)
 
         record = self._recorder.record
         learn = {each.resource.name: each.learn for each in self._own_informers}
@@ -159,10 +159,10 @@ class Controller:
             ),
         ]
 
-    def _create_elector(self) -> Lead:
+    def _create_elector(self) -> LeaderRole:
         settings = self._settings
         if settings.lease is None:
-            return Alone()
+            return SoleLeader()
         return Elector(
             self._cluster,
             settings.lease,
@@ -330,12 +330,12 @@ async def _prepare(add_on: AddOn) -> None:
     name = type(add_on).__name__
     try:
         async with asyncio.timeout(PREPARE_SECONDS):
-            for wait in waits():
+            for wait in backoff_delays():
                 try:
                     return await add_on.prepare()
                 except ClusterFailure as failure:
                     _log.warning("add-on failed to start; retrying", name=name, error=str(failure))
-                    await asyncio.sleep(pause(failure, wait))
+                    await asyncio.sleep(retry_delay(failure, wait))
                 except NotLeadingError:
                     await asyncio.sleep(wait)
     except Exception:  # noqa: BLE001 - see PREPARE_SECONDS

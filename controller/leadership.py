@@ -9,7 +9,7 @@ from typing import Any, Final
 import structlog
 from prometheus_client import Gauge
 
-from cluster.controller_lease import Lead, Pause
+from cluster.controller_lease import LeaderRole, Pause
 
 _RELEASE_SECONDS: Final = 5.0
 
@@ -20,7 +20,7 @@ class LeaderLifecycle:
     """Runs the controller's work while this replica is the leader and is not paused."""
 
     def __init__(
-        self, lead: Lead, work: Callable[[], Coroutine[Any, Any, None]], paused: Gauge
+        self, lead: LeaderRole, work: Callable[[], Coroutine[Any, Any, None]], paused: Gauge
     ) -> None:
         """``work`` starts afresh after each election won and each resume, and is cancelled."""
         self._lead = lead

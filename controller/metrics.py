@@ -18,7 +18,7 @@ from prometheus_client import (
 
 from cluster.release import VERSION
 from controller.eviction.planning import measurements
-from controller.eviction.planning.measurements import REASONS, Kind, Outcome
+from controller.eviction.planning.measurements import REASONS, OutcomeLabel, ResponderLabel
 from rules.api import Eviction
 from rules.states import PROCESSED
 
@@ -145,9 +145,9 @@ class Metrics:
         """Export known series as 0, so that ``increase()`` sees their first increment."""
         for reason in REASONS:
             self.ended.labels(reason)
-        for outcome in Outcome:
+        for outcome in OutcomeLabel:
             self.eviction_seconds.labels(outcome)
-        for kind in Kind:
+        for kind in ResponderLabel:
             for state in sorted(PROCESSED):
                 self.turn_seconds.labels(kind, state.lower())
         build = Gauge(

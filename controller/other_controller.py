@@ -14,10 +14,10 @@ from typing import Final
 import structlog
 from prometheus_client import Gauge
 
+from cluster.backoff import jittered
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Denied, Missing
 from cluster.key import Key
-from cluster.pauses import jittered
 from cluster.resources import CLUSTER_ROLES, EVICTIONS
 from controller.eviction.ownership import ManagedFields
 from rules.api import ApiType, Condition, ConditionStatus

@@ -11,10 +11,10 @@ from typing import Final, TypeAlias
 
 import structlog
 
+from cluster.backoff import jittered
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Denied, Missing
 from cluster.key import Key
-from cluster.pauses import jittered
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
 from cluster.store import Store
 from controller.add_on import AddOn

@@ -7,16 +7,16 @@ from datetime import timedelta
 from cluster.event import Level
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
-from cluster.leader_election import Terms
+from cluster.leader_election import ElectionTimings
 from controller.add_on import AddOn, Core
 from controller.eviction.planning.extras import Extras
 from controller.gate.add_on import GateAddOn
 from controller.gate.planning import PATIENCE
 from controller.node_health.add_on import NodeHealthAddOn
-from controller.node_health.reconciler import NodeHealth
+from controller.node_health.reconciler import NodeHealthSettings
 from controller.policies import PolicyReconciler
 from controller.surge.add_on import SurgeAddOn
-from controller.surge.reconciler import Surges
+from controller.surge.reconciler import SurgeSettings
 from controller.wait.add_on import WaitAddOn, WaitSettings
 from rules.mutation import Mode
 
@@ -31,7 +31,7 @@ class Settings:
     """This replica's holder identity in the Lease."""
     lease: Key | None
     """None disables leader election."""
-    terms: Terms = field(default_factory=Terms)
+    terms: ElectionTimings = field(default_factory=ElectionTimings)
     mode: Mode = Mode.AUTO
     """Where pods list their responders. Auto reads the spec field, then the annotation."""
     workers: int = 10
@@ -42,9 +42,9 @@ class Settings:
     extras: Extras = field(default_factory=Extras)
     gate_patience: timedelta = PATIENCE
     """How long a gate request outlives its caller's last retry. Zero means forever."""
-    node_health: NodeHealth | None = None
+    node_health: NodeHealthSettings | None = None
     """None disables node health evictions."""
-    surges: Surges | None = None
+    surges: SurgeSettings | None = None
     """None disables the surge responder and its cleanup."""
     health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - for the kubelet's probes
     health_port: int = 8080

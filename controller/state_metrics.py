@@ -15,7 +15,7 @@ from prometheus_client.registry import Collector
 
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
 from controller.eviction.packing import Compressed, summary_of
-from controller.eviction.planning.measurements import Waiting, waiting
+from controller.eviction.planning.measurements import WaitingLabel, waiting
 from controller.eviction.view import View
 from controller.metrics import PREFIX
 from rules.api import ConditionType, Eviction, Intent, ResponderState
@@ -132,10 +132,10 @@ class StateCollector(Collector):
 
     def _oldest(
         self, active: Iterable[tuple[str, Eviction]]
-    ) -> Iterable[tuple[tuple[str, Waiting], timedelta]]:
+    ) -> Iterable[tuple[tuple[str, WaitingLabel], timedelta]]:
         """Return the oldest Eviction's age for each namespace and waiting reason."""
         now = self._now()
-        ages: dict[tuple[str, Waiting], timedelta] = {}
+        ages: dict[tuple[str, WaitingLabel], timedelta] = {}
         for namespace, eviction in active:
             created = eviction.metadata.creation_timestamp
             if created is not None:

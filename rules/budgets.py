@@ -75,7 +75,9 @@ class BudgetRefusal(NamedTuple):
     reason: str
 
 
-def guards_of(pod: GuardedPod, budgets: Iterable[DisruptionBudget]) -> tuple[DisruptionBudget, ...]:
+def budgets_for_pod(
+    pod: GuardedPod, budgets: Iterable[DisruptionBudget]
+) -> tuple[DisruptionBudget, ...]:
     """Return the PDBs that the API server checks for this pod, sorted by name."""
     if pod.is_deleted or pod.phase in UNGUARDED_PHASES:
         return ()
@@ -84,14 +86,14 @@ def guards_of(pod: GuardedPod, budgets: Iterable[DisruptionBudget]) -> tuple[Dis
 
 
 def refusal_of(pod: GuardedPod, guards: tuple[DisruptionBudget, ...]) -> BudgetRefusal | None:
-    """Return why the pod's PDBs (:func:`guards_of`) would deny its eviction now, or None.
+    """Return why the pod's PDBs (:func:`budgets_for_pod`) would deny its eviction now, or None.
 
     The API server answers 500 for a pod with more than one PDB.
     """
     if len(guards) > 1:
         return BudgetRefusal(guards, "a pod with more than one budget is never evicted")
     for budget in guards:
-        if pod.is_ready or not lets_unhealthy_go(budget):
+        if pod.is_ready or not allows_unhealthy_eviction(budget):
             reason = _spent(budget)
             return BudgetRefusal(guards, reason) if reason is not None else None
     return None
@@ -104,7 +106,7 @@ def covers(budget: DisruptionBudget, pod: GuardedPod) -> bool:
     return is_there and selector is not None and selects(selector, pod.labels)
 
 
-def lets_unhealthy_go(budget: DisruptionBudget) -> bool:
+def allows_unhealthy_eviction(budget: DisruptionBudget) -> bool:
     """Whether an unready pod can be evicted without using up a disruption."""
     status = budget.status
     if budget.spec.unhealthy_pod_eviction_policy == _ALWAYS_ALLOW:

@@ -43,7 +43,7 @@ from rules.meta import conditions, deadlines, object_metadata
 from rules.pod import fixed_pod_responders, no_scheduling_group, readable_annotation
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.policy import selectors, wait
-from rules.request import Judged
+from rules.request import ValidatedObject
 from rules.rule import Check, Rule
 
 
@@ -111,7 +111,7 @@ RULES: Final[dict[str, Rule[Any]]] = {
 GUARDS: Final[dict[str, Rule[Any]]] = {name: rule for name, rule in RULES.items() if rule.guard}
 """The rules whose enforcement the configuration may set."""
 
-_RULES_BY_KIND: Final[dict[type[Judged], tuple[Rule[Any], ...]]] = {
+_RULES_BY_KIND: Final[dict[type[ValidatedObject], tuple[Rule[Any], ...]]] = {
     Eviction: EVICTION,
     EvictionRequest: EVICTION_REQUEST,
     Pod: POD,
@@ -123,7 +123,7 @@ Due: TypeAlias = tuple[tuple[Rule[Any], Check[Any]], ...]
 
 
 @cache
-def checks(kind: type[Judged], slot: str) -> Due:
+def checks(kind: type[ValidatedObject], slot: str) -> Due:
     """The checks for a kind and a slot of :class:`rules.rule.Rule`, such as "create"."""
     return tuple(
         (rule, check) for rule in _RULES_BY_KIND[kind] if (check := getattr(rule, slot)) is not None
@@ -131,7 +131,7 @@ def checks(kind: type[Judged], slot: str) -> Due:
 
 
 @cache
-def parts_read(kind: type[Judged], slot: str) -> tuple[str, ...]:
+def parts_read(kind: type[ValidatedObject], slot: str) -> tuple[str, ...]:
     """The parts of an object (metadata, spec, status) to compare when selecting rules."""
     triggers = {
         path
@@ -143,7 +143,7 @@ def parts_read(kind: type[Judged], slot: str) -> tuple[str, ...]:
 
 
 @lru_cache(maxsize=1024)
-def checks_of_update(kind: type[Judged], slot: str, changed: AbstractSet[str]) -> Due:
+def checks_of_update(kind: type[ValidatedObject], slot: str, changed: AbstractSet[str]) -> Due:
     """The checks to run for an update that changes these fields.
 
     Few combinations of fields occur in practice, so the result is cached.

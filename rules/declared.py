@@ -21,7 +21,7 @@ _child: Final = lru_cache(maxsize=1024)(Path.child)
 _at: Final = lru_cache(maxsize=1024)(Path.at)
 
 
-class Declared(Struct, frozen=True, gc=False):
+class ConstraintViolation(Struct, frozen=True, gc=False):
     """A field error with the rule id of the violated constraint."""
 
     rule: str
@@ -57,18 +57,20 @@ class Field:
             model=model_in(info.type),
         )
 
-    def walk(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[Declared]:
+    def walk(
+        self, path: Path, value: Any, old: Any, *, updating: bool
+    ) -> Iterator[ConstraintViolation]:
         """Validate a changed ``value`` and its nested fields."""
         stopped = False
         for limit in self.decisive:
             for error in limit.check(path, value, old, updating=updating):
                 stopped = True
-                yield Declared(limit.rule, error)
+                yield ConstraintViolation(limit.rule, error)
         if stopped or value is None:
             return
         for limit in self.others:
             for error in limit.check(path, value, old, updating=updating):
-                yield Declared(limit.rule, error)
+                yield ConstraintViolation(limit.rule, error)
         if isinstance(value, ApiType):
             yield from walk(path, value, old, updating=updating)
         elif self.key is not None:
@@ -80,7 +82,7 @@ class Field:
 
     def _walk_items(
         self, path: Path, items: Any, old: Any, *, updating: bool
-    ) -> Iterator[Declared]:
+    ) -> Iterator[ConstraintViolation]:
         key = self.key or ""
         stored = {getattr(item, key): item for item in reversed(old)}  # the first duplicate wins
         for position, item in enumerate(items):
@@ -113,7 +115,9 @@ def model_in(annotation: Any) -> type[ApiType] | None:
     return next((model for model in inner if model is not None), None)
 
 
-def walk(path: Path, new: ApiType, old: ApiType | None, *, updating: bool) -> Iterator[Declared]:
+def walk(
+    path: Path, new: ApiType, old: ApiType | None, *, updating: bool
+) -> Iterator[ConstraintViolation]:
     """Yield the constraint violations in the fields of ``new`` that differ from ``old``.
 
     ``path`` is the field path of ``new``. ``old`` is None on CREATE and for a new list item.

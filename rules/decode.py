@@ -37,7 +37,7 @@ from rules.policies import (
     ClusterResponderPolicy,
     ResponderPolicy,
 )
-from rules.request import Judged
+from rules.request import ValidatedObject
 from rules.times import TIME_HELP, parse_time
 
 MAX_DEPTH: Final = 100
@@ -105,7 +105,7 @@ def _check_number(value: Any) -> None:
 class Shape(NamedTuple):
     """The model to validate for a kind, and its field path within the object."""
 
-    model: type[Judged]
+    model: type[ValidatedObject]
     root: Path = Path()
 
     @property
@@ -138,12 +138,12 @@ SHAPES: Final[Mapping[tuple[str, str, str], Shape]] = MappingProxyType(
 """The validated kinds by (group, version, kind). The group excludes ``policy/v1`` Evictions."""
 
 
-def read_object(shape: Shape, data: bytes | msgspec.Raw) -> Judged:
+def read_object(shape: Shape, data: bytes | msgspec.Raw) -> ValidatedObject:
     """Decode the validated part of an object from JSON. Raises DecodeError."""
     return _unwrap_envelope(shape, read(_envelope_model(shape), data))
 
 
-def decode_object(shape: Shape, document: Mapping[str, Any]) -> Judged:
+def decode_object(shape: Shape, document: Mapping[str, Any]) -> ValidatedObject:
     """Decode the validated part of a document from :func:`load`. Raises DecodeError."""
     return _unwrap_envelope(shape, decode_model(_envelope_model(shape), document))
 
@@ -157,8 +157,8 @@ def _envelope_model(shape: Shape) -> type[Any]:
     return model
 
 
-def _unwrap_envelope(shape: Shape, document: Any) -> Judged:
-    decoded: Judged = attrgetter(shape.root)(document) if shape.root else document
+def _unwrap_envelope(shape: Shape, document: Any) -> ValidatedObject:
+    decoded: ValidatedObject = attrgetter(shape.root)(document) if shape.root else document
     return decoded
 
 

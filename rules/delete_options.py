@@ -7,7 +7,7 @@ import msgspec
 
 from rules.api import ApiType, EvictionRequest, Int64
 from rules.decode import DecodeError, read
-from rules.requests import DELETE_OPTIONS_ANNOTATION, wants_evictor
+from rules.request_metadata import DELETE_OPTIONS_ANNOTATION, wants_evictor
 
 
 class Preconditions(ApiType):
@@ -28,7 +28,7 @@ class DeleteOptions(ApiType):
 
 
 def encode_options(options: DeleteOptions) -> str:
-    """Return the value of :data:`rules.requests.DELETE_OPTIONS_ANNOTATION`."""
+    """Return the value of :data:`rules.request_metadata.DELETE_OPTIONS_ANNOTATION`."""
     return msgspec.json.encode(options).decode()
 
 

@@ -12,13 +12,13 @@ from rules import catalog
 from rules.api import Eviction, Pod
 from rules.callers import identify
 from rules.changes import changed_fields
-from rules.declared import Declared, Field, fields_of, walk
-from rules.facts import NO_FACTS, WHO, Facts, Question
+from rules.declared import ConstraintViolation, Field, fields_of, walk
+from rules.facts import NO_FACTS, WHO, Facts, Lookup
 from rules.field import FieldError, Path
 from rules.pod.declaration import declarations
 from rules.reports import read_reports
-from rules.request import STATUS, Judged, Operation, Request, User
-from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, Enforcement, Outcome, Rule
+from rules.request import STATUS, Operation, Request, User, ValidatedObject
+from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule
 from rules.states import progress
 
 
@@ -52,7 +52,7 @@ class Violation(Struct, frozen=True, gc=False):
     rule: str
     error: FieldError
     enforcement: Enforcement
-    outcome: Outcome
+    outcome: DenialReason
 
 
 class Verdict(Struct, frozen=True, gc=False):
@@ -87,10 +87,10 @@ def evaluate(request: Request, policy: Policy = Policy(), facts: Facts = NO_FACT
 
     Rules cover the main resource and ``/status``. Other subresources are admitted.
     """
-    return Inquiry(request, policy).verdict(facts)
+    return Validation(request, policy).verdict(facts)
 
 
-class Inquiry:
+class Validation:
     """Validates one request in two steps: list the cluster lookups it needs, then decide."""
 
     def __init__(self, request: Request, policy: Policy = Policy()) -> None:
@@ -98,7 +98,7 @@ class Inquiry:
         self._policy = policy
         self._user = request.user or User()
         self._checks: catalog.Due = ()
-        self._asked: dict[str, tuple[Question, ...]] = {}
+        self._asked: dict[str, tuple[Lookup, ...]] = {}
         is_delete = request.operation == Operation.DELETE
         new, old = request.old_object if is_delete else request.object, request.old_object
         slot = _check_slot(request)
@@ -117,9 +117,9 @@ class Inquiry:
             if rule.asks and (questions := tuple(rule.asks(new, old=old, context=context))):
                 self._asked[rule.name] = questions
 
-    def questions(self) -> dict[Question, bool]:
+    def questions(self) -> dict[Lookup, bool]:
         """The lookups that the guards need, each with whether its guard can deny."""
-        asked: dict[Question, bool] = {}
+        asked: dict[Lookup, bool] = {}
         for name, questions in self._asked.items():
             enforcement = self._enforcement(catalog.RULES[name])
             if enforcement == Enforcement.OFF:
@@ -157,7 +157,7 @@ class Inquiry:
                 if enforcement != Enforcement.OFF:
                     yield Violation(rule.name, error, enforcement, rule.outcome)
 
-    def _has_answers(self, questions: Iterable[Question], facts: Facts) -> bool:
+    def _has_answers(self, questions: Iterable[Lookup], facts: Facts) -> bool:
         return all(
             question in facts.answers or (question == WHO and self._request.user is not None)
             for question in questions
@@ -167,7 +167,7 @@ class Inquiry:
         return self._policy.of(rule, self._user.groups)
 
 
-def judges_deletion(kind: type[Judged]) -> bool:
+def judges_deletion(kind: type[ValidatedObject]) -> bool:
     """Whether any rule validates deletions of ``kind``."""
     return bool(catalog.checks(kind, "delete"))
 
@@ -186,7 +186,11 @@ _MAIN_SLOTS: Final = {
 
 
 def _context(
-    new: Judged, old: Judged | None, request: Request, policy: Policy, changed: AbstractSet[str]
+    new: ValidatedObject,
+    old: ValidatedObject | None,
+    request: Request,
+    policy: Policy,
+    changed: AbstractSet[str],
 ) -> Context:
     user = request.user or User()
     context = Context(
@@ -206,7 +210,9 @@ def _context(
     return context
 
 
-def _check_constraints(new: Judged, old: Judged | None, request: Request) -> Iterator[Declared]:
+def _check_constraints(
+    new: ValidatedObject, old: ValidatedObject | None, request: Request
+) -> Iterator[ConstraintViolation]:
     if request.operation == Operation.DELETE:
         return iter(())
     updating = request.operation == Operation.UPDATE
@@ -217,7 +223,9 @@ def _check_constraints(new: Judged, old: Judged | None, request: Request) -> Ite
     return walk(Path(part), getattr(new, part), stored, updating=updating)
 
 
-def _check_pod_constraints(new: Pod, old: Any, root: Path, *, updating: bool) -> Iterator[Declared]:
+def _check_pod_constraints(
+    new: Pod, old: Any, root: Path, *, updating: bool
+) -> Iterator[ConstraintViolation]:
     for declared, stored in zip(declarations(new, root), declarations(old, root), strict=True):
         if declared.responders != stored.responders:
             yield from _RESPONDERS.walk(

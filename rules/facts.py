@@ -86,14 +86,14 @@ class LivePod(NamedTuple):
 # The lookups below are dataclasses, because NamedTuples of different types can compare equal.
 @dataclass(frozen=True, slots=True)
 class TargetLookup:
-    """Looks up a target's pod both by name and by UID. The result is a :class:`Target`."""
+    """Looks up a target's pod both by name and by UID. The result is a :class:`TargetPods`."""
 
     namespace: str
     name: str
     uid: str
 
 
-def lawful_target(pod: PodReference | None, namespace: str) -> TargetLookup | None:
+def target_lookup(pod: PodReference | None, namespace: str) -> TargetLookup | None:
     """The lookup for a target; None if its name or UID is malformed."""
     if pod is None or not (formats.is_long_name(pod.name) and formats.is_uuid(pod.uid)):
         return None
@@ -105,7 +105,7 @@ class NamedPod(NamedTuple):
     pod: LivePod
 
 
-class Target(NamedTuple):
+class TargetPods(NamedTuple):
     """The pods found by a target's name and by its UID, normally the same one."""
 
     named: LivePod | None = None
@@ -115,8 +115,8 @@ class Target(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class EvictionRight:
-    """Looks up whether the caller may evict a target. The result is a :class:`Right`.
+class EvictionAccessLookup:
+    """Looks up whether the caller may evict a target. The result is a :class:`EvictionAccess`.
 
     The check uses the pod with the target's UID, or the target's name if there is no such pod.
     """
@@ -124,7 +124,7 @@ class EvictionRight:
     target: TargetLookup
 
 
-class Right(NamedTuple):
+class EvictionAccess(NamedTuple):
     """Whether the caller may evict a pod."""
 
     pod: str
@@ -161,11 +161,11 @@ class Cordoned:
     node: str
 
 
-class Who(NamedTuple):
+class UserLookup(NamedTuple):
     """Marks a rule as needing the request's user, which offline validation may lack."""
 
 
-WHO: Final = Who()
+WHO: Final = UserLookup()
 
 
 # Lookups for mutations.
@@ -193,27 +193,34 @@ class NativeResponders:
 
 NATIVE_RESPONDERS: Final = NativeResponders()
 
-Question: TypeAlias = (
+Lookup: TypeAlias = (
     Permission
     | PodLookup
     | TargetLookup
-    | EvictionRight
-    | Who
+    | EvictionAccessLookup
+    | UserLookup
     | Policies
     | NamespaceLabels
     | NativeResponders
     | EvicteeLookup
     | Cordoned
 )
-Answer: TypeAlias = (
-    bool | LivePod | Target | Right | Evictee | tuple[AnyPolicy, ...] | Mapping[str, str] | None
+LookupResult: TypeAlias = (
+    bool
+    | LivePod
+    | TargetPods
+    | EvictionAccess
+    | Evictee
+    | tuple[AnyPolicy, ...]
+    | Mapping[str, str]
+    | None
 )
 
 
 class Facts(NamedTuple):
     """Lookup results. The accessors raise KeyError for a lookup that was not fetched."""
 
-    answers: Mapping[Question, Answer] = MappingProxyType({})
+    answers: Mapping[Lookup, LookupResult] = MappingProxyType({})
 
     def permits(self, permission: Permission) -> bool:
         return self.answers[permission] is True
@@ -222,11 +229,11 @@ class Facts(NamedTuple):
         pod = self.answers[lookup]
         return pod if isinstance(pod, LivePod) else None
 
-    def target(self, lookup: TargetLookup) -> Target:
-        return cast("Target", self.answers[lookup])
+    def target(self, lookup: TargetLookup) -> TargetPods:
+        return cast("TargetPods", self.answers[lookup])
 
-    def right(self, question: EvictionRight) -> Right:
-        return cast("Right", self.answers[question])
+    def right(self, question: EvictionAccessLookup) -> EvictionAccess:
+        return cast("EvictionAccess", self.answers[question])
 
     def evictee(self, lookup: EvicteeLookup) -> Evictee | None:
         return cast("Evictee | None", self.answers[lookup])

@@ -6,10 +6,10 @@ from typing import Any, Final, NamedTuple
 
 from rules import formats
 from rules.decode import decode_model
-from rules.facts import NO_FACTS, Facts, Question
-from rules.mutation import Mode, Mutation, Setting
+from rules.facts import NO_FACTS, Facts, Lookup
+from rules.mutation import Mode, Mutation, MutationContext
 from rules.mutations import fill_target_uid, register_responders, trim_requesters
-from rules.patch import Document, Step, assign
+from rules.patch import Document, PatchOperation, assign
 from rules.request import Request
 
 _LISTED: Final[tuple[Mutation[Any], ...]] = (
@@ -30,7 +30,7 @@ class MutationPolicy:
     mode: Mode = Mode.AUTO
 
 
-class Made(NamedTuple):
+class AppliedMutation(NamedTuple):
     """Records that a mutation changed the object."""
 
     mutation: str
@@ -39,19 +39,19 @@ class Made(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Revision:
+class MutationResult:
     """The patch operations for a request, and the mutations that produced them."""
 
-    steps: tuple[Step, ...] = ()
-    made: tuple[Made, ...] = ()
+    steps: tuple[PatchOperation, ...] = ()
+    made: tuple[AppliedMutation, ...] = ()
     unanswered: tuple[str, ...] = ()
     """The mutations that were skipped because the cluster state they need is unavailable."""
 
 
-UNCHANGED: Final = Revision()
+UNCHANGED: Final = MutationResult()
 
 
-class Draft:
+class MutationRun:
     """Mutates one request in two steps: list the cluster lookups it needs, then build the patch.
 
     ``document`` is the request's object as parsed JSON.
@@ -62,14 +62,14 @@ class Draft:
     ) -> None:
         self._request = request
         self._document = document
-        self._setting = Setting(request.namespace, policy.mode)
+        self._setting = MutationContext(request.namespace, policy.mode)
         self._applicable = [
             mutation
             for mutation in _LISTED
             if mutation.name in policy.on and _applies_to(mutation, request)
         ]
 
-    def questions(self) -> dict[Question, bool]:
+    def questions(self) -> dict[Lookup, bool]:
         """The lookups that the mutations need. All are mandatory, to avoid a partial patch."""
         return {
             question: True
@@ -77,12 +77,12 @@ class Draft:
             for question in self._lookups_of(mutation)
         }
 
-    def revision(self, facts: Facts = NO_FACTS) -> Revision:
+    def revision(self, facts: Facts = NO_FACTS) -> MutationResult:
         """Run the mutations in order, each on the result of the previous one."""
         new, document = self._request.object, self._document
         setting = self._setting._replace(facts=facts)
-        steps: list[Step] = []
-        made: list[Made] = []
+        steps: list[PatchOperation] = []
+        made: list[AppliedMutation] = []
         unanswered: list[str] = []
         for mutation in self._applicable:
             if not facts.answers.keys() >= set(self._lookups_of(mutation)):
@@ -93,10 +93,10 @@ class Draft:
                 document, step = assign(document, change.way, change.value)
                 new = decode_model(mutation.kind, document)
                 steps.append(step)
-                made.append(Made(mutation.name, change.note))
-        return Revision(tuple(steps), tuple(made), tuple(unanswered))
+                made.append(AppliedMutation(mutation.name, change.note))
+        return MutationResult(tuple(steps), tuple(made), tuple(unanswered))
 
-    def _lookups_of(self, mutation: Mutation[Any]) -> list[Question]:
+    def _lookups_of(self, mutation: Mutation[Any]) -> list[Lookup]:
         if mutation.asks is None:
             return []
         return list(mutation.asks(self._request.object, setting=self._setting))

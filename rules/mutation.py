@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
-from rules.facts import NO_FACTS, Facts, Question
+from rules.facts import NO_FACTS, Facts, Lookup
 from rules.patch import Document
 from rules.request import Operation
 
@@ -21,7 +21,7 @@ class Mode(StrEnum):
     """Detect the mode at runtime."""
 
 
-class Setting(NamedTuple):
+class MutationContext(NamedTuple):
     """A mutation's inputs besides the objects. ``facts`` is empty during ``asks``."""
 
     namespace: str
@@ -29,7 +29,7 @@ class Setting(NamedTuple):
     facts: Facts = NO_FACTS
 
 
-class Change(NamedTuple):
+class FieldChange(NamedTuple):
     """Sets the field at the path ``way`` to ``value``. ``note`` goes to the audit log."""
 
     way: tuple[str, ...]
@@ -41,7 +41,7 @@ ModelT = TypeVar("ModelT")
 ModelT_contra = TypeVar("ModelT_contra", contravariant=True)
 
 
-class Amend(Protocol[ModelT_contra]):
+class Mutator(Protocol[ModelT_contra]):
     """A function that computes a mutation's change.
 
     ``new`` is the decoded ``document``. Copy values from the document, because models omit unknown
@@ -49,15 +49,15 @@ class Amend(Protocol[ModelT_contra]):
     """
 
     def __call__(
-        self, new: ModelT_contra, document: Document, *, old: Any, setting: Setting
-    ) -> Change | None:
+        self, new: ModelT_contra, document: Document, *, old: Any, setting: MutationContext
+    ) -> FieldChange | None:
         """Return the change, if any. ``old`` is None on CREATE."""
 
 
-class AsksFor(Protocol[ModelT_contra]):
+class MutationLookups(Protocol[ModelT_contra]):
     """A generator of the cluster lookups that a mutation needs."""
 
-    def __call__(self, new: ModelT_contra, *, setting: Setting) -> Iterator[Question]: ...
+    def __call__(self, new: ModelT_contra, *, setting: MutationContext) -> Iterator[Lookup]: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,6 +70,6 @@ class Mutation(Generic[ModelT]):
     kind: type[ModelT]
     operation: Operation
     subresource: str = ""
-    amend: Amend[ModelT]
-    asks: AsksFor[ModelT] | None = None
+    amend: Mutator[ModelT]
+    asks: MutationLookups[ModelT] | None = None
     """Lists the lookups that must succeed before the mutation runs."""

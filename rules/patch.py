@@ -13,29 +13,31 @@ Document: TypeAlias = Mapping[str, Any]
 """A JSON object without nulls, as :func:`rules.decode.load` returns it."""
 
 
-class Step(NamedTuple):
+class PatchOperation(NamedTuple):
     """Set the member at ``path``, a JSON Pointer (RFC 6901), to ``value``."""
 
     path: str
     value: Any
 
 
-def assign(document: Document, way: Sequence[str], value: Any) -> tuple[Document, Step]:
+def assign(document: Document, way: Sequence[str], value: Any) -> tuple[Document, PatchOperation]:
     """Return a copy of ``document`` with ``value`` at the path ``way``, and the patch step."""
     name, rest = way[0], way[1:]
     if rest and name in document:
         inner, step = assign(document[name], rest, value)
-        return {**document, name: inner}, Step(f"/{_escaped(name)}{step.path}", step.value)
+        return {**document, name: inner}, PatchOperation(
+            f"/{_escaped(name)}{step.path}", step.value
+        )
     for missing in reversed(rest):
         value = {missing: value}
-    return {**document, name: value}, Step(f"/{_escaped(name)}", value)
+    return {**document, name: value}, PatchOperation(f"/{_escaped(name)}", value)
 
 
 def _escaped(name: str) -> str:
     return name.replace("~", "~0").replace("/", "~1")  # in this order: RFC 6901, 3
 
 
-def render(steps: Sequence[Step]) -> bytes:
+def render(steps: Sequence[PatchOperation]) -> bytes:
     """``steps`` as a JSON Patch document."""
     return as_text([{"op": "add", "path": path, "value": value} for path, value in steps]).encode()
 

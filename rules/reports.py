@@ -15,7 +15,7 @@ _FIELD = Path("status.responders")
 _UNSET = ResponderStatus()
 
 
-class Report(Struct, frozen=True, gc=False):
+class ResponderReport(Struct, frozen=True, gc=False):
     """One entry of ``status.responders`` in a write."""
 
     position: int
@@ -42,7 +42,7 @@ def are_matched(status: EvictionStatus) -> bool:
     )
 
 
-def read_reports(new: EvictionStatus, old: EvictionStatus) -> Sequence[Report]:
+def read_reports(new: EvictionStatus, old: EvictionStatus) -> Sequence[ResponderReport]:
     """Every report of ``new``; none where names are missing, repeated, or too many."""
     names = {report.name for report in new.responders}
     if (
@@ -63,8 +63,8 @@ def read_reports(new: EvictionStatus, old: EvictionStatus) -> Sequence[Report]:
 
 def _build_report(
     position: int, report: ResponderStatus, stored: ResponderStatus | None, state: str | None
-) -> Report:
+) -> ResponderReport:
     active = state == ResponderState.ACTIVE
     changed = report != stored
     locked = changed and not active and stored is not None
-    return Report(position, report, stored or _UNSET, active, changed, locked)
+    return ResponderReport(position, report, stored or _UNSET, active, changed, locked)

@@ -8,7 +8,9 @@ from rules.api import Eviction, EvictionRequest, Pod
 from rules.field import Path
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 
-Judged: TypeAlias = Eviction | EvictionRequest | Pod | ResponderPolicy | ClusterResponderPolicy
+ValidatedObject: TypeAlias = (
+    Eviction | EvictionRequest | Pod | ResponderPolicy | ClusterResponderPolicy
+)
 """The models that have rules."""
 
 
@@ -45,8 +47,8 @@ class Request(NamedTuple):
 
     operation: Operation
     now: datetime
-    object: Judged | None = None
-    old_object: Judged | None = None
+    object: ValidatedObject | None = None
+    old_object: ValidatedObject | None = None
     subresource: str = ""
     name: str = ""
     namespace: str = ""

@@ -10,11 +10,11 @@ from typing import Any, Final, Generic, Protocol, TypeVar
 from msgspec import Struct
 
 from rules.callers import Caller
-from rules.facts import NO_FACTS, Facts, Question
+from rules.facts import NO_FACTS, Facts, Lookup
 from rules.field import FieldError, Path
-from rules.reports import Report
+from rules.reports import ResponderReport
 from rules.request import Operation, User
-from rules.states import Progress
+from rules.states import StateTransition
 
 DEFAULT_RESPONSE_BUDGET: Final = 5
 """Five unresponsive responders delay a drain by 100 minutes, which fits a two-hour window."""
@@ -29,7 +29,7 @@ class Enforcement(StrEnum):
     OFF = "off"
 
 
-class Outcome(StrEnum):
+class DenialReason(StrEnum):
     """The reason of a denial, as in ``metav1.Status``."""
 
     INVALID = "Invalid"
@@ -52,11 +52,11 @@ class Context(Struct, gc=False):
     """The limit of the guard ``response-budget`` on a pod's number of responders."""
     changed: AbstractSet[str]
     """The fields that an update changes, see :mod:`rules.changes`."""
-    progress: Progress | None = None
+    progress: StateTransition | None = None
     """The state transition of an Eviction's status write; None if its lists are malformed."""
-    reports: Sequence[Report] = ()
+    reports: Sequence[ResponderReport] = ()
     """The reports in a status write of an Eviction."""
-    changeable_reports: Sequence[Report] = ()
+    changeable_reports: Sequence[ResponderReport] = ()
     """The reports that this write is allowed to change."""
     facts: Facts = NO_FACTS
     """The results of the rule's lookups; empty during ``asks``."""
@@ -73,10 +73,10 @@ class Check(Protocol[ModelT_contra]):
         ...
 
 
-class Asks(Protocol[ModelT_contra]):
+class CheckLookups(Protocol[ModelT_contra]):
     """A generator of the cluster lookups that a check needs."""
 
-    def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[Question]: ...
+    def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[Lookup]: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,10 +106,10 @@ class Rule(Generic[ModelT_contra]):
     update: Check[ModelT_contra] | None = None
     update_status: Check[ModelT_contra] | None = None
     delete: Check[ModelT_contra] | None = None
-    asks: Asks[ModelT_contra] | None = None
+    asks: CheckLookups[ModelT_contra] | None = None
     """Lists the lookups that must succeed before the checks run."""
     guard: bool = False
     """Whether this is a guard, whose enforcement is configurable."""
     enforcement: Enforcement = Enforcement.DENY
     """The default enforcement."""
-    outcome: Outcome = Outcome.INVALID
+    outcome: DenialReason = DenialReason.INVALID

@@ -23,9 +23,9 @@ from rules.budgets import (
     UNGUARDED_PHASES,
     DisruptionBudget,
     GuardedPod,
+    allows_unhealthy_eviction,
+    budgets_for_pod,
     covers,
-    guards_of,
-    lets_unhealthy_go,
 )
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
@@ -84,7 +84,7 @@ def find_blocker(
         return None
     namespace = candidate.pod.namespace
     holders = (each for each in started if each.pod.namespace == namespace and each.needs_slot)
-    if guards := guards_of(candidate.pod, budgets):
+    if guards := budgets_for_pod(candidate.pod, budgets):
         return _budget_blocker(candidate.pod, holders, guards)
     if candidate.is_node_draining or not candidate.workload:
         return None
@@ -101,7 +101,7 @@ def _budget_blocker(
     if len(guards) > 1:
         return Blocker(f"the API server evicts no pod with several PodDisruptionBudgets: {names}")
     (budget,) = guards
-    if not pod.is_ready and lets_unhealthy_go(budget):
+    if not pod.is_ready and allows_unhealthy_eviction(budget):
         return None
     ahead = tuple(each.name for each in holders if covers(budget, each.pod))
     if len(ahead) < _slots(budget):

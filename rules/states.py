@@ -22,7 +22,7 @@ from rules.api import (
     ResponderStatus,
     TargetResponder,
 )
-from rules.recall import recalled
+from rules.memoize import memoized
 from rules.times import format_time
 
 HEARTBEAT_DEADLINE: Final = timedelta(minutes=20)
@@ -70,7 +70,7 @@ def _sort_key(responder: TargetResponder) -> tuple[bool, int, tuple[list[str], s
     return priority is None, -(priority or 0), _name_sort_key(responder.name)
 
 
-@recalled
+@memoized
 def _name_sort_key(name: str) -> tuple[list[str], str]:
     domain, _, key = name.partition("/")
     return domain.split(".")[::-1], key
@@ -125,7 +125,7 @@ _ENDED_BEFORE_TURN: Final = Expectation(INACTIVE, "the eviction has ended")
 _WAITING: Final = Expectation(INACTIVE, "the responders before it have not been processed")
 
 
-@recalled
+@memoized
 def _expect_unchanged(state: str) -> Expectation:
     return Expectation(frozenset({state}), "a processed responder keeps its state")
 
@@ -157,7 +157,7 @@ def expected_states(
     return [*processed, _LEAVING, next_in_line, *waiting[active + 2 :]]
 
 
-class Step(Struct, frozen=True, gc=False):
+class ResponderStep(Struct, frozen=True, gc=False):
     """One responder's state in a write, with its report and its allowed states."""
 
     place: int
@@ -170,15 +170,15 @@ class Step(Struct, frozen=True, gc=False):
     """Whether its state is one of the expected ones."""
 
 
-class Progress(NamedTuple):
+class StateTransition(NamedTuple):
     """The state machine transition that a status write makes."""
 
-    steps: Sequence[Step]
+    steps: Sequence[ResponderStep]
     """In processing order."""
     final: bool
 
 
-def progress(new: EvictionStatus, old: EvictionStatus) -> Progress | None:
+def progress(new: EvictionStatus, old: EvictionStatus) -> StateTransition | None:
     """Describe the transition from ``old`` to ``new``; None if the lists are malformed.
 
     Other rules reject added, removed, duplicate and excess entries. State errors on top of those
@@ -202,7 +202,7 @@ def progress(new: EvictionStatus, old: EvictionStatus) -> Progress | None:
     )
     reports = {report.name: report for report in new.responders}
     steps = [
-        Step(
+        ResponderStep(
             places[responder.name],
             responder,
             reports.get(responder.name),
@@ -212,7 +212,7 @@ def progress(new: EvictionStatus, old: EvictionStatus) -> Progress | None:
         # When the last responder hands over, one expectation is left unused.
         for responder, expectation in zip(after, expected, strict=False)
     ]
-    return Progress(steps, final)
+    return StateTransition(steps, final)
 
 
 def _active_index(ordered: Sequence[TargetResponder]) -> int | None:
@@ -230,22 +230,22 @@ def same_names(new: Sequence[TargetResponder], old: Sequence[TargetResponder]) -
     return len(new) == len(old) and names.issuperset([responder.name for responder in old])
 
 
-def heard_from(report: ResponderStatus) -> datetime | None:
+def last_activity_time(report: ResponderStatus) -> datetime | None:
     """The time of the responder's last heartbeat, or else its start time."""
     return report.heartbeat_time or report.start_time
 
 
-def is_present(instant: datetime, now: datetime) -> bool:
+def is_near_now(instant: datetime, now: datetime) -> bool:
     """Whether ``instant`` is within the tolerated clock skew of ``now``."""
     return abs(instant - now) < CLOCK_SKEW
 
 
-def silent_until(heard: datetime) -> datetime:
+def heartbeat_deadline(heard: datetime) -> datetime:
     """The earliest time to interrupt a responder whose last heartbeat was at ``heard``."""
     return heard + HEARTBEAT_DEADLINE - CLOCK_SKEW
 
 
-def present_detail(now: datetime) -> str:
+def clock_skew_detail(now: datetime) -> str:
     """The error message for a timestamp that is too far from ``now``."""
     seconds = int(CLOCK_SKEW.total_seconds())
     return f"must be the present time, less than {seconds} s from {format_time(now)}"

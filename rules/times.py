@@ -9,7 +9,7 @@ import re
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from rules.recall import recalled
+from rules.memoize import memoized
 
 _match = re.compile(
     r"(\d{4})-(\d\d)-(\d\d)T(\d\d?):(\d\d):(\d\d)(?:[.,]\d+)?(?:Z|([+-])(\d\d):(\d\d))", re.ASCII
@@ -29,7 +29,7 @@ _LATEST: Final = datetime.max.replace(tzinfo=UTC, microsecond=0)
 _LEAP_YEAR: Final = 2000
 
 
-@recalled
+@memoized
 def parse_time(text: str) -> datetime:
     """The instant that ``text`` names, in UTC.
 

@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from rules.api import EVICTOR, EvictionStatus, ResponderState
-from rules.states import HEARTBEAT_DEADLINE, heard_from, processing_order
+from rules.states import HEARTBEAT_DEADLINE, last_activity_time, processing_order
 
 
 class ActiveResponder(NamedTuple):
@@ -51,7 +51,7 @@ def turn_of(status: EvictionStatus) -> ActiveResponder | None:
     report = next((each for each in status.responders if each.name == turn.responder), None)
     if report is None:
         return turn
-    heard = heard_from(report)
+    heard = last_activity_time(report)
     return turn._replace(
         start_time=report.start_time,
         heartbeat_time=report.heartbeat_time,

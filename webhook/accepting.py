@@ -14,7 +14,7 @@ from typing import Final
 
 import structlog
 
-from webhook.bounds import Bounds
+from webhook.bounds import ConnectionLimiter
 from webhook.settings import HEADER_SECONDS, SHUTDOWN_SECONDS
 
 _log = structlog.get_logger()
@@ -37,7 +37,7 @@ class Acceptor:
 
     def __init__(
         self,
-        bounds: Bounds,
+        bounds: ConnectionLimiter,
         protocol: Callable[[], asyncio.Protocol],
         context: ssl.SSLContext | None = None,
     ) -> None:

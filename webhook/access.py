@@ -10,12 +10,12 @@ from hmac import compare_digest
 import structlog
 from msgspec.structs import replace
 
-from webhook.endpoints import Pending
+from webhook.endpoints import PendingReview
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import Gate, OpenGate
-from webhook.metrics import Metrics
+from webhook.metrics import WebhookMetrics
 from webhook.review import Review
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 
 _log = structlog.get_logger()
 
@@ -23,7 +23,9 @@ _log = structlog.get_logger()
 class GateAccess:
     """Checks the namespace and the secret of a call before passing it to the gate."""
 
-    def __init__(self, gate: Gate | OpenGate, settings: Settings, metrics: Metrics) -> None:
+    def __init__(
+        self, gate: Gate | OpenGate, settings: WebhookSettings, metrics: WebhookMetrics
+    ) -> None:
         self._gate = gate
         self._open_gate = OpenGate(metrics)
         self._excluded = frozenset(settings.gate_excluded_namespaces)
@@ -35,7 +37,7 @@ class GateAccess:
                 hint="set USHER_GATE_SECRET (chart: registration.gate.secret) or --client-ca",
             )
 
-    def take(self, review: Review, began: float, secret: str) -> Pending:
+    def take(self, review: Review, began: float, secret: str) -> PendingReview:
         """Start answering ``review``. ``secret`` is the part of the path after ``/gate/``."""
         if review.namespace in self._excluded:
             return self._open_gate.take(review, began)

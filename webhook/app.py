@@ -12,25 +12,25 @@ import structlog
 from aiohttp import web
 
 from cluster.clock import now
-from cluster.facts import Connect, FactFinder, Finder, Offline
+from cluster.facts import Connect, FactFinder, Finder, OfflineFinder
 from cluster.failures import ClusterFailure
 from cluster.health import application
-from cluster.questions import ClusterFacts
+from cluster.lookups import ClusterFacts
 from rules.evaluate import Policy
-from webhook.bounds import Bounds
+from webhook.bounds import ConnectionLimiter
 from webhook.gate.endpoint import gate_for
-from webhook.handler import Reviews
-from webhook.health import Health, SelfCheck, Status
-from webhook.metrics import Metrics
+from webhook.handler import ReviewHandlers
+from webhook.health import ReadinessChecks, SelfCheck, Status
+from webhook.metrics import WebhookMetrics
 from webhook.recording.recorder import Recorder
-from webhook.serving import every, meanwhile, serving
+from webhook.serving import every, in_background, serving
 from webhook.settings import (
     LINGER_SECONDS,
     REFRESH_SECONDS,
     SHUTDOWN_SECONDS,
     TIME_AGAIN_SECONDS,
     TIME_SECONDS,
-    Settings,
+    WebhookSettings,
 )
 from webhook.tls import CertificateError, ServingCertificate
 
@@ -61,7 +61,7 @@ class Server:
 
     def __init__(
         self,
-        settings: Settings,
+        settings: WebhookSettings,
         policy: Policy,
         certificate: ServingCertificate,
         clock: Callable[[], datetime] = now,
@@ -70,8 +70,8 @@ class Server:
         self.settings = settings
         self.certificate = certificate
         self.status = Status()
-        self.metrics = Metrics()
-        self._bounds = Bounds(settings, self.metrics.refused)
+        self.metrics = WebhookMetrics()
+        self._bounds = ConnectionLimiter(settings, self.metrics.refused)
         self.metrics.watch(self._bounds, certificate)
         self._clock = clock
         self._policy = policy
@@ -99,12 +99,12 @@ class Server:
                 await _wait_for_any(SHUTDOWN_SECONDS, self._bounds.emptied())
 
     def _application(self, cluster: ClusterFacts | None) -> web.Application:
-        finder: Finder = Offline()
+        finder: Finder = OfflineFinder()
         clock = self._clock
         if cluster is not None:
             finder, clock = FactFinder(cluster, self.metrics), cluster.time.now
         gate = gate_for(self.settings, self._policy, cluster, finder, self.metrics)
-        reviews = Reviews(
+        reviews = ReviewHandlers(
             self.settings,
             self._policy,
             self.metrics,
@@ -118,13 +118,13 @@ class Server:
         if self._recorder is not None:
             app.cleanup_ctx.append(self._recorder.beside)
         self.status.trouble = gate.trouble
-        app.cleanup_ctx.append(lambda _: meanwhile(gate.run()))
+        app.cleanup_ctx.append(lambda _: in_background(gate.run()))
         periodic = (self._reload_certificate, self._log_overload)
-        app.cleanup_ctx.append(lambda _: meanwhile(every(REFRESH_SECONDS, *periodic)))
+        app.cleanup_ctx.append(lambda _: in_background(every(REFRESH_SECONDS, *periodic)))
         if cluster is None:
             self.status.knows_time = True
         else:
-            app.cleanup_ctx.append(lambda _: meanwhile(self._sync_time(cluster)))
+            app.cleanup_ctx.append(lambda _: in_background(self._sync_time(cluster)))
         return app
 
     async def _sync_time(self, cluster: ClusterFacts) -> None:
@@ -175,13 +175,13 @@ async def serve_health(
     ``served`` is the HTTPS address and port that the readiness check connects to.
     """
     check = SelfCheck(server.certificate, served)
-    health = Health(server.status, server.certificate, clock, check)
+    health = ReadinessChecks(server.status, server.certificate, clock, check)
     app = application(
         not_live=list,  # always live: a hung process fails the probe by timing out
         not_ready=health.not_ready,
         registry=server.metrics.registry,
     )
-    async with serving(app, Bounds(server.settings), sockets):
+    async with serving(app, ConnectionLimiter(server.settings), sockets):
         await until
 
 

@@ -26,7 +26,7 @@ from webhook.settings import (
     MAX_BUFFERED,
     MAX_HEADERS,
     MAX_PARSED,
-    Settings,
+    WebhookSettings,
 )
 
 _log = structlog.get_logger()
@@ -41,7 +41,7 @@ class OverloadedError(web.HTTPInternalServerError):
     """The request was shed because too many are waiting."""
 
 
-class Unfinished(dict["Connection", tuple[float, int]]):
+class IncompleteTransfers(dict["Connection", tuple[float, int]]):
     """Connections with an incomplete transfer, oldest first: start time and bytes so far."""
 
     def __init__(self, most: float = inf, most_bytes: float = inf) -> None:
@@ -80,24 +80,26 @@ class Unfinished(dict["Connection", tuple[float, int]]):
             first.give_up()
 
 
-class Bounds:
+class ConnectionLimiter:
     """Tracks an application's connections and enforces the limits across them."""
 
-    def __init__(self, settings: Settings, refused: Callable[..., None] = lambda _: None) -> None:
+    def __init__(
+        self, settings: WebhookSettings, refused: Callable[..., None] = lambda _: None
+    ) -> None:
         self._settings = settings
         self._refused = refused  # counts the HTTP error that it is given
         self.paths: list[str] = []
         """The served paths. Requests must match one without percent-decoding."""
         self.open: dict[web.RequestHandler, Connection] = {}
         """Open connections, by their aiohttp protocol."""
-        self.heads = Unfinished(most_bytes=MAX_HEADERS)
+        self.heads = IncompleteTransfers(most_bytes=MAX_HEADERS)
         """Connections with incomplete request headers."""
-        self.bodies = Unfinished(settings.concurrency, MAX_BUFFERED)
+        self.bodies = IncompleteTransfers(settings.concurrency, MAX_BUFFERED)
         """Connections with an incomplete body, or that pipeline data before the response."""
-        self.gate_bodies = Unfinished(most_bytes=MAX_PARSED)
+        self.gate_bodies = IncompleteTransfers(most_bytes=MAX_PARSED)
         """The same for the gate, limited only by size: a 429 needs the review's uid, so dropping
         an unread body would fail open."""
-        self.unread = Unfinished()
+        self.unread = IncompleteTransfers()
         """Connections whose client is not reading its responses."""
         self.asking = 0
         """Number of requests waiting for the API server."""
@@ -259,7 +261,7 @@ class Bounds:
 class Connection(asyncio.Protocol):
     """Wraps aiohttp's protocol to count a connection's buffered bytes."""
 
-    def __init__(self, bounds: Bounds, protocol: web.RequestHandler) -> None:
+    def __init__(self, bounds: ConnectionLimiter, protocol: web.RequestHandler) -> None:
         self._bounds = bounds
         self._protocol = protocol
         self.bodies = bounds.bodies

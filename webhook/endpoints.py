@@ -10,10 +10,10 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 import structlog
 
-from rules.evaluate import ADMITTED, Inquiry, Policy, Verdict
-from rules.facts import Facts, Question
-from rules.mutate import UNCHANGED, Draft, MutationPolicy, Revision
-from webhook.metrics import Metrics
+from rules.evaluate import ADMITTED, Policy, Validation, Verdict
+from rules.facts import Facts, Lookup
+from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
+from webhook.metrics import WebhookMetrics
 from webhook.response import decision, encode, encode_revision, outcome
 from webhook.review import Review
 
@@ -27,10 +27,10 @@ Work: TypeAlias = Callable[[], Awaitable[None]]
 """An asynchronous side effect, such as creating an EvictionRequest."""
 
 
-class Pending(NamedTuple):
+class PendingReview(NamedTuple):
     """A review that is waiting for cluster state before it can be decided."""
 
-    questions: Mapping[Question, bool]
+    questions: Mapping[Lookup, bool]
     """The lookups to make. True marks those without which there is no decision."""
     decide: Callable[[Facts], bytes]
     """Returns the response body."""
@@ -43,16 +43,16 @@ class Pending(NamedTuple):
 class Validating:
     """The /validate endpoint."""
 
-    def __init__(self, policy: Policy, metrics: Metrics) -> None:
+    def __init__(self, policy: Policy, metrics: WebhookMetrics) -> None:
         self._policy = policy
         self._metrics = metrics
 
-    def take(self, review: Review, began: float) -> Pending:
+    def take(self, review: Review, began: float) -> PendingReview:
         """Start validating. ``began`` is the ``perf_counter`` value when the headers arrived."""
         if review.request is None:
-            return Pending({}, lambda _: self._decide(review, ADMITTED, began))
-        inquiry = Inquiry(review.request, self._policy)
-        return Pending(
+            return PendingReview({}, lambda _: self._decide(review, ADMITTED, began))
+        inquiry = Validation(review.request, self._policy)
+        return PendingReview(
             inquiry.questions(), lambda facts: self._decide(review, inquiry.verdict(facts), began)
         )
 
@@ -69,20 +69,20 @@ class Validating:
 class Mutating:
     """The /mutate endpoint. It never denies a request."""
 
-    def __init__(self, policy: MutationPolicy, metrics: Metrics) -> None:
+    def __init__(self, policy: MutationPolicy, metrics: WebhookMetrics) -> None:
         self._policy = policy
         self._metrics = metrics
 
-    def take(self, review: Review, began: float) -> Pending:
+    def take(self, review: Review, began: float) -> PendingReview:
         """Start mutating. ``began`` is the ``perf_counter`` value when the headers arrived."""
         if review.request is None:
-            return Pending({}, lambda _: self._decide(review, UNCHANGED, began))
-        draft = Draft(review.request, review.document(), self._policy)
-        return Pending(
+            return PendingReview({}, lambda _: self._decide(review, UNCHANGED, began))
+        draft = MutationRun(review.request, review.document(), self._policy)
+        return PendingReview(
             draft.questions(), lambda facts: self._decide(review, draft.revision(facts), began)
         )
 
-    def _decide(self, review: Review, revision: Revision, began: float) -> bytes:
+    def _decide(self, review: Review, revision: MutationResult, began: float) -> bytes:
         answer = encode_revision(review, revision)
         self._metrics.revised(review, revision, perf_counter() - began)
         if revision.made:
@@ -90,12 +90,12 @@ class Mutating:
                 "mutated",
                 mutations=[made.mutation for made in revision.made],
                 changes=[made.note for made in revision.made],
-                **about(review),
+                **review_log_fields(review),
             )
         return answer
 
 
-def about(review: Review) -> dict[str, Any]:
+def review_log_fields(review: Review) -> dict[str, Any]:
     """Return the log fields that identify a review's user and object."""
     return {
         "uid": review.uid,
@@ -117,7 +117,7 @@ def _verdict_line(review: Review, verdict: Verdict) -> dict[str, Any]:
     return {
         "event": {"deny": "denied", "warn": "warned"}.get(decided, "audited"),
         "rules": list({violation.rule: None for violation in shown}),
-        **about(review),
+        **review_log_fields(review),
         "reason": outcome(shown).value,
         "violations": len(shown),
         "causes": [

@@ -20,15 +20,15 @@ from rules.mutate import MutationPolicy
 from rules.texts import cut, printable
 from rules.times import parse_duration
 from webhook.access import GateAccess
-from webhook.bounds import UID, Bounds, OverloadedError
+from webhook.bounds import UID, ConnectionLimiter, OverloadedError
 from webhook.content import JSON, content_encoding, gunzip
-from webhook.endpoints import Mutating, Pending, Validating
+from webhook.endpoints import Mutating, PendingReview, Validating
 from webhook.gate.endpoint import Gate, OpenGate
-from webhook.metrics import Metrics
+from webhook.metrics import WebhookMetrics
 from webhook.recording.entry import Exchange
 from webhook.recording.recorder import Recorder
 from webhook.review import Review, decode
-from webhook.settings import ANSWER_MARGIN_SECONDS, Settings
+from webhook.settings import ANSWER_MARGIN_SECONDS, WebhookSettings
 
 PATH: Final = "/validate"
 MUTATE_PATH: Final = "/mutate"
@@ -41,17 +41,17 @@ _MAX_DETAIL: Final = 300
 """Characters of a decoding error in an HTTP 400 response."""
 
 
-class Reviews:
+class ReviewHandlers:
     """The HTTP handlers of /validate, /mutate and /gate."""
 
     def __init__(
         self,
-        settings: Settings,
+        settings: WebhookSettings,
         policy: Policy,
-        metrics: Metrics,
+        metrics: WebhookMetrics,
         clock: Callable[[], datetime],
         finder: Finder,
-        bounds: Bounds,
+        bounds: ConnectionLimiter,
         gate: Gate | OpenGate,
         recorder: Recorder | None = None,
     ) -> None:
@@ -101,7 +101,7 @@ class Reviews:
         return web.Response(body=answer, content_type=JSON)
 
     async def _fetch_facts(
-        self, review: Review, pending: Pending, size: int, deadline: float
+        self, review: Review, pending: PendingReview, size: int, deadline: float
     ) -> Facts:
         """Fetch the cluster state that this review needs, from the cache if possible.
 

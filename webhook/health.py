@@ -83,7 +83,7 @@ async def _served_certificate(host: str, port: int) -> bytes:
 
 
 @dataclass(frozen=True, slots=True)
-class Health:
+class ReadinessChecks:
     """Combines the checks behind /readyz."""
 
     status: Status

@@ -13,14 +13,14 @@ from cluster.facts import Connect
 from cluster.listening import listen
 from rules.evaluate import Policy
 from webhook.app import Server, Shutdown, serve_health
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 from webhook.tls import ServingCertificate
 
 _log = structlog.get_logger()
 
 
 def launch(
-    settings: Settings,
+    settings: WebhookSettings,
     policy: Policy,
     connect: Connect,
     bound: Callable[[int], None] = lambda _: None,

@@ -20,9 +20,9 @@ from prometheus_client import (
 from cluster.release import VERSION
 from rules.decode import SHAPES
 from rules.evaluate import Verdict
-from rules.mutate import Revision
+from rules.mutate import MutationResult
 from rules.request import STATUS
-from webhook.bounds import Bounds, OverloadedError
+from webhook.bounds import ConnectionLimiter, OverloadedError
 from webhook.response import decision
 from webhook.review import Review, plural
 from webhook.tls import ServingCertificate
@@ -42,7 +42,7 @@ _SUBRESOURCES: Final = ("", STATUS, "eviction")
 MetricT = TypeVar("MetricT", Counter, Histogram)
 
 
-class Metrics:
+class WebhookMetrics:
     """The webhook's metrics and their registry."""
 
     def __init__(self) -> None:
@@ -104,7 +104,7 @@ class Metrics:
         build.labels(VERSION, python_version()).set(1)
         ProcessCollector(registry=self.registry)
 
-    def watch(self, bounds: Bounds, certificate: ServingCertificate) -> None:
+    def watch(self, bounds: ConnectionLimiter, certificate: ServingCertificate) -> None:
         """Read the gauges from ``bounds`` and ``certificate`` at each scrape."""
         self._in_flight.set_function(lambda: bounds.waiting)
         self._connections.set_function(lambda: len(bounds.open))
@@ -125,7 +125,7 @@ class Metrics:
         for guard in verdict.unanswered:
             _series(self._unanswered, guard).inc()
 
-    def revised(self, review: Review, revision: Revision, seconds: float) -> None:
+    def revised(self, review: Review, revision: MutationResult, seconds: float) -> None:
         """Count a request that got ``revision`` after ``seconds``."""
         self.answered(MUTATING, review, "mutate" if revision.steps else "allow", seconds)
         for made in revision.made:

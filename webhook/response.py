@@ -14,10 +14,10 @@ from msgspec import Struct
 from msgspec.json import Encoder
 
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
-from rules.mutate import Revision
+from rules.mutate import MutationResult
 from rules.patch import render
 from rules.request import Request
-from rules.rule import Enforcement, Outcome
+from rules.rule import DenialReason, Enforcement
 from rules.texts import ELLIPSIS, cut, printable
 from webhook.review import KIND, Review, plural
 
@@ -32,7 +32,7 @@ MAX_WARNINGS: Final = 4096
 MAX_ANNOTATION: Final = 10 * 1024
 """In bytes (``auditAnnotations`` in admission/v1 types.go asks for few and short ones)."""
 
-_HTTP: Final = {Outcome.INVALID: 422, Outcome.FORBIDDEN: 403}
+_HTTP: Final = {DenialReason.INVALID: 422, DenialReason.FORBIDDEN: 403}
 _json: Final = Encoder(enc_hook=str).encode
 """The hook encodes :class:`rules.field.Path`, a subclass of str."""
 _MAX_BYTES_PER_CHARACTER: Final = 4
@@ -67,7 +67,7 @@ def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
     return {"apiVersion": review.api_version, "kind": KIND, "response": response}
 
 
-def encode_revision(review: Review, revision: Revision) -> bytes:
+def encode_revision(review: Review, revision: MutationResult) -> bytes:
     """Encode the response of /mutate. API servers require both patch and patchType, or neither."""
     response: dict[str, Any] = {"uid": review.uid, "allowed": True}
     if revision.steps:
@@ -78,7 +78,7 @@ def encode_revision(review: Review, revision: Revision) -> bytes:
     return _json({"apiVersion": review.api_version, "kind": KIND, "response": response})
 
 
-def _revision_annotations(revision: Revision) -> dict[str, str]:
+def _revision_annotations(revision: MutationResult) -> dict[str, str]:
     annotations: dict[str, str] = {}
     if revision.made:
         annotations["mutations"] = ",".join(made.mutation for made in revision.made)
@@ -89,12 +89,12 @@ def _revision_annotations(revision: Revision) -> dict[str, str]:
     return annotations
 
 
-def outcome(denied: Iterable[Violation]) -> Outcome:
+def outcome(denied: Iterable[Violation]) -> DenialReason:
     """Return Invalid if any violation is, else Forbidden. API servers use the same precedence."""
     for violation in denied:
-        if violation.outcome == Outcome.INVALID:
-            return Outcome.INVALID
-    return Outcome.FORBIDDEN
+        if violation.outcome == DenialReason.INVALID:
+            return DenialReason.INVALID
+    return DenialReason.FORBIDDEN
 
 
 def _status(review: Review, denied: tuple[Violation, ...]) -> dict[str, Any]:
@@ -106,7 +106,9 @@ def _status(review: Review, denied: tuple[Violation, ...]) -> dict[str, Any]:
         messages.append(f"{ELLIPSIS} and {len(denied) - len(shown)} more")
     listed = f"[{', '.join(messages)}]" if len(messages) > 1 else messages[0]
     name = cut(review.name or _object_name(review.request), MAX_TEXT)
-    about = review.kind if reason == Outcome.INVALID else review.resource or plural(review.kind)
+    about = (
+        review.kind if reason == DenialReason.INVALID else review.resource or plural(review.kind)
+    )
     qualified = f"{about}.{review.group}" if review.group else about
     return {
         "status": "Failure",

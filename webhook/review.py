@@ -13,7 +13,7 @@ from rules.decode import SHAPES, DecodeError, Shape, load, read, read_object
 from rules.evaluate import judges_deletion
 from rules.field import Path
 from rules.patch import Document
-from rules.request import STATUS, Judged, Operation, Request, User
+from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.texts import is_control
 
 API_VERSION: Final = "admission.k8s.io/v1"
@@ -206,7 +206,7 @@ def _request(
     )
 
 
-def _decode_object(shape: Shape, raw: Raw, key: str, operation: Operation) -> Judged:
+def _decode_object(shape: Shape, raw: Raw, key: str, operation: Operation) -> ValidatedObject:
     try:
         return read_object(shape, raw)
     except DecodeError as error:
@@ -217,7 +217,7 @@ def _decode_object(shape: Shape, raw: Raw, key: str, operation: Operation) -> Ju
         raise DecodeError(error.detail, inner) from None
 
 
-def _decode_deleted(shape: Shape, raw: Raw) -> Judged | None:
+def _decode_deleted(shape: Shape, raw: Raw) -> ValidatedObject | None:
     """Decode the object being deleted if a rule needs it. A malformed one can be deleted."""
     if bytes(raw) == _NULL:
         raise DecodeError(f"must be set on {Operation.DELETE}", _REQUEST.child("oldObject"))

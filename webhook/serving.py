@@ -12,7 +12,7 @@ import structlog
 from aiohttp import web
 
 from webhook.accepting import Acceptor
-from webhook.bounds import Bounds, Connection
+from webhook.bounds import Connection, ConnectionLimiter
 from webhook.settings import (
     IDLE_SECONDS,
     LINGER_SECONDS,
@@ -28,7 +28,7 @@ _log = structlog.get_logger()
 @asynccontextmanager
 async def serving(
     app: web.Application,
-    bounds: Bounds,
+    bounds: ConnectionLimiter,
     sockets: Sequence[socket.socket],
     context: ssl.SSLContext | None = None,
 ) -> AsyncIterator[Callable[[], None]]:
@@ -48,7 +48,7 @@ async def serving(
         read_bufsize=READ_SIZE,
         shutdown_timeout=SHUTDOWN_SECONDS,
     )
-    app.cleanup_ctx.append(lambda _: meanwhile(every(SWEEP_SECONDS, bounds.sweep)))
+    app.cleanup_ctx.append(lambda _: in_background(every(SWEEP_SECONDS, bounds.sweep)))
     await runner.setup()
     protocol = cast("web.Server", runner.server)
     acceptor = Acceptor(bounds, lambda: Connection(bounds, protocol()), context)
@@ -66,7 +66,7 @@ async def serving(
 
 
 @asynccontextmanager
-async def meanwhile(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]:
+async def in_background(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]:
     """Run ``work`` as a background task for the duration of the block."""
     task = asyncio.create_task(work)
     try:

@@ -52,7 +52,7 @@ take a few hundred bytes each."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Settings:
+class WebhookSettings:
     """The server's settings. Durations are in seconds and sizes in bytes.
 
     The class has no slots, so that the command line can read the defaults from it.

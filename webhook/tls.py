@@ -14,7 +14,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from rules.times import format_time
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 
 # Forward secrecy and authenticated encryption; TLS 1.3 has no other suites.
 _CIPHERS: Final = "ECDHE+AESGCM:ECDHE+CHACHA20"
@@ -35,7 +35,7 @@ class _LoadedPair(NamedTuple):
 class ServingCertificate:
     """The reloadable serving certificate. ``context`` is for listeners and never changes."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: WebhookSettings) -> None:
         """Load the files. Raises CertificateError."""
         self._settings = settings
         self._seen = self._read()

@@ -8,13 +8,13 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from cli.judgement.findings import Finding
-from cli.judgement.judging import SEVERITIES, Terms
+from cli.judgement.judging import SEVERITIES, ValidationSettings
 from cli.judgement.reporting import finding_at
 from cli.manifests.objects import Manifest
 from rules.api import ConditionType, Eviction, EvictionRequest
 from rules.decode import decode_object
-from rules.evaluate import Inquiry
-from rules.facts import Facts, NamedPod, Target
+from rules.evaluate import Validation
+from rules.facts import Facts, NamedPod, TargetPods
 from rules.guards import target_truth
 from rules.request import STATUS, Operation, Request
 from rules.states import is_true
@@ -28,7 +28,7 @@ def claimed_pod(manifest: Manifest) -> str:
     return claim.spec.target.pod.uid if claim.spec.target.pod is not None else ""
 
 
-def untruths(manifest: Manifest, pod: NamedPod, terms: Terms) -> Iterator[Finding]:
+def false_claims(manifest: Manifest, pod: NamedPod, terms: ValidationSettings) -> Iterator[Finding]:
     """Run the ``target-truth`` guard on that report, against the live ``pod``."""
     claim = _read(manifest)
     if claim is None:
@@ -43,8 +43,8 @@ def untruths(manifest: Manifest, pod: NamedPod, terms: Terms) -> Iterator[Findin
         name=manifest.name.name,
         namespace=manifest.name.namespace,
     )
-    inquiry = Inquiry(request, terms.policy)
-    facts = Facts(dict.fromkeys(inquiry.questions(), Target(bearer=pod)))
+    inquiry = Validation(request, terms.policy)
+    facts = Facts(dict.fromkeys(inquiry.questions(), TargetPods(bearer=pod)))
     for violation in inquiry.verdict(facts).violations:
         if violation.rule == target_truth.RULE.name:
             error, severity = violation.error, SEVERITIES[violation.enforcement]

@@ -49,7 +49,7 @@ APIS: Final = (
 """The supported report APIs, in order of preference."""
 
 
-class Write(NamedTuple):
+class ReportWrite(NamedTuple):
     """A report to be applied."""
 
     resource: Resource
@@ -57,7 +57,7 @@ class Write(NamedTuple):
     document: dict[str, Any]
 
 
-def policy_reports(report: Report, api: ReportApi) -> Iterator[Write]:
+def policy_reports(report: Report, api: ReportApi) -> Iterator[ReportWrite]:
     """Build one report per namespace, including namespaces without findings."""
     by_namespace: defaultdict[str, list[DocumentReport]] = defaultdict(list)
     for document in report.documents:
@@ -72,7 +72,7 @@ def policy_reports(report: Report, api: ReportApi) -> Iterator[Write]:
             "summary": _summary(documents),
             "results": _results(documents, report.now),
         }
-        yield Write(resource, Key(namespace, NAME), content | api.extra)
+        yield ReportWrite(resource, Key(namespace, NAME), content | api.extra)
 
 
 def _summary(documents: Sequence[DocumentReport]) -> dict[str, int]:

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 
 from msgspec import Raw
 
-from cli.audit.claims import claimed_pod, untruths
+from cli.audit.claims import claimed_pod, false_claims
 from cli.judgement.findings import DocumentReport, FileReport
-from cli.judgement.judging import Terms, judge
+from cli.judgement.judging import ValidationSettings, judge
 from cli.judgement.placement import declared
 from cli.manifests.objects import Manifest
 from cli.progress import Count
@@ -61,10 +61,12 @@ class _Claim(NamedTuple):
     """The index of its report among those of its kind."""
 
 
-class Stored:
+class ClusterAudit:
     """An audit of one namespace, or of all if the namespace is empty."""
 
-    def __init__(self, cluster: Cluster, namespace: str, terms: Terms, count: Count) -> None:
+    def __init__(
+        self, cluster: Cluster, namespace: str, terms: ValidationSettings, count: Count
+    ) -> None:
         """``count`` receives progress updates."""
         self._cluster = cluster
         self._namespace = namespace
@@ -116,7 +118,7 @@ class Stored:
         for claim in self._claims.pop(pod.metadata.uid, ()):
             with suppress(Missing):
                 value = await self._cluster.get(claim.kind.resource, claim.key)
-                found = untruths(_manifest(claim.kind, value), named, self._terms)
+                found = false_claims(_manifest(claim.kind, value), named, self._terms)
                 reports = self._found[claim.kind]
                 report = reports[claim.position]
                 reports[claim.position] = replace(report, findings=(*report.findings, *found))

@@ -10,7 +10,7 @@ from cli.clients import (
 )
 from cli.exits import BAD_INPUT, CLEAN
 from cli.judgement.findings import Report
-from cli.judgement.judging import Terms
+from cli.judgement.judging import ValidationSettings
 from cli.judgement.notices import notices
 from cli.judgement.options import (
     GuardOptions,
@@ -68,7 +68,7 @@ def _audit_dump(options: AuditOptions) -> Report:
 async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:
     # Importing the client takes longer than reading a small dump.
     from cli.audit.publishing import publish  # noqa: PLC0415
-    from cli.audit.reading import Stored  # noqa: PLC0415
+    from cli.audit.reading import ClusterAudit  # noqa: PLC0415
 
     namespace = options.namespace or ""
     async with connect(kubeconfig, "usher-audit") as cluster:
@@ -79,13 +79,13 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
             units=("kind", "object"),
         )
         with counting("Auditing") as count:
-            stored = Stored(cluster, namespace, _terms(report, options), count)
+            stored = ClusterAudit(cluster, namespace, _terms(report, options), count)
             report.files += await stored.judge()
         if options.report:
             await publish(cluster, report, namespace)
         return report
 
 
-def _terms(report: Report, options: AuditOptions) -> Terms:
+def _terms(report: Report, options: AuditOptions) -> ValidationSettings:
     policy = options.policy()
-    return Terms(now=report.now, policy=policy, standing=True)
+    return ValidationSettings(now=report.now, policy=policy, standing=True)

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import click
 
 from cli.backup.export import ROLE_PAGE
-from cli.clients import ClusterOptions, connect, explained, run
+from cli.clients import ClusterOptions, connect, explain_failure, run
 from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.manifests.sources import Source
 from cli.progress import track
@@ -29,7 +29,7 @@ from rules.decode import DecodeError
 from rules.texts import printable
 
 
-class Outcome(StrEnum):
+class RestoreOutcome(StrEnum):
     """The result of restoring one object."""
 
     CREATED = "created"
@@ -40,13 +40,13 @@ class Outcome(StrEnum):
 
 
 _LABELS: Final = {
-    Outcome.CREATED: "created",
-    Outcome.EXISTS: "exists",
-    Outcome.LEFT_OUT: "left out",
-    Outcome.DIFFERS: "differs",
-    Outcome.REFUSED: "refused",
+    RestoreOutcome.CREATED: "created",
+    RestoreOutcome.EXISTS: "exists",
+    RestoreOutcome.LEFT_OUT: "left out",
+    RestoreOutcome.DIFFERS: "differs",
+    RestoreOutcome.REFUSED: "refused",
 }
-_FAILURES: Final = {Outcome.DIFFERS, Outcome.REFUSED}
+_FAILURES: Final = {RestoreOutcome.DIFFERS, RestoreOutcome.REFUSED}
 
 
 class _Item(NamedTuple):
@@ -54,15 +54,15 @@ class _Item(NamedTuple):
     restoration: Restoration
 
 
-_Report = Callable[[_Item, Outcome, str], None]
+_Report = Callable[[_Item, RestoreOutcome, str], None]
 
 
 def restore(file: str, output: str, options: ClusterOptions, *, dry_run: bool) -> int:
     """Run ``usher restore`` and return its exit code."""
-    counts: Counter[Outcome] = Counter()
+    counts: Counter[RestoreOutcome] = Counter()
     show = _as_json if output == "json" else _as_text
 
-    def report(item: _Item, outcome: Outcome, reason: str) -> None:
+    def report(item: _Item, outcome: RestoreOutcome, reason: str) -> None:
         counts[outcome] += 1
         click.echo(show(item, outcome, printable(reason)))
 
@@ -118,13 +118,13 @@ async def _restore(
         for item in tracked:
             kind, key, document, reason = item.restoration
             if document is None:
-                report(item, Outcome.LEFT_OUT, reason)
+                report(item, RestoreOutcome.LEFT_OUT, reason)
                 continue
             try:
                 outcome, reason = await _create(cluster, key, document, dry_run=dry_run)
             except ClusterFailure as failure:
                 place = f"line {item.line}, {kind} {'/'.join(key)}"
-                reason = explained(failure, page=ROLE_PAGE)
+                reason = explain_failure(failure, page=ROLE_PAGE)
                 hint = "Restored objects are kept; it is safe to run the command again."
                 raise ClusterError(f"{place}: {reason} {hint}") from None
             report(item, outcome, reason)
@@ -138,7 +138,7 @@ async def _require_api(cluster: Cluster) -> None:
 
 async def _create(
     cluster: Cluster, key: Key, document: Mapping[str, Any], *, dry_run: bool
-) -> tuple[Outcome, str]:
+) -> tuple[RestoreOutcome, str]:
     """Create one request. Raises ClusterFailure if a retry could succeed."""
     try:
         await cluster.create(EVICTION_REQUESTS, key.namespace, dict(document), dry_run=dry_run)
@@ -149,8 +149,8 @@ async def _create(
         stored = await _find(cluster, key)
         if stored is not None:
             return _compared(stored["spec"], document["spec"])
-        return Outcome.REFUSED, str(failure)
-    return Outcome.CREATED, ""
+        return RestoreOutcome.REFUSED, str(failure)
+    return RestoreOutcome.CREATED, ""
 
 
 async def _find(cluster: Cluster, key: Key) -> Document | None:
@@ -160,26 +160,26 @@ async def _find(cluster: Cluster, key: Key) -> Document | None:
         return None
 
 
-def _compared(stored: Mapping[str, Any], exported: Mapping[str, Any]) -> tuple[Outcome, str]:
+def _compared(stored: Mapping[str, Any], exported: Mapping[str, Any]) -> tuple[RestoreOutcome, str]:
     """Compare the specs of two requests with the same name. Only the intent may differ."""
     if stored == exported:
-        return Outcome.EXISTS, ""
+        return RestoreOutcome.EXISTS, ""
     if {**stored, "intent": exported.get("intent")} == exported:
-        return Outcome.EXISTS, f"its intent is now '{stored.get('intent')}'"
-    return Outcome.DIFFERS, f"the existing request has the spec {json.dumps(stored)}"
+        return RestoreOutcome.EXISTS, f"its intent is now '{stored.get('intent')}'"
+    return RestoreOutcome.DIFFERS, f"the existing request has the spec {json.dumps(stored)}"
 
 
 # --- reporting ----------------------------------------------------------------------------------
 
 
-def _as_text(item: _Item, outcome: Outcome, reason: str) -> str:
+def _as_text(item: _Item, outcome: RestoreOutcome, reason: str) -> str:
     restoration = item.restoration
     name = "/".join(restoration.key)
     text = f"line {item.line}: {restoration.kind} {name}: {_LABELS[outcome]}"
     return f"{text}: {reason}" if reason else text
 
 
-def _as_json(item: _Item, outcome: Outcome, reason: str) -> str:
+def _as_json(item: _Item, outcome: RestoreOutcome, reason: str) -> str:
     kind, key = item.restoration.kind, item.restoration.key
     return json.dumps(
         {

@@ -10,12 +10,12 @@ from typing import Any
 from cli.cases.schema import Case, CaseTable
 from cli.exits import InputError
 from cli.judgement.findings import DocumentReport, Finding, Severity
-from cli.judgement.judging import Terms, judge, report_unsound
+from cli.judgement.judging import ValidationSettings, judge, report_malformed
 from cli.judgement.reporting import report_unreadable
-from cli.judgement.unanswered import RBAC, USER, left_out
+from cli.judgement.skipped_guards import RBAC, USER, explain_skipped_guards
 from cli.manifests.objects import Manifest, read_parts
 from cli.manifests.sources import find_sources
-from cli.manifests.stored import Stored, StoredObjects
+from cli.manifests.stored import StoredObject, StoredObjects
 from cli.patching import PatchType
 from cli.rbac.authorizer import Authorizer, with_implied_groups
 from cli.rbac.reading import RbacManifests
@@ -42,7 +42,7 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
     """
     authorizer = _authorizer(table, folder)
     for case in table.cases:
-        terms = Terms(
+        terms = ValidationSettings(
             now=case.now or table.now or now,
             policy=policy,
             operation=case.operation,
@@ -73,7 +73,9 @@ def _authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
 
 def _stored(case: Case, folder: Path) -> StoredObjects:
     parts = _parts(case.old, folder, nulls=False) if case.old is not None else ()
-    return StoredObjects([Stored(part, sound=not report_unsound(part).findings) for part in parts])
+    return StoredObjects(
+        [StoredObject(part, sound=not report_malformed(part).findings) for part in parts]
+    )
 
 
 def _parts(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
@@ -90,14 +92,16 @@ def _parts(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
             yield part
 
 
-def _faults(case: Case, reports: Sequence[DocumentReport], terms: Terms) -> Iterator[str]:
+def _faults(
+    case: Case, reports: Sequence[DocumentReport], terms: ValidationSettings
+) -> Iterator[str]:
     findings = [finding for report in reports for finding in report.findings]
     if all(report.skipped for report in reports):
         yield "nothing was validated: no object is of a kind with rules"
     unanswered = {guard for report in reports for guard in report.unanswered}
     if asked := unanswered.intersection(case.denied):
         given = [flag for flag, it in ((USER, terms.user), (RBAC, terms.authorizer)) if it]
-        yield left_out(asked, given)
+        yield explain_skipped_guards(asked, given)
     yield from _compared("denied", case.denied, findings, Severity.ERROR)
     if case.warned is not None:
         yield from _compared("warned of", case.warned, findings, Severity.WARNING)

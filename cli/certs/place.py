@@ -24,7 +24,7 @@ _USER_AGENT: Final = "usher-certs"
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class StoreLocation:
     """The Secret or directory that stores the certificates, and the caBundles to maintain."""
 
     secret: Key | None
@@ -34,15 +34,15 @@ class Place:
     targets: tuple[ConfigurationRef, ...] = ()
 
     @asynccontextmanager
-    async def opened(self) -> AsyncIterator["Opened"]:
+    async def opened(self) -> AsyncIterator["OpenStore"]:
         """Open the store, connecting to the cluster only if needed."""
         if self.secret is None and not self.targets:
-            yield Opened(_directory(self.directory), Bundles(None, ()), clock.now)
+            yield OpenStore(_directory(self.directory), Bundles(None, ()), clock.now)
             return
         async with self.cluster() as cluster:
             secret = SecretStore(cluster, self.secret) if self.secret else None
             # API servers verify the certificates, so use their clock.
-            yield Opened(
+            yield OpenStore(
                 secret or _directory(self.directory),
                 Bundles(cluster, self.targets),
                 lambda: clock.now() - cluster.clock_ahead,
@@ -50,7 +50,7 @@ class Place:
 
 
 @dataclass(frozen=True, slots=True)
-class Opened:
+class OpenStore:
     """An open certificate store with its caBundles."""
 
     store: CertificateStore
@@ -91,14 +91,14 @@ class StorageOptions(ClusterOptions):
         ),
     ] = ()
 
-    def place(self, *, retry: bool = True) -> Place:
+    def place(self, *, retry: bool = True) -> StoreLocation:
         """``retry`` honors Retry-After in the client. The agent has its own retry loop."""
         client = connect if retry else Cluster
         targets = (
             *(ConfigurationRef(VALIDATING_CONFIGURATIONS, name) for name in self.validating),
             *(ConfigurationRef(MUTATING_CONFIGURATIONS, name) for name in self.mutating),
         )
-        return Place(
+        return StoreLocation(
             self.secret,
             self.directory,
             lambda: client(self.load_kubeconfig(), _USER_AGENT),

@@ -5,7 +5,7 @@ import errno
 from collections.abc import Coroutine
 from typing import Any, Final, TypeVar
 
-from cli.clients import explained
+from cli.clients import explain_failure
 from cli.exits import ClusterError, InputError
 from cluster.failures import ClusterFailure, Conflict, Missing
 from cluster.kubeconfig import ConfigurationError
@@ -26,7 +26,7 @@ def run(work: Coroutine[Any, Any, ResultT]) -> ResultT:
     except Missing as missing:
         raise ClusterError(f"{missing}. See {_PAGE}.") from None
     except ClusterFailure as failure:
-        raise ClusterError(explained(failure, page=_PAGE)) from None
+        raise ClusterError(explain_failure(failure, page=_PAGE)) from None
     except OSError as error:
         if error.errno == errno.EADDRINUSE:
             raise InputError(f"{error.strerror}. Choose another --health-port.") from None

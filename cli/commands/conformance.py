@@ -7,7 +7,7 @@ import click
 
 from cli.clients import NamespaceOptions, connect, run
 from cli.conformance.output import as_json, as_junit, lines, summary
-from cli.conformance.running import ScenarioResult, play
+from cli.conformance.running import ScenarioResult, run_scenarios
 from cli.conformance.sentences import PAGE
 from cli.conformance.stand_in import declared
 from cli.conformance.trial import ResponderUnderTest
@@ -100,4 +100,4 @@ async def _run_scenarios(
         err=True,
     )
     async with connect(kubeconfig, "usher-conformance") as cluster:
-        return await play(cluster, subject, options.leases(), show)
+        return await run_scenarios(cluster, subject, options.leases(), show)

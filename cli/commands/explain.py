@@ -9,7 +9,7 @@ from msgspec import to_builtins
 
 from cli.exits import InputError
 from cli.options import CONTEXT_SETTINGS, common_options, output_option
-from cli.reference import TIERS, Entry, entries
+from cli.reference import TIERS, ReferenceEntry, entries
 from cli.suggestions import nearest
 from rules import FAMILIES
 
@@ -35,7 +35,7 @@ def command(rule: str | None, output: str, **_: Any) -> None:
     responder-only-status.
     """
     chosen = _select(rule)
-    writers: dict[str, Callable[[list[Entry]], Iterator[str]]] = {
+    writers: dict[str, Callable[[list[ReferenceEntry]], Iterator[str]]] = {
         "text": _list if rule is None else _details,
         "json": _json,
         "markdown": _markdown,
@@ -43,7 +43,7 @@ def command(rule: str | None, output: str, **_: Any) -> None:
     click.echo("\n".join(writers[output](chosen)))
 
 
-def _select(name: str | None) -> list[Entry]:
+def _select(name: str | None) -> list[ReferenceEntry]:
     known = entries()
     if name is None:
         return list(known.values())
@@ -53,7 +53,7 @@ def _select(name: str | None) -> list[Entry]:
     return [known[rule] for rule in FAMILIES.get(name, [name])]
 
 
-def _list(chosen: list[Entry]) -> Iterator[str]:
+def _list(chosen: list[ReferenceEntry]) -> Iterator[str]:
     width = max(len(entry.name) for entry in chosen)
     for tier, headline in TIERS.items():
         yield click.style(headline, bold=True)
@@ -69,7 +69,7 @@ def _list(chosen: list[Entry]) -> Iterator[str]:
     yield "More about one of them: usher explain RULE"
 
 
-def _details(chosen: list[Entry]) -> Iterator[str]:
+def _details(chosen: list[ReferenceEntry]) -> Iterator[str]:
     for entry in chosen:
         if entry is not chosen[0]:
             yield ""
@@ -88,7 +88,7 @@ def _details(chosen: list[Entry]) -> Iterator[str]:
             yield f"\n  {click.style('Example:', bold=True)}\n\n{entry.example}"
 
 
-def _facts(entry: Entry) -> Iterator[tuple[str, str]]:
+def _facts(entry: ReferenceEntry) -> Iterator[tuple[str, str]]:
     facts = {
         "Why": entry.why,
         "Admitted": entry.admitted,
@@ -102,7 +102,7 @@ def _facts(entry: Entry) -> Iterator[tuple[str, str]]:
     return ((label, text) for label, text in facts.items() if text)
 
 
-def _enforcement(entry: Entry) -> str:
+def _enforcement(entry: ReferenceEntry) -> str:
     return {
         "built-in": "always denied",
         "mutation": "",
@@ -112,7 +112,7 @@ def _enforcement(entry: Entry) -> str:
     }[entry.tier]
 
 
-def _json(chosen: list[Entry]) -> Iterator[str]:
+def _json(chosen: list[ReferenceEntry]) -> Iterator[str]:
     yield json.dumps({"rules": to_builtins(chosen)}, indent=2)
 
 
@@ -124,7 +124,7 @@ Every denial, warning, log line and metric names its rule or mutation.
 `usher explain RULE` prints the same text as this page."""
 
 
-def _markdown(chosen: list[Entry]) -> Iterator[str]:
+def _markdown(chosen: list[ReferenceEntry]) -> Iterator[str]:
     yield _PREFACE
     for tier, headline in TIERS.items():
         members = [entry for entry in chosen if entry.tier == tier]

@@ -21,7 +21,7 @@ from cli.settings.model import Option, typed_command
 from cli.settings.values import Now
 from cli.status.dumped import overview_of_dump
 from cli.status.live import Observer
-from cli.status.overview import Selection, StatusPod, place_of
+from cli.status.overview import Selection, StatusPod, summarize_pod
 from cli.status.selecting import StatusQuery, selection_of
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
@@ -90,7 +90,7 @@ async def _observe(kubeconfig: Kubeconfig | None, query: StatusQuery, show: Show
     async with connect(kubeconfig, "usher-status") as cluster:
         selection = await selection_of(cluster, query)
         observer = Observer(
-            cluster, selection.namespace, query.leases, partial(decode, StatusPod), place_of
+            cluster, selection.namespace, query.leases, partial(decode, StatusPod), summarize_pod
         )
         await observer.look()
         for pod in selection.pods:

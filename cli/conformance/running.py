@@ -30,7 +30,7 @@ class ScenarioResult(NamedTuple):
     seconds: float = 0.0
 
 
-async def play(
+async def run_scenarios(
     cluster: Cluster,
     subject: ResponderUnderTest,
     leases: Sequence[Key],

@@ -21,8 +21,8 @@ from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.admission import as_request
 from controller.eviction.planning.deadline import ended_in_time
 from controller.eviction.planning.eviction import plan_eviction
-from controller.eviction.planning.metadata import Role
-from controller.eviction.planning.snapshot import Pod, Snapshot
+from controller.eviction.planning.metadata import ParticipantRole
+from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.planning.writes import Plan, Write, eviction_write
 from rules.api import (
     API_VERSION,
@@ -38,7 +38,7 @@ from rules.decode import Encoded, decode_model
 from rules.evaluate import evaluate
 from rules.relevance import has_ended, new_eviction_name
 from rules.request import STATUS
-from rules.requests import DEADLINE_ANNOTATION
+from rules.request_metadata import DEADLINE_ANNOTATION
 from rules.times import format_time
 
 FIRST: Final = "conformance.usher.dev/first"
@@ -85,7 +85,7 @@ class SimulatedController:
         return key
 
     async def _create(self, key: Key, pod: PodReference, responders: Sequence[str]) -> None:
-        labels = dict.fromkeys(responders, Role.RESPONDER)
+        labels = dict.fromkeys(responders, ParticipantRole.RESPONDER)
         await self._write(eviction_write(key, pod, labels, ()), Snapshot())
         self._created[key] = (await self._get(key)).metadata.uid
 
@@ -153,10 +153,10 @@ class SimulatedController:
     async def _snapshot(self, key: Key, *, is_requested: bool, is_overdue: bool) -> Snapshot:
         eviction = await self._get(key)
         reference = eviction.spec.target.pod or PodReference()
-        pods: Sequence[Pod] = ()
+        pods: Sequence[TargetPod] = ()
         with suppress(Missing):
             found = await self._cluster.get(PODS, Key(key.namespace, reference.name))
-            pods = (self._with_test_responders(decode_model(Pod, found), eviction),)
+            pods = (self._with_test_responders(decode_model(TargetPod, found), eviction),)
         deadline = format_time(self._cluster.time.now())
         request = EvictionRequest(
             metadata=ObjectMeta(
@@ -174,7 +174,7 @@ class SimulatedController:
             terminal_times={uid: time for uid, time in self._terminal_times.items() if time},
         )
 
-    def _with_test_responders(self, pod: Pod, eviction: Eviction) -> Pod:
+    def _with_test_responders(self, pod: TargetPod, eviction: Eviction) -> TargetPod:
         """Return a copy of ``pod`` that declares only the test's responders."""
         names = [name for name in (FIRST, self._responder) if name in eviction.metadata.labels]
         metadata = replace(pod.metadata, annotations={})

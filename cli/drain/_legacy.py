@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from cli.drain.options import DrainSettings, EvictionOptions
-from cli.drain.order import Order
+from cli.drain.order import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.settings._legacy import _take
@@ -19,4 +19,4 @@ def wish_from(flags: dict[str, Any]) -> DrainSettings:
 
 
 async def take_back(cluster: Cluster, targets: Targets, namespace: str) -> int:
-    return (await withdraw_requests(cluster, Order(*targets), namespace)).count
+    return (await withdraw_requests(cluster, DrainSpec(*targets), namespace)).count

@@ -4,12 +4,12 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from cli.drain.planning import RemainingPod
-from cli.preflight.outlook import Outlook
+from cli.preflight.outlook import PreflightResult
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect
 
 
-def preflight_json(outlooks: Sequence[Outlook]) -> dict[str, Any]:
+def preflight_json(outlooks: Sequence[PreflightResult]) -> dict[str, Any]:
     """Build the object that a dry run prints."""
     return {
         "isRefused": any(outlook.has(Effect.REFUSE) for outlook in outlooks),
@@ -28,7 +28,7 @@ def left_json(left: Iterable[RemainingPod]) -> dict[str, Any]:
     }
 
 
-def _outlook(outlook: Outlook) -> dict[str, Any]:
+def _outlook(outlook: PreflightResult) -> dict[str, Any]:
     return _pod(outlook.pod) | {
         "stays": outlook.stays,
         "responders": list(outlook.responders),

@@ -7,15 +7,16 @@ from datetime import timedelta
 from itertools import islice
 from typing import Final
 
-from cli.drain.order import Order
+from cli.drain.order import DrainSpec
 from cli.drain.planning import DrainMemory, DrainProgress, plan_drain, progress_of
 from cli.drain.slots import SlotChecker
 from cli.drain.targets import list_pods
-from cli.preflight.outlook import Outlook, outlook_of
+from cli.preflight.outlook import PreflightResult, check_pod
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Surroundings
+from cli.preflight.reason import PreflightContext
 from cli.status.live import Observer
 from cli.status.overview import Selection
+from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.failures import (
     Busy,
@@ -28,7 +29,6 @@ from cluster.failures import (
     ServerFailure,
 )
 from cluster.key import Key
-from cluster.pauses import TRANSIENT
 from cluster.resources import EVICTION_REQUESTS, NODES
 from rules.texts import printable
 from rules.times import ZERO
@@ -54,15 +54,15 @@ class Drain:
         self,
         cluster: Cluster,
         observer: Observer[DrainedPod],
-        order: Order,
-        surroundings: Surroundings,
+        order: DrainSpec,
+        surroundings: PreflightContext,
     ) -> None:
         self._cluster = cluster
         self._observer = observer
         self._order = order
         self._surroundings = surroundings
         self._memory = DrainMemory(cluster.time.now())
-        self._outlooks: dict[str, Outlook] = {}
+        self._outlooks: dict[str, PreflightResult] = {}
         """Cached by pod UID, because the checks are slow and pods rarely change."""
         self._slots = SlotChecker(cluster, observer)
         self._selected: set[str] = set()
@@ -84,14 +84,14 @@ class Drain:
         is_selected = not self._order.pod_selector or pod.metadata.uid in self._selected
         return is_selected and self._order.includes(pod)
 
-    def outlooks(self) -> tuple[Outlook, ...]:
+    def outlooks(self) -> tuple[PreflightResult, ...]:
         """Return the preflight result of every targeted pod."""
         known = self._outlooks
         pods = sorted(filter(self._is_target, self._observer.pods().values()), key=_sort_key)
         self._outlooks = {
             pod.metadata.uid: outlook
             if (outlook := known.get(pod.metadata.uid)) and outlook.pod is pod
-            else outlook_of(pod, self._surroundings)
+            else check_pod(pod, self._surroundings)
             for pod in pods
         }
         return tuple(self._outlooks.values())

@@ -11,10 +11,10 @@ from pydantic import Field
 from cli.clients import ClusterOptions, NamespaceOptions
 from cli.durations import Duration
 from cli.leases import LeaseOptions
-from cli.preflight.reason import Permits
+from cli.preflight.reason import AcceptedRisks
 from cli.settings.model import Option
 from cluster.key import Key
-from rules.requests import DRAIN_REQUESTER
+from rules.request_metadata import DRAIN_REQUESTER
 
 
 class DryRun(StrEnum):
@@ -31,7 +31,7 @@ class DryRun(StrEnum):
 class DrainSettings:
     """The options of either command, with None for "no limit" and "the pod's default"."""
 
-    permits: Permits
+    permits: AcceptedRisks
     requester: str
     leases: tuple[Key, ...]
     """The candidates for the controller's Lease."""
@@ -111,7 +111,7 @@ class EvictionOptions(LeaseOptions):
 
     def settings(self) -> DrainSettings:
         return DrainSettings(
-            permits=Permits(self.ignore_daemonsets, self.delete_emptydir_data, self.force),
+            permits=AcceptedRisks(self.ignore_daemonsets, self.delete_emptydir_data, self.force),
             requester=self.requester,
             leases=self.leases(),
             deadline=self.deadline,

@@ -9,7 +9,7 @@ from typing import Any
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
 from rules.api import API_VERSION, EvictionRequest, Intent
-from rules.requests import (
+from rules.request_metadata import (
     DEADLINE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     DRAIN_LABEL,
@@ -26,7 +26,7 @@ def pod_request_name(uid: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Order:
+class DrainSpec:
     """Which pods to evict, as which requester, and with which limits."""
 
     nodes: tuple[str, ...]

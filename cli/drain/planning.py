@@ -6,8 +6,8 @@ from datetime import datetime, timedelta
 from types import MappingProxyType
 from typing import Final, NamedTuple, Self
 
-from cli.drain.order import Order
-from cli.preflight.outlook import Outlook
+from cli.drain.order import DrainSpec
+from cli.preflight.outlook import PreflightResult
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reason import Effect
 from cli.status import words
@@ -15,7 +15,7 @@ from cli.status.overview import Overview, Phase, PodEviction, stuck_cause
 from cluster.key import Key
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
 from rules.api import ConditionType, EvictionRequest
-from rules.requests import wants_eviction
+from rules.request_metadata import wants_eviction
 from rules.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
 from rules.times import ZERO
 
@@ -89,10 +89,10 @@ class DrainState(NamedTuple):
 
 
 def plan_drain(
-    outlooks: Iterable[Outlook],
+    outlooks: Iterable[PreflightResult],
     requests: Mapping[Key, EvictionRequest],
     evictions: Mapping[str, PodEviction],
-    order: Order,
+    order: DrainSpec,
     memory: DrainMemory,
     *,
     now: datetime = ZERO,
@@ -125,14 +125,14 @@ def plan_drain(
     return _queue(standing, order, memory.blockers)
 
 
-def _reason_to_stop(left: Iterable[RemainingPod], order: Order, now: datetime) -> str | None:
+def _reason_to_stop(left: Iterable[RemainingPod], order: DrainSpec, now: datetime) -> str | None:
     """Return why the drain must not request any more evictions, if that is so."""
     if any(each.reason == _WITHDRAWN for each in left):
         return "was not evicted: the drain was withdrawn"
     return _OVERDUE if order.is_overdue(now) and not order.then_evict else None
 
 
-def _queue(standing: DrainState, order: Order, blockers: Mapping[str, str]) -> DrainState:
+def _queue(standing: DrainState, order: DrainSpec, blockers: Mapping[str, str]) -> DrainState:
     """Hold back the pods of all but the first unfinished nodes, and record why pods are queued."""
     unfinished = {pod.spec.node_name for pod in standing.unfinished}
     limit = order.parallel_nodes if order.is_node_drain else None
@@ -145,10 +145,10 @@ def _queue(standing: DrainState, order: Order, blockers: Mapping[str, str]) -> D
 
 
 def _obstacles(
-    outlook: Outlook,
+    outlook: PreflightResult,
     request: EvictionRequest | None,
     eviction: PodEviction | None,
-    order: Order,
+    order: DrainSpec,
     memory: DrainMemory,
 ) -> Iterator[str]:
     """Yield the reasons to give up on a pod."""

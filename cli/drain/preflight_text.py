@@ -9,7 +9,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from cli.preflight.outlook import Outlook
+from cli.preflight.outlook import PreflightResult
 from cli.preflight.reason import Effect
 from cluster.key import Key
 from rules.texts import counted, printable
@@ -25,7 +25,7 @@ _MAX_NAMES: Final = 5
 """The most pods named per finding. JSON output lists them all."""
 
 
-def render(outlooks: Sequence[Outlook]) -> RenderableType:
+def render(outlooks: Sequence[PreflightResult]) -> RenderableType:
     """Render the pods that would be evicted, and the findings."""
     evicted = [outlook for outlook in outlooks if not outlook.stays]
     parts: list[RenderableType] = [Text(_total(outlooks, evicted))]
@@ -34,7 +34,7 @@ def render(outlooks: Sequence[Outlook]) -> RenderableType:
     return Group(*parts, *remarks(evicted))
 
 
-def remarks(outlooks: Sequence[Outlook]) -> Iterator[RenderableType]:
+def remarks(outlooks: Sequence[PreflightResult]) -> Iterator[RenderableType]:
     """Render the findings, grouped by effect."""
     for effect, (heading, style) in _HEADINGS.items():
         found = [
@@ -69,14 +69,14 @@ def _listed(names: Sequence[str]) -> str:
     )
 
 
-def _total(outlooks: Sequence[Outlook], evicted: Sequence[Outlook]) -> str:
+def _total(outlooks: Sequence[PreflightResult], evicted: Sequence[PreflightResult]) -> str:
     nodes = dict.fromkeys(outlook.pod.spec.node_name for outlook in outlooks)
     where = f" on {', '.join(nodes)}" if nodes else ""
     skipped = f", {len(outlooks) - len(evicted)} skipped" if len(evicted) < len(outlooks) else ""
     return f"{counted(len(evicted), 'pod')} to evict{where}{skipped}."
 
 
-def _table(outlooks: Sequence[Outlook]) -> Table:
+def _table(outlooks: Sequence[PreflightResult]) -> Table:
     table = Table(box=None, pad_edge=False, header_style="bold", padding=(0, 2, 0, 0))
     table.add_column("POD", overflow="fold")
     table.add_column("RESPONDERS", overflow="fold")

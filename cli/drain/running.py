@@ -8,16 +8,16 @@ from typing import Final
 
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
-from cli.drain.order import Order
+from cli.drain.order import DrainSpec
 from cli.drain.planning import remaining
 from cli.drain.screen import Screen
 from cli.drain.slots import list_budgets
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError
-from cli.preflight.outlook import heard_responders
+from cli.preflight.outlook import reporting_responders
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Surroundings
+from cli.preflight.reason import Effect, PreflightContext
 from cli.status.live import Observer
 from cli.status.overview import PodSummary
 from cluster.client import Cluster
@@ -96,9 +96,9 @@ class DrainRun:
         self._screen.end(progress)
         return VIOLATIONS if remaining(progress) else CLEAN
 
-    def _order(self, cluster: Cluster, targets: Targets) -> Order:
+    def _order(self, cluster: Cluster, targets: Targets) -> DrainSpec:
         now, span = cluster.time.now().replace(microsecond=0), self._settings.deadline
-        return Order(
+        return DrainSpec(
             *targets,
             requester=self._settings.requester,
             deadline=now + span if span is not None else None,
@@ -109,15 +109,17 @@ class DrainRun:
             skip_wait=self._settings.skip_wait,
         )
 
-    async def _surroundings(self, cluster: Cluster, observer: Observer[DrainedPod]) -> Surroundings:
+    async def _surroundings(
+        self, cluster: Cluster, observer: Observer[DrainedPod]
+    ) -> PreflightContext:
         budgets = await list_budgets(cluster, self.namespace)
         is_native = await cluster.is_built_in(EVICTIONS, self.namespace or "default")
-        return Surroundings(
+        return PreflightContext(
             cluster.time.now(),
             self._settings.permits,
             budgets,
             Mode.NATIVE if is_native else Mode.CRD,
-            heard_responders(observer.evictions()),
+            reporting_responders(observer.evictions()),
         )
 
 

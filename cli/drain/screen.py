@@ -14,7 +14,7 @@ from cli.drain.as_json import left_json, preflight_json
 from cli.drain.drain import Show
 from cli.drain.planning import DrainProgress, remaining
 from cli.drain.withdrawal import Withdrawal
-from cli.preflight.outlook import Outlook
+from cli.preflight.outlook import PreflightResult
 from cli.status.as_json import change_json
 from cli.status.changes import changes
 from cli.status.lines import change_line
@@ -33,7 +33,7 @@ class Screen:
         console = Console()
         self._console = console if console.is_terminal else Console(width=_PIPE_WIDTH)
 
-    def preflight(self, outlooks: tuple[Outlook, ...], overview: Overview) -> None:
+    def preflight(self, outlooks: tuple[PreflightResult, ...], overview: Overview) -> None:
         """Print the preflight result, and warn if no controller is active."""
         if self._as_json:
             click.echo(json.dumps(preflight_json(outlooks)))
@@ -41,7 +41,7 @@ class Screen:
             self._print(preflight_text.render(outlooks))
         _warn(progress_text.warnings(overview))
 
-    def remarks(self, outlooks: tuple[Outlook, ...]) -> None:
+    def remarks(self, outlooks: tuple[PreflightResult, ...]) -> None:
         """Print the preflight findings before a real drain."""
         if not self._as_json and (findings := list(preflight_text.remarks(outlooks))):
             self._print(*findings, "")

@@ -15,7 +15,7 @@ from cluster.resources import DISRUPTION_BUDGETS, PODS
 from controller.eviction.planning.request import is_done
 from rules.budgets import DisruptionBudget
 from rules.decode import decode_model
-from rules.requests import deadline_of, wants_eviction
+from rules.request_metadata import deadline_of, wants_eviction
 from rules.slots import SlotPod, find_blocker
 
 

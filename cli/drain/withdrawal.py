@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 
 from cli.drain.options import DryRun
-from cli.drain.order import Order
+from cli.drain.order import DrainSpec
 from cli.drain.planning import RemainingPod
 from cli.drain.targets import list_pods
 from cli.preflight.pods import DrainedPod
@@ -14,7 +14,7 @@ from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from controller.eviction.planning.request import is_done
 from rules.api import EvictionRequest
 from rules.decode import decode_model
-from rules.requests import (
+from rules.request_metadata import (
     CALLER_ANNOTATION,
     GATE_REQUESTER,
     is_queued,
@@ -37,7 +37,7 @@ class Withdrawal:
 
 
 async def withdraw_requests(
-    cluster: Cluster, order: Order, namespace: str, dry_run: DryRun = DryRun.NONE
+    cluster: Cluster, order: DrainSpec, namespace: str, dry_run: DryRun = DryRun.NONE
 ) -> Withdrawal:
     """Withdraw the requests of ``order`` and of the gate, and uncordon the drained nodes.
 
@@ -67,7 +67,7 @@ async def withdraw_requests(
 
 
 async def _open_requests(
-    cluster: Cluster, order: Order, namespace: str
+    cluster: Cluster, order: DrainSpec, namespace: str
 ) -> list[tuple[DrainedPod, EvictionRequest]]:
     """List the queued and active requests for the targeted pods.
 

@@ -20,11 +20,11 @@ from cli.judgement.placement import (
     pod_roots,
 )
 from cli.judgement.reporting import broken_at, finding_at, json_problems, report_on
-from cli.judgement.standing import judge_standing
+from cli.judgement.skipped_guards import NEEDS, USER
+from cli.judgement.stored_status import validate_stored_status
 from cli.judgement.suppressions import suppress
-from cli.judgement.unanswered import NEEDS, USER
 from cli.manifests.objects import Manifest
-from cli.manifests.stored import NoSingleMatch, Stored, StoredObjects
+from cli.manifests.stored import NoSingleMatch, StoredObject, StoredObjects
 from cli.patching import PatchError, PatchType
 from cli.rbac.authorizer import Authorizer
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
@@ -35,12 +35,12 @@ from rules.decode import (
     decode_object,
     unknown_fields,
 )
-from rules.evaluate import Inquiry, Policy, Violation
+from rules.evaluate import Policy, Validation, Violation
 from rules.facts import NO_FACTS
 from rules.field import Path
 from rules.mutations import fill_target_uid
 from rules.pod.declaration import annotation_path
-from rules.request import Judged, Operation, Request, User
+from rules.request import Operation, Request, User, ValidatedObject
 from rules.rule import Enforcement
 
 SEVERITIES: Final = {
@@ -53,7 +53,7 @@ _UID: Final = "spec.target.pod.uid"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Terms:
+class ValidationSettings:
     """The validation settings of a run."""
 
     now: datetime
@@ -82,12 +82,12 @@ class Terms:
     """Whether the target cluster runs the mutation that fills in target UIDs."""
 
 
-def report_unsound(manifest: Manifest) -> DocumentReport:
+def report_malformed(manifest: Manifest) -> DocumentReport:
     """Report an object's parsing and type errors, without running the rules."""
     return report_on(manifest, _read(manifest)[1])
 
 
-def judge(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
+def judge(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> DocumentReport:
     """Validate one object. ``alone`` means that the run has no other."""
     try:
         if terms.patch is not None and not manifest.problems:
@@ -104,7 +104,7 @@ def judge(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
         return report_on(manifest, [broken_at(manifest, checks.FITTING_PATCH, str(error))])
 
 
-def _validate(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentReport:
+def _validate(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> DocumentReport:
     """Validate a whole object, after any patch. Raises NoSingleMatch."""
     new, findings = _read(manifest)
     if terms.is_namespace_given and manifest.name.namespace not in ("", terms.namespace):
@@ -125,7 +125,7 @@ def _validate(manifest: Manifest, terms: Terms, *, alone: bool) -> DocumentRepor
     )
 
 
-def _stored(manifest: Manifest, terms: Terms, *, alone: bool) -> Stored | None:
+def _stored(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> StoredObject | None:
     """Find the stored object that the manifest updates, if any. Raises NoSingleMatch."""
     stored = terms.stored.find(manifest, alone=alone)
     if stored is None and (terms.operation == Operation.UPDATE or terms.subresource):
@@ -134,7 +134,7 @@ def _stored(manifest: Manifest, terms: Terms, *, alone: bool) -> Stored | None:
 
 
 def _validate_known_kind(
-    manifest: Manifest, new: Judged | None, old: Manifest | None, terms: Terms
+    manifest: Manifest, new: ValidatedObject | None, old: Manifest | None, terms: ValidationSettings
 ) -> DocumentReport:
     """Validate an object of a kind that has rules."""
     shape = manifest.shape
@@ -157,7 +157,7 @@ def _validate_known_kind(
     )
 
 
-def _validate_other_kind(manifest: Manifest, terms: Terms) -> DocumentReport:
+def _validate_other_kind(manifest: Manifest, terms: ValidationSettings) -> DocumentReport:
     """Validate the pod templates and responder annotations in any other kind."""
     findings = list(misplaced(manifest, mode=terms.mode, strict=terms.strict))
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
@@ -186,7 +186,9 @@ def _validate_other_kind(manifest: Manifest, terms: Terms) -> DocumentReport:
     return report_on(manifest, list(suppress(manifest, findings)), skipped=not judged)
 
 
-def _annotation_findings(manifest: Manifest, mention: Mention, terms: Terms) -> Iterator[Finding]:
+def _annotation_findings(
+    manifest: Manifest, mention: Mention, terms: ValidationSettings
+) -> Iterator[Finding]:
     """Validate a responder annotation as if it were on a pod."""
     pod = decode_model(Pod, {"metadata": {"annotations": {mention.key: mention.value}}})
     root = Path("template")
@@ -210,7 +212,7 @@ def _may_lose_responders(manifest: Manifest) -> bool:
     )
 
 
-def _read(manifest: Manifest) -> tuple[Judged | None, list[Finding]]:
+def _read(manifest: Manifest) -> tuple[ValidatedObject | None, list[Finding]]:
     """Return the decoded object or its errors. Kinds without rules are not decoded."""
     shape = manifest.shape
     if shape is not None or manifest.value is None or _may_lose_responders(manifest):
@@ -234,7 +236,7 @@ def _wrong_type(manifest: Manifest, error: DecodeError) -> Finding:
     return broken_at(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
 
 
-def _declares(judged: Judged) -> bool:
+def _declares(judged: ValidatedObject) -> bool:
     """Whether a pod declares responders, in its spec or in the annotation."""
     return isinstance(judged, Pod) and bool(
         judged.spec.eviction_responders or RESPONDERS_ANNOTATION in judged.metadata.annotations
@@ -264,7 +266,11 @@ def _unknown(manifest: Manifest, paths: Iterable[Path], *, strict: bool) -> Iter
 
 
 def _request(
-    manifest: Manifest, new: Judged, old: Manifest | None, shape: Shape, terms: Terms
+    manifest: Manifest,
+    new: ValidatedObject,
+    old: Manifest | None,
+    shape: Shape,
+    terms: ValidationSettings,
 ) -> Request:
     stored = decode_object(shape, old.value) if old is not None else None
     stored_namespace = old.name.namespace if old is not None else ""
@@ -287,16 +293,18 @@ def _request(
     )
 
 
-def _in_namespace(judged: Judged, namespace: str) -> Judged:
+def _in_namespace(judged: ValidatedObject, namespace: str) -> ValidatedObject:
     """``judged`` with the namespace that the request's URL would give it."""
     if not namespace or judged.metadata.namespace:
         return judged
     return replace(judged, metadata=replace(judged.metadata, namespace=namespace))
 
 
-def _run_rules(request: Request, terms: Terms) -> tuple[list[Violation], tuple[str, ...]]:
+def _run_rules(
+    request: Request, terms: ValidationSettings
+) -> tuple[list[Violation], tuple[str, ...]]:
     """Return the violations, and the guards that were skipped for lack of cluster state."""
-    inquiry = Inquiry(request, terms.policy)
+    inquiry = Validation(request, terms.policy)
     facts = NO_FACTS
     if terms.user is not None and terms.authorizer is not None:
         facts = terms.authorizer.facts(terms.user, inquiry.questions())
@@ -305,10 +313,12 @@ def _run_rules(request: Request, terms: Terms) -> tuple[list[Violation], tuple[s
         return list(verdict.violations), verdict.unanswered
     # A stored object has no writer, so identity guards do not apply.
     unanswered = tuple(name for name in verdict.unanswered if USER not in NEEDS[name])
-    return [*verdict.violations, *judge_standing(request, terms.policy)], unanswered
+    return [*verdict.violations, *validate_stored_status(request, terms.policy)], unanswered
 
 
-def _finding(manifest: Manifest, violation: Violation, request: Request, terms: Terms) -> Finding:
+def _finding(
+    manifest: Manifest, violation: Violation, request: Request, terms: ValidationSettings
+) -> Finding:
     error, rule = violation.error, violation.rule
     message, severity = error.message, SEVERITIES[violation.enforcement]
     is_new_request = isinstance(request.object, EvictionRequest) and request.old_object is None
@@ -318,7 +328,7 @@ def _finding(manifest: Manifest, violation: Violation, request: Request, terms: 
     return finding_at(manifest, rule, message, error.field, severity=severity, type_=error.type)
 
 
-def _ignores_status(judged: Judged | None, terms: Terms) -> bool:
+def _ignores_status(judged: ValidatedObject | None, terms: ValidationSettings) -> bool:
     """Whether the object has a status that this run does not validate."""
     if terms.standing or terms.subresource or terms.operation == Operation.DELETE:
         return False

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from cli.judgement.findings import Notice, Report
-from cli.judgement.unanswered import left_out
+from cli.judgement.skipped_guards import explain_skipped_guards
 from rules.decode import SHAPES
 from rules.texts import counted
 
@@ -24,7 +24,7 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
             f"nothing was validated: no object is of a kind with rules ({kinds})", expects_objects
         )
     if report.unanswered:
-        yield Notice(left_out(report.unanswered, given))
+        yield Notice(explain_skipped_guards(report.unanswered, given))
     if ignored := sum(document.ignores_status for document in documents):
         yield Notice(
             f"the status of {counted(ignored, 'object')} was ignored, as by an API server "

@@ -19,7 +19,7 @@ from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.decode import DecodeError, load
 from rules.field import Path
 from rules.pod.declaration import annotation_path
-from rules.requests import (
+from rules.request_metadata import (
     ANNOTATION_PREFIX,
     CALL_TIME_ANNOTATION,
     CALLER_ANNOTATION,

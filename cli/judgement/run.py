@@ -3,16 +3,16 @@
 from collections.abc import Iterable
 
 from cli.judgement.findings import FileReport, Report
-from cli.judgement.judging import Terms, judge, report_unsound
+from cli.judgement.judging import ValidationSettings, judge, report_malformed
 from cli.judgement.reporting import report_unreadable
 from cli.manifests.objects import Manifest, read_parts
 from cli.manifests.sources import Source
-from cli.manifests.stored import Stored, StoredObjects
+from cli.manifests.stored import StoredObject, StoredObjects
 from cli.patching import PatchType
 from cluster.files.documents import Unreadable
 
 
-def judge_file(source: Source, terms: Terms, *, is_only: bool) -> FileReport:
+def judge_file(source: Source, terms: ValidationSettings, *, is_only: bool) -> FileReport:
     """Validate a file. ``is_only`` means that it is the only one on the command line."""
     parts = list(read_parts(source, nulls=terms.patch == PatchType.MERGE))
     judged = [part for part in parts if isinstance(part, Manifest) and part.shape is not None]
@@ -33,15 +33,15 @@ def read_stored(sources: Iterable[Source], report: Report, *, is_file: bool) -> 
 
     ``is_file`` means that --old named one file, whose single object may then have any name.
     """
-    objects: list[Stored] = []
+    objects: list[StoredObject] = []
     for source in sources:
         documents = []
         for part in read_parts(source):
             if isinstance(part, Unreadable):
                 documents.append(report_unreadable(part))
             elif part.shape is not None or part.value is None:  # None: it exceeded a limit.
-                found = report_unsound(part)
-                objects.append(Stored(part, sound=not found.findings))
+                found = report_malformed(part)
+                objects.append(StoredObject(part, sound=not found.findings))
                 documents.append(found)
         broken = tuple(document for document in documents if document.findings)
         if broken:

@@ -5,10 +5,10 @@ from collections.abc import Sequence
 import click
 
 from cli.judgement.findings import Notice, Report
-from cli.judgement.judging import Terms
+from cli.judgement.judging import ValidationSettings
 from cli.judgement.notices import notices
 from cli.judgement.run import judge_file, read_stored
-from cli.judgement.unanswered import RBAC, USER
+from cli.judgement.skipped_guards import RBAC, USER
 from cli.manifests.sources import (
     STANDARD_INPUT,
     NoManifests,
@@ -59,9 +59,9 @@ def _user(options: ValidateOptions) -> User | None:
 
 def _terms(
     options: ValidateOptions, report: Report, stored: StoredObjects, judged: Sequence[Source]
-) -> Terms:
+) -> ValidationSettings:
     user = _user(options)
-    return Terms(
+    return ValidationSettings(
         now=report.now,
         policy=options.policy(),
         operation=options.operation,

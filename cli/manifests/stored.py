@@ -15,7 +15,7 @@ class NoSingleMatch(ValueError):  # noqa: N818 - says what is the case, as Looku
 
 
 @dataclass(frozen=True, slots=True)
-class Stored:
+class StoredObject:
     """A stored object. ``sound`` is false if it has parsing or type errors."""
 
     manifest: Manifest
@@ -25,15 +25,15 @@ class Stored:
 class StoredObjects:
     """Objects to be found by kind, namespace and name."""
 
-    def __init__(self, objects: Sequence[Stored], *, is_file: bool = True) -> None:
+    def __init__(self, objects: Sequence[StoredObject], *, is_file: bool = True) -> None:
         """Keep ``objects``; ``is_file`` if they come from one file and not from a directory."""
         self._objects = objects
         self._is_file = is_file
-        self._named: defaultdict[_Key, list[Stored]] = defaultdict(list)
+        self._named: defaultdict[_Key, list[StoredObject]] = defaultdict(list)
         for stored in objects:
             self._named[_key(stored.manifest)].append(stored)
 
-    def find(self, manifest: Manifest, *, alone: bool) -> Stored | None:
+    def find(self, manifest: Manifest, *, alone: bool) -> StoredObject | None:
         """Return the stored object that ``manifest`` updates, or None. Raises NoSingleMatch.
 
         Namespaces are compared only if both objects have one. If the manifest is ``alone`` and
@@ -53,7 +53,7 @@ class StoredObjects:
             raise NoSingleMatch(f"--old holds {len(found)} objects {manifest.name}; keep one")
         return found[0] if found else None
 
-    def changed_by(self, patch: Manifest) -> Stored | None:
+    def changed_by(self, patch: Manifest) -> StoredObject | None:
         """What ``patch`` changes: the object that it names, or the only one there is.
 
         Raises NoSingleMatch.

@@ -3,14 +3,14 @@
 import json
 from typing import Any
 
-from cli.nodes.outlook import Outlook
-from controller.node_health.planning.budget import Waiting
-from controller.node_health.planning.simulation import Course, Departure
+from cli.nodes.outlook import NodeForecast
+from controller.node_health.planning.budget import WaitingNode
+from controller.node_health.planning.simulation import SimulatedEviction, SimulationResult
 from controller.node_health.planning.zones import Zone, ZoneStatus
 from rules.times import format_time
 
 
-def render(outlook: Outlook) -> str:
+def render(outlook: NodeForecast) -> str:
     """The object, indented."""
     plan, budgets = outlook.plan, outlook.budgets
     heads = {turn.node.zone: turn.node.name for turn in plan.turns}
@@ -40,7 +40,7 @@ def render(outlook: Outlook) -> str:
     return json.dumps(document, indent=2)
 
 
-def _course(course: Course) -> dict[str, Any]:
+def _course(course: SimulationResult) -> dict[str, Any]:
     return {
         "zoneChanges": [
             {"time": format_time(change.time), **_zone(change.zone), **_status(change.status)}
@@ -65,11 +65,11 @@ def _status(status: ZoneStatus) -> dict[str, Any]:
     }
 
 
-def _waiting(item: Waiting) -> dict[str, Any]:
+def _waiting(item: WaitingNode) -> dict[str, Any]:
     return {"node": item.node, "since": format_time(item.since)}
 
 
-def _departure(item: Departure) -> dict[str, Any]:
+def _departure(item: SimulatedEviction) -> dict[str, Any]:
     return {
         "time": format_time(item.time),
         **_zone(item.zone),

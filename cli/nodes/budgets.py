@@ -4,14 +4,14 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from cluster.key import Key
-from controller.node_health.planning.pods import GRACE, NodePod, PodMeta, PodObject
+from controller.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
 from controller.node_health.planning.zones import Node
-from rules.budgets import READY, DisruptionBudget, GuardedPod, guards_of, refusal_of
+from rules.budgets import READY, DisruptionBudget, GuardedPod, budgets_for_pod, refusal_of
 from rules.pod_parts import ConditionsStatus
 from rules.states import is_true
 
 
-class LabelledMeta(PodMeta):
+class LabelledMeta(NodePodMeta):
     labels: dict[str, str] = {}
 
 
@@ -49,7 +49,7 @@ def refusals(
         node = nodes.get(place.node)
         if node is None or GRACE[node.health](place) is None:
             continue
-        refusal = refusal_of(pod, guards_of(pod, known))
+        refusal = refusal_of(pod, budgets_for_pod(pod, known))
         if refusal is not None:
             names = ", ".join(budget.metadata.name for budget in refusal.budgets)
             yield Refusal(place.key, node.name, names, refusal.reason)

@@ -7,9 +7,9 @@ from typing import Any, Final
 
 import click
 
-from cli.clients import connect, explained, run
+from cli.clients import connect, explain_failure, run
 from cli.exits import ClusterError, InputError
-from cli.nodes.reading import Dump, Found
+from cli.nodes.reading import ClusterState, ObjectCollector
 from cli.pausing import find_lease
 from cli.progress import counting
 from cluster.client import Cluster
@@ -35,15 +35,15 @@ _PAGE: Final = "docs/node-health.md"
 
 
 @dataclass(frozen=True, slots=True)
-class Live:
+class LiveState:
     """The current state of a cluster."""
 
-    dump: Dump
+    dump: ClusterState
     now: datetime
     """The API server's time."""
 
 
-def read_live(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]) -> Live:
+def read_live(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]) -> LiveState:
     """Read the cluster, with the rate limit state from the first of ``leases`` that exists.
 
     Missing optional data is reported on standard error. Raises InputError or ClusterError.
@@ -51,8 +51,8 @@ def read_live(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Ke
     return run(_read(kubeconfig, requester, leases), page=_PAGE)
 
 
-async def _read(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]) -> Live:
-    found = Found(requester)
+async def _read(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]) -> LiveState:
+    found = ObjectCollector(requester)
     async with connect(kubeconfig, _USER_AGENT) as cluster:
         await _for_each(cluster, NODES, found.node)
         if not found.nodes:
@@ -67,7 +67,7 @@ async def _read(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[
             )
         await _disruption_budgets(cluster, found)
         state = await _budgets(cluster, leases)
-        return Live(found.live(state), cluster.time.now())
+        return LiveState(found.live(state), cluster.time.now())
 
 
 async def _for_each(cluster: Cluster, resource: Resource, take: Callable[[Any], None]) -> None:
@@ -83,12 +83,12 @@ async def _for_each(cluster: Cluster, resource: Resource, take: Callable[[Any], 
             count(advance=len(page.items))
 
 
-async def _disruption_budgets(cluster: Cluster, found: Found) -> None:
+async def _disruption_budgets(cluster: Cluster, found: ObjectCollector) -> None:
     try:
         await _for_each(cluster, DISRUPTION_BUDGETS, found.disruption_budget)
         found.know_disruption_budgets()
     except Denied as denied:
-        _warn(f"cannot check PodDisruptionBudgets: {explained(denied, page=_PAGE)}")
+        _warn(f"cannot check PodDisruptionBudgets: {explain_failure(denied, page=_PAGE)}")
 
 
 async def _budgets(cluster: Cluster, leases: Sequence[Key]) -> StoredBudgets | None:
@@ -99,7 +99,7 @@ async def _budgets(cluster: Cluster, leases: Sequence[Key]) -> StoredBudgets | N
         _warn(f"budgets are not known: {error.message}, if one runs")
         return None
     except Denied as denied:
-        _warn(f"budgets are not known: {explained(denied, page=_PAGE)}")
+        _warn(f"budgets are not known: {explain_failure(denied, page=_PAGE)}")
         return None
     name = "/".join(key)
     stored = (lease["metadata"].get("annotations") or {}).get(BUDGETS)

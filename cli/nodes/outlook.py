@@ -6,18 +6,18 @@ from datetime import datetime
 
 from cli.nodes.budgets import Refusal
 from controller.node_health.planning.plan import NodeHealthPlan
-from controller.node_health.planning.simulation import Course
+from controller.node_health.planning.simulation import SimulationResult
 from controller.node_health.planning.zones import Zone
 
 
 @dataclass(frozen=True, slots=True)
-class Outlook:
+class NodeForecast:
     """The input of the text, JSON and SVG renderers."""
 
     now: datetime
     plan: NodeHealthPlan
     """The plan at :attr:`now`."""
-    course: Course
+    course: SimulationResult
     knows_pods: bool
     is_simulated: bool
     """Whether a timeline was given. Otherwise nodes keep their current state."""

@@ -15,7 +15,7 @@ from cluster.files.documents import MAX_ELEMENTS
 from cluster.key import Key
 from controller.node_health.planning.budget import StoredBudgets, restored
 from controller.node_health.planning.plan import NodeHealthSnapshot, request_name
-from controller.node_health.planning.pods import NodePod, OwnRequest, Pods
+from controller.node_health.planning.pods import NodePod, NodeRequest, Pods
 from controller.node_health.planning.zones import Node, NodeObject
 from rules.api import GROUP, EvictionRequest
 from rules.budgets import DisruptionBudget, GuardedPod
@@ -28,7 +28,7 @@ _DUMP_HELP: Final = "make one with 'kubectl get nodes,pods -A -o json'"
 
 
 @dataclass(frozen=True, slots=True)
-class Dump:
+class ClusterState:
     """The cluster state, from a file or from the API server."""
 
     snapshot: NodeHealthSnapshot
@@ -40,7 +40,7 @@ class Dump:
     """The pods on failed nodes that PDBs block, or None if the PDBs are unknown."""
 
 
-class Found:
+class ObjectCollector:
     """Collects objects, keeping only the needed fields. Its methods raise DecodeError."""
 
     def __init__(self, requester: str) -> None:
@@ -50,7 +50,7 @@ class Found:
         self._pods: list[NodePod] = []
         self._guarded: list[tuple[NodePod, GuardedPod]] = []
         self._guards: list[DisruptionBudget] | None = None
-        self._requests: dict[str, OwnRequest] = {}
+        self._requests: dict[str, NodeRequest] = {}
 
     def node(self, value: Any) -> None:
         """Add a node."""
@@ -77,24 +77,24 @@ class Found:
     def request(self, value: Any) -> None:
         """Add an EvictionRequest if the controller created it for a failed node."""
         request = decode_model(EvictionRequest, value)
-        own = OwnRequest.of(request)
+        own = NodeRequest.of(request)
         is_ours = request.spec.requester == self._requester
         if is_ours and own.key.name == request_name(own.pod_uid):
             self._requests[own.pod_uid] = own
 
-    def dump(self) -> Dump:
+    def dump(self) -> ClusterState:
         """Return the state read from files, assuming default pods if there are none."""
         pods = self._pods or [_guessed(node) for node in self.nodes.values()]
-        return Dump(
+        return ClusterState(
             self._snapshot(pods, StoredBudgets()),
             knows_pods=bool(self._pods),
             refusals=self._refusals(),
         )
 
-    def live(self, state: StoredBudgets | None) -> Dump:
+    def live(self, state: StoredBudgets | None) -> ClusterState:
         """Return the state of a live cluster, with the rate limit ``state`` if known."""
         snapshot = self._snapshot(self._pods, state or StoredBudgets())
-        return Dump(
+        return ClusterState(
             snapshot,
             knows_pods=True,
             knows_budgets=state is not None,
@@ -112,9 +112,9 @@ class Found:
         )
 
 
-def read_dump(paths: Iterable[str], requester: str) -> Dump:
+def read_dump(paths: Iterable[str], requester: str) -> ClusterState:
     """Read nodes, pods, PDBs and the requests of ``requester`` from files. Raises InputError."""
-    found = Found(requester)
+    found = ObjectCollector(requester)
     for source in find_sources(paths):
         for value in track(_objects(source), f"reading {source.name}"):
             try:
@@ -127,7 +127,7 @@ def read_dump(paths: Iterable[str], requester: str) -> Dump:
     return found.dump()
 
 
-def _take(value: Any, found: Found) -> None:
+def _take(value: Any, found: ObjectCollector) -> None:
     group, _, _ = str(value.get("apiVersion", "")).rpartition("/")
     match group, value.get("kind"):
         case "", "Node":

@@ -11,9 +11,9 @@ from cli.clients import ClusterOptions
 from cli.exits import InputError
 from cli.leases import LeaseHolderOptions, LeaseOptions
 from cli.nodes import as_json, svg, text
-from cli.nodes.outlook import Outlook
+from cli.nodes.outlook import NodeForecast
 from cli.nodes.rates import NodeRateOptions
-from cli.nodes.reading import Dump, read_dump
+from cli.nodes.reading import ClusterState, read_dump
 from cli.nodes.timeline import read_timeline
 from cli.options import (
     PATH,
@@ -88,7 +88,7 @@ def show_nodes(options: NodesOptions) -> None:
         click.echo("no pods in the input: one on each node is assumed", err=True)
 
 
-def _read(options: NodesOptions) -> tuple[Dump, datetime]:
+def _read(options: NodesOptions) -> tuple[ClusterState, datetime]:
     """Return the cluster's state and the current time."""
     requester, leases = options.node_health_requester, options.leases()
     if options.files:
@@ -100,7 +100,9 @@ def _read(options: NodesOptions) -> tuple[Dump, datetime]:
     return live.dump, live.now
 
 
-def _outlook(dump: Dump, timeline: Timeline, start: datetime, options: NodesOptions) -> Outlook:
+def _outlook(
+    dump: ClusterState, timeline: Timeline, start: datetime, options: NodesOptions
+) -> NodeForecast:
     """Plan for ``start``, and simulate the timeline from there. Raises TimelineError."""
     limits, timing = options.limits(), Timing(lead=options.node_health_lead)
     is_simulated = options.simulate is not None
@@ -127,4 +129,4 @@ def _outlook(dump: Dump, timeline: Timeline, start: datetime, options: NodesOpti
             zone: snapshot.budgets.get(zone, Budget(start)).advanced(status.rate, start).tokens
             for zone, status in plan.status.zones.items()
         }
-    return Outlook(start, plan, course, dump.knows_pods, is_simulated, budgets, dump.refusals)
+    return NodeForecast(start, plan, course, dump.knows_pods, is_simulated, budgets, dump.refusals)

@@ -6,9 +6,9 @@ from html import escape
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from cli.nodes.outlook import Outlook
+from cli.nodes.outlook import NodeForecast
 from cli.nodes.text import rate_text
-from controller.node_health.planning.simulation import Course, ZoneChange
+from controller.node_health.planning.simulation import SimulationResult, ZoneChange
 from controller.node_health.planning.zones import Zone, ZoneState, ZoneStatus
 from rules.texts import counted, printable
 from rules.times import format_time
@@ -58,7 +58,7 @@ class _Scale(NamedTuple):
         return round(self.top + _PANEL * (1 - count / self.nodes), 1)
 
 
-def render(outlook: Outlook) -> Iterator[str]:
+def render(outlook: NodeForecast) -> Iterator[str]:
     """The lines of an SVG document."""
     course = outlook.course
     zones = sorted({change.zone for change in course.zone_changes})
@@ -93,7 +93,7 @@ def _legend() -> Iterator[str]:
         x += 52 + 7 * len(label)
 
 
-def _panel(course: Course, zone: Zone, top: float) -> Iterator[str]:
+def _panel(course: SimulationResult, zone: Zone, top: float) -> Iterator[str]:
     changes = [change for change in course.zone_changes if change.zone == zone]
     asked = (count for _, count in _evicted(course, zone))
     most = max(1, *(change.status.nodes for change in changes), *asked)
@@ -118,14 +118,14 @@ def _panel(course: Course, zone: Zone, top: float) -> Iterator[str]:
     yield f'<path class="{_UNHEALTHY}" d="{line}"/>'
 
 
-def _total(course: Course, zone: Zone) -> str:
+def _total(course: SimulationResult, zone: Zone) -> str:
     turns = [item.pods for item in course.departures if item.zone == zone]
     spared = sum(item.pods for item in course.withdrawals if item.zone == zone)
     asked = f"{counted(sum(turns), 'pod')} asked to leave in {counted(len(turns), 'turn')}"
     return f"{asked}, {spared} no longer"
 
 
-def _evicted(course: Course, zone: Zone) -> Iterator[tuple[datetime, int]]:
+def _evicted(course: SimulationResult, zone: Zone) -> Iterator[tuple[datetime, int]]:
     """Yield the number of nodes with requested evictions, over time."""
     happenings = [(item.time, item.node, True) for item in course.departures if item.zone == zone]
     happenings += [

@@ -7,8 +7,12 @@ from typing import Final
 import click
 
 from cli.nodes.budgets import Refusal
-from cli.nodes.outlook import Outlook
-from controller.node_health.planning.simulation import Course, Departure, ZoneChange
+from cli.nodes.outlook import NodeForecast
+from controller.node_health.planning.simulation import (
+    SimulatedEviction,
+    SimulationResult,
+    ZoneChange,
+)
 from controller.node_health.planning.zones import Zone, ZoneState
 from rules.texts import counted, printable
 from rules.times import format_time
@@ -22,7 +26,7 @@ _COLOURS: Final = {ZoneState.NORMAL: "green", ZoneState.PARTIAL: "yellow", ZoneS
 _STATE_COLUMN: Final = 1
 
 
-def render(outlook: Outlook) -> Iterator[str]:
+def render(outlook: NodeForecast) -> Iterator[str]:
     """Yield colored lines. click strips the colors outside a terminal."""
     if outlook.is_simulated:
         yield from _timeline(outlook.course)
@@ -41,7 +45,7 @@ def rate_text(rate: float) -> str:
     return f"{rate:g} nodes/s" if rate >= 1 else f"1 node in {1 / rate:.4g} s"
 
 
-def _table(outlook: Outlook) -> Iterator[str]:
+def _table(outlook: NodeForecast) -> Iterator[str]:
     plan = outlook.plan
     header = _HEADER if outlook.budgets is None else (*_HEADER, _BUDGET)
     rows: list[tuple[tuple[str, ...], ZoneState | None]] = [(header, None)]
@@ -80,7 +84,7 @@ def _refused(refusals: Sequence[Refusal]) -> Iterator[str]:
         yield f"  and {counted(len(refusals) - _SHOWN, 'more pod')}"
 
 
-def _next(course: Course) -> Iterator[str]:
+def _next(course: SimulationResult) -> Iterator[str]:
     until = format_time(course.end)
     yield ""
     if not course.departures:
@@ -93,7 +97,7 @@ def _next(course: Course) -> Iterator[str]:
         yield f"  and {len(course.departures) - _SHOWN} more nodes"
 
 
-def _timeline(course: Course) -> Iterator[str]:
+def _timeline(course: SimulationResult) -> Iterator[str]:
     lines = [(change.time, 0, _change(change)) for change in course.zone_changes]
     lines += [(item.time, 1, _line(item, "no longer asked")) for item in course.withdrawals]
     lines += [(item.time, 2, _line(item, "asked to leave")) for item in course.departures]
@@ -107,7 +111,7 @@ def _change(change: ZoneChange) -> str:
     return f"{_place(change.time, change.zone)}  {state}: {share}; {rate_text(status.rate)}"
 
 
-def _summary(course: Course) -> Iterator[str]:
+def _summary(course: SimulationResult) -> Iterator[str]:
     yield click.style(f"Until {format_time(course.end)}:", bold=True)
     for zone in sorted(course.waiting):
         asked = [item for item in course.departures if item.zone == zone]
@@ -119,7 +123,7 @@ def _summary(course: Course) -> Iterator[str]:
         )
 
 
-def _line(departure: Departure, what: str) -> str:
+def _line(departure: SimulatedEviction, what: str) -> str:
     pods = counted(departure.pods, "pod")
     place = _place(departure.time, departure.zone)
     return f"{place}  {printable(departure.node)}: {pods} {what}"

@@ -12,7 +12,7 @@ from urllib.parse import quote
 
 from cli.judgement.findings import DocumentReport, FileReport, Finding, Report
 from cli.output.places import place_of
-from cli.reference import Entry, entries
+from cli.reference import ReferenceEntry, entries
 from cluster.release import VERSION
 from rules.rule import Enforcement
 
@@ -59,7 +59,7 @@ def render(report: Report) -> Iterator[str]:
     yield json.dumps({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2)
 
 
-def _rule(entry: Entry, rules_url: str) -> dict[str, Any]:
+def _rule(entry: ReferenceEntry, rules_url: str) -> dict[str, Any]:
     told = {
         "": entry.details,
         "Why": entry.why,

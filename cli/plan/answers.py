@@ -4,15 +4,15 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
-from cli.preflight.outlook import outlook_of
+from cli.preflight.outlook import check_pod
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Surroundings
+from cli.preflight.reason import Effect, PreflightContext
 from cluster.key import Key
 from controller.eviction.plan import EVICTOR, Sync, plan
-from controller.eviction.planning.extras import Extras, extended
+from controller.eviction.planning.extras import Extras, with_extensions
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan, Write
-from controller.evictor.planning import Answer, plan_evictor, remembered, report_write
+from controller.evictor.planning import AttemptResult, plan_evictor, recover_attempts, report_write
 from rules.api import ApiType, PodReference
 from rules.budgets import DisruptionBudget
 
@@ -50,7 +50,7 @@ def plan_as_json(given: PlanInput, now: datetime) -> dict[str, Any]:
     else:
         sync = Sync(given.sync)
         planned = plan(sync, key, snapshot, now)
-        content = _encode_plan(extended(sync, planned, key, snapshot, now, Extras()))
+        content = _encode_plan(with_extensions(sync, planned, key, snapshot, now, Extras()))
     if given.budgets is not None:
         content["blockedBy"] = list(_blockers(given, given.budgets, now))
     return content
@@ -62,8 +62,8 @@ def _plan_evictor(snapshot: Snapshot, key: Key, now: datetime, refusal: str) -> 
     evicts = {}
     if planned.calls is not None and eviction is not None:
         evicts = {"evicts": {"name": planned.calls.name, "uid": planned.calls.uid}}
-        answer = Answer.REFUSED if refusal else Answer.ACCEPTED
-        attempts = remembered(eviction).after(now, answer, refusal)
+        answer = AttemptResult.REFUSED if refusal else AttemptResult.ACCEPTED
+        attempts = recover_attempts(eviction).after(now, answer, refusal)
         planned = plan_evictor(key, snapshot, now, attempts)
     writes = (report_write(key, planned.report),) if planned.report is not None else ()
     return evicts | _encode_plan(Plan(writes, planned.requeue_after))
@@ -71,11 +71,11 @@ def _plan_evictor(snapshot: Snapshot, key: Key, now: datetime, refusal: str) -> 
 
 def _blockers(given: PlanInput, budgets: Budgets, now: datetime) -> Iterator[dict[str, str]]:
     """Yield the reasons why the API server would refuse to evict the target."""
-    surroundings = Surroundings(now, budgets=budgets.pod_disruption_budgets)
+    surroundings = PreflightContext(now, budgets=budgets.pod_disruption_budgets)
     for pod in budgets.pods:
         reference = PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
         if pod.metadata.namespace == given.key.namespace and reference == given.target:
-            for remark in outlook_of(pod, surroundings).remarks:
+            for remark in check_pod(pod, surroundings).remarks:
                 if remark.effect is Effect.BLOCK:
                     yield {"reason": remark.reason, "message": f"The pod {remark.text}."}
 

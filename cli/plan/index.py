@@ -9,14 +9,14 @@ from cli.plan.answers import Budgets, PlanInput
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
 from controller.eviction.plan import Sync
-from controller.eviction.planning.snapshot import Pod, Snapshot
+from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from rules.api import Eviction, EvictionRequest, PodReference
 
 _NAME_PREFIX: Final = 200
 """How much of a pod's name survives in an Eviction's name, which is cut to 253 characters."""
 _generated_name = re.compile(r"pod-[0-9]+-(.*)", re.DOTALL).fullmatch
 
-_ObjectT = TypeVar("_ObjectT", Pod, DrainedPod, Eviction, EvictionRequest)
+_ObjectT = TypeVar("_ObjectT", TargetPod, DrainedPod, Eviction, EvictionRequest)
 
 
 class DumpIndex:

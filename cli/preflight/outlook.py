@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 from cli.preflight.catalog import REASONS
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Surroundings
+from cli.preflight.reason import Effect, PreflightContext
 from rules.api import Eviction, TargetResponder
-from rules.budgets import DisruptionBudget, guards_of
+from rules.budgets import DisruptionBudget, budgets_for_pod
 from rules.responders import declaration_of, responders_of
 from rules.states import HEARTBEAT_DEADLINE, processing_order
 
@@ -21,7 +21,7 @@ class NamedRemark(NamedTuple):
     text: str
 
 
-class Outlook(NamedTuple):
+class PreflightResult(NamedTuple):
     """The preflight result for one pod."""
 
     pod: DrainedPod
@@ -46,10 +46,10 @@ class Outlook(NamedTuple):
         return len(self.responders) * HEARTBEAT_DEADLINE
 
 
-def outlook_of(pod: DrainedPod, surroundings: Surroundings) -> Outlook:
+def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResult:
     """Run all preflight checks on ``pod``."""
     remarks = tuple(_remarks(pod, surroundings))
-    outlook = Outlook(pod, remarks)
+    outlook = PreflightResult(pod, remarks)
     if outlook.stays or pod.is_deleted:
         return outlook
     responders = processing_order(
@@ -57,10 +57,10 @@ def outlook_of(pod: DrainedPod, surroundings: Surroundings) -> Outlook:
         for each in responders_of(declaration_of(pod))
     )
     names = tuple(responder.name for responder in responders)
-    return Outlook(pod, remarks, names, guards_of(pod.guarded, surroundings.budgets))
+    return PreflightResult(pod, remarks, names, budgets_for_pod(pod.guarded, surroundings.budgets))
 
 
-def _remarks(pod: DrainedPod, surroundings: Surroundings) -> Iterator[NamedRemark]:
+def _remarks(pod: DrainedPod, surroundings: PreflightContext) -> Iterator[NamedRemark]:
     for reason in REASONS:
         if pod.is_deleted and not reason.ends_look:
             return
@@ -71,7 +71,7 @@ def _remarks(pod: DrainedPod, surroundings: Surroundings) -> Iterator[NamedRemar
                 return
 
 
-def heard_responders(evictions: Iterable[Eviction]) -> frozenset[str]:
+def reporting_responders(evictions: Iterable[Eviction]) -> frozenset[str]:
     """Return the responders that have sent a heartbeat or completed in ``evictions``.
 
     A start time does not count, because the controller writes it.

@@ -27,7 +27,7 @@ class Effect(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Permits:
+class AcceptedRisks:
     """The risks that the user accepts, with the same flags as in kubectl drain."""
 
     ignore_daemonsets: bool = False
@@ -36,11 +36,11 @@ class Permits:
 
 
 @dataclass(frozen=True, slots=True)
-class Surroundings:
+class PreflightContext:
     """The flags and cluster state that the checks read."""
 
     now: datetime
-    permits: Permits = field(default_factory=Permits)
+    permits: AcceptedRisks = field(default_factory=AcceptedRisks)
     budgets: tuple[DisruptionBudget, ...] = ()
     """All PDBs of the pods' namespaces."""
     mode: Mode = Mode.AUTO
@@ -66,7 +66,7 @@ class Reason:
     """The text for ``usher explain``, in the format of a rule's docstring."""
     effects: tuple[Effect, ...]
     """Every effect that the check can report."""
-    look: Callable[[DrainedPod, Surroundings], Remark | None]
+    look: Callable[[DrainedPod, PreflightContext], Remark | None]
     """The check itself, which returns None if it finds nothing."""
     ends_look: bool = False
     """Whether a finding skips all later checks. Only these checks run on terminating pods."""

@@ -13,7 +13,7 @@ from cli.rbac.shapes import (
     AggregationRule,
     Binding,
     ClusterRole,
-    LabelSelector,
+    ClusterRoleSelector,
     PolicyRule,
     RbacObject,
     Requirement,
@@ -23,12 +23,12 @@ from cli.rbac.shapes import (
 )
 from rules.callers import SUPERUSERS
 from rules.facts import (
-    Answer,
-    EvictionRight,
+    EvictionAccess,
+    EvictionAccessLookup,
     Facts,
+    Lookup,
+    LookupResult,
     Permission,
-    Question,
-    Right,
     may_evict,
 )
 from rules.request import User
@@ -76,18 +76,20 @@ class Authorizer:
                     self._bindings.append(item)
         self._known: dict[User, Mapping[str, list[PolicyRule]]] = {}
 
-    def facts(self, user: User, questions: Iterable[Question]) -> Facts:
+    def facts(self, user: User, questions: Iterable[Lookup]) -> Facts:
         """Answer the guards' permission questions.
 
         Without a cluster, a target's name is assumed to belong to its UID.
         """
-        answers: dict[Question, Answer] = {}
+        answers: dict[Lookup, LookupResult] = {}
         for question in questions:
             if isinstance(question, Permission):
                 answers[question] = self.permits(user, question)
-            elif isinstance(question, EvictionRight):
+            elif isinstance(question, EvictionAccessLookup):
                 pod, namespace = question.target.name, question.target.namespace
-                answers[question] = Right(pod, self.permits(user, may_evict(pod, namespace)))
+                answers[question] = EvictionAccess(
+                    pod, self.permits(user, may_evict(pod, namespace))
+                )
         return Facts(answers)
 
     def permits(self, user: User, permission: Permission) -> bool:
@@ -183,7 +185,7 @@ def _aggregates(aggregation: AggregationRule, role: ClusterRole) -> bool:
     return any(_selects(selector, labels) for selector in aggregation.cluster_role_selectors)
 
 
-def _selects(selector: LabelSelector, labels: Mapping[str, str]) -> bool:
+def _selects(selector: ClusterRoleSelector, labels: Mapping[str, str]) -> bool:
     return selector.match_labels.items() <= labels.items() and all(
         _meets(requirement, labels) for requirement in selector.match_expressions
     )

@@ -22,7 +22,7 @@ from cli.rbac.shapes import (
     RbacObject,
     Role,
 )
-from cli.rbac.soundness import flaws
+from cli.rbac.validation import validation_errors
 from cli.suggestions import nearest
 from cluster.files.documents import Unreadable
 from rules.decode import DecodeError, decode_model
@@ -108,7 +108,10 @@ class RbacManifests:
         except DecodeError as error:
             yield broken_at(manifest, checks.FIELD_TYPES, error.detail, error.path)
             return
-        found = [broken_at(manifest, checks.SOUND_RBAC, text, path) for path, text in flaws(item)]
+        found = [
+            broken_at(manifest, checks.SOUND_RBAC, text, path)
+            for path, text in validation_errors(item)
+        ]
         yield from found
         if not found:
             yield from self._keep(_Entry(_with_namespace(item, self._namespace), manifest, file))

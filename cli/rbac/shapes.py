@@ -55,7 +55,7 @@ class Requirement(ApiType):
     values: Texts = ()
 
 
-class LabelSelector(ApiType):
+class ClusterRoleSelector(ApiType):
     """Selects what meets all of its conditions; everything if it has none."""
 
     match_labels: dict[str, str] = {}
@@ -65,7 +65,7 @@ class LabelSelector(ApiType):
 class AggregationRule(ApiType):
     """Makes a ClusterRole the sum of others."""
 
-    cluster_role_selectors: tuple[LabelSelector, ...] = ()
+    cluster_role_selectors: tuple[ClusterRoleSelector, ...] = ()
 
 
 class Role(ApiType):

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 
 from certs.renewal import Lifetimes
 from cli.certs.options import LifetimeOptions, NameOptions
-from cli.certs.place import Place, StorageOptions
+from cli.certs.place import StorageOptions, StoreLocation
 from cli.clients import AllNamespacesOptions, ClusterOptions
 from cli.exits import InputError
 from cli.judgement.options import GuardOptions, Mutations, PolicyOptions
@@ -113,7 +113,7 @@ def lives_of(flags: dict[str, Any]) -> Lifetimes:
     return _take(LifetimeOptions, dict(flags)).lives()
 
 
-def place_of(flags: dict[str, Any]) -> Place:
+def place_of(flags: dict[str, Any]) -> StoreLocation:
     return _take(StorageOptions, dict(flags)).place()
 
 

@@ -18,18 +18,18 @@ from cli.settings.model import Option, Options
 from cli.settings.values import HealthBind, HealthPort, Labels
 from cluster.event import Level
 from cluster.key import Key
-from cluster.leader_election import Terms
+from cluster.leader_election import ElectionTimings
 from controller.eviction.planning.extras import Extras
 from controller.gate.planning import MIN_PATIENCE
 from controller.node_health.planning.plan import Timing
-from controller.node_health.reconciler import NodeHealth, requester_error
+from controller.node_health.reconciler import NodeHealthSettings, requester_error
 from controller.settings import Settings
-from controller.surge.reconciler import Surges
+from controller.surge.reconciler import SurgeSettings
 from controller.wait.add_on import WaitSettings
 from rules.mutation import Mode
 from rules.times import format_duration
 
-_TERMS: Final = Terms()
+_TERMS: Final = ElectionTimings()
 _TERM: Final = Duration("0.1s", "1h")
 _DURATION: Final = Duration()
 
@@ -51,8 +51,8 @@ class ElectionOptions(LeaseHolderOptions):
         if not self.retry_period < self.renew_deadline < self.lease_duration:
             yield "leader election requires --retry-period < --renew-deadline < --lease-duration"
 
-    def terms(self) -> Terms:
-        return Terms(
+    def terms(self) -> ElectionTimings:
+        return ElectionTimings(
             duration=self.lease_duration.total_seconds(),
             renew=self.renew_deadline.total_seconds(),
             retry=self.retry_period.total_seconds(),
@@ -81,7 +81,7 @@ class NodeHealthOptions(NodeRateOptions):
         str,
         AfterValidator(_check_requester),
         Option("Requester name for evictions from failed nodes.", metavar="NAME"),
-    ] = NodeHealth.requester
+    ] = NodeHealthSettings.requester
     node_health_deadline: Annotated[
         timedelta,
         Option(
@@ -96,11 +96,11 @@ class NodeHealthOptions(NodeRateOptions):
         if self.node_health_dry_run and not self.node_health:
             yield "--node-health-dry-run needs --node-health"
 
-    def node_health_settings(self) -> NodeHealth | None:
+    def node_health_settings(self) -> NodeHealthSettings | None:
         if not self.node_health:
             return None
         timing = Timing(self.node_health_lead, self.node_health_deadline or None)
-        return NodeHealth(
+        return NodeHealthSettings(
             self.limits(), self.node_health_requester, self.node_health_dry_run, timing
         )
 
@@ -120,7 +120,7 @@ class SurgeOptions(Options):
             "How long to wait for an available replacement before the next responder's turn.",
             type=Duration("1s", "15m"),  # Stay below the 20-minute heartbeat timeout.
         ),
-    ] = Surges.patience
+    ] = SurgeSettings.patience
     surge_pods: Annotated[
         dict[str, str],
         Option(
@@ -131,18 +131,18 @@ class SurgeOptions(Options):
     ] = {"usher.dev/surge": "true"}
     surge_autoscalers: Annotated[
         bool, Option("Temporarily raise an HPA's minReplicas, so that it keeps the replacement.")
-    ] = Surges.has_autoscalers
+    ] = SurgeSettings.has_autoscalers
     surge_release_replicas: Annotated[
         bool,
         Option(
             "Release field ownership of spec.replicas after a surge, so that server-side apply can "
             "change it. Needs permission to patch Deployments."
         ),
-    ] = Surges.releases_replicas
+    ] = SurgeSettings.releases_replicas
 
-    def surge_settings(self, lease: Key) -> Surges:
+    def surge_settings(self, lease: Key) -> SurgeSettings:
         """Return settings even without ``--surge``: earlier surges must still be undone."""
-        settings = Surges(
+        settings = SurgeSettings(
             memory=Key(lease.namespace, f"{lease.name}-surge"),
             patience=self.surge_timeout,
             has_autoscalers=self.surge_autoscalers,

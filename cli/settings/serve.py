@@ -17,7 +17,7 @@ from cli.settings.values import HealthBind, HealthPort, Port, Size
 from rules.mutate import MUTATIONS
 from rules.mutation import Mode
 from webhook.gate.decision import GateMode
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 
 _TLS_VERSIONS: Final = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLSv1_3}
 
@@ -25,9 +25,9 @@ _TLS_VERSIONS: Final = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLS
 class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
     bind: Annotated[
         tuple[str, ...], Option("Address to listen on. May be repeated.", metavar="ADDRESS")
-    ] = Settings.bind
+    ] = WebhookSettings.bind
     port: Annotated[Port, Option("Port to serve admission reviews on. 0 picks a free port.")] = (
-        Settings.port
+        WebhookSettings.port
     )
     tls_cert: Annotated[
         Path | None, Option("PEM file with the serving certificate chain. Reloaded on change.")
@@ -38,14 +38,14 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
         Path | None, Option("Require a client certificate signed by a CA in this PEM file.")
     ] = None
     tls_min_version: Annotated[Literal["1.2", "1.3"], Option("Minimum TLS version.")] = "1.2"
-    health_bind: HealthBind = Settings.health_bind
-    health_port: HealthPort = Settings.health_port
+    health_bind: HealthBind = WebhookSettings.health_bind
+    health_port: HealthPort = WebhookSettings.health_port
     timeout: Annotated[
         timedelta, Option("Maximum wait for a request body.", type=Duration("1ms", "30s"))
-    ] = timedelta(seconds=Settings.timeout)
+    ] = timedelta(seconds=WebhookSettings.timeout)
     max_body: Annotated[
         int, Option("Maximum request body in bytes (suffixes Ki, Mi).", type=Size())
-    ] = Settings.max_body
+    ] = WebhookSettings.max_body
     concurrency: Annotated[
         int,
         Field(ge=1),
@@ -53,21 +53,21 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
             "Maximum requests waiting for their body; beyond it the oldest gets HTTP 500. The "
             "same limit applies to requests waiting for the API server."
         ),
-    ] = Settings.concurrency
+    ] = WebhookSettings.concurrency
     drain_seconds: Annotated[
         timedelta,
         Option(
             "Seconds to keep serving after SIGTERM, while Service endpoints are updated.",
             type=Duration("0s", "10m"),
         ),
-    ] = timedelta(seconds=Settings.drain)
+    ] = timedelta(seconds=WebhookSettings.drain)
     mode: Annotated[
         Mode,
         Option(
             "Where pods list their responders: in the spec (native) or in an annotation (crd). "
             "auto asks the API server. Admission decisions are the same in both modes."
         ),
-    ] = Settings.mode
+    ] = WebhookSettings.mode
     mutations: Mutations = tuple(MUTATIONS)
     gate: Annotated[
         GateMode | None,
@@ -86,18 +86,18 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
             metavar="SECRET",
             show_default=False,
         ),
-    ] = Settings.gate_secret
+    ] = WebhookSettings.gate_secret
     gate_exclude_namespace: Annotated[
         tuple[str, ...],
         Option("Admit all evictions in this namespace. May be repeated.", metavar="NAMESPACE"),
-    ] = Settings.gate_excluded_namespaces
+    ] = WebhookSettings.gate_excluded_namespaces
     gate_slots: Annotated[
         bool,
         Option(
             "Start responders only when `usher controller` grants the pod a slot under its PDB. "
             "Turn this off if that controller does not run."
         ),
-    ] = Settings.gate_slots
+    ] = WebhookSettings.gate_slots
     record: Annotated[
         Path | None,
         Option(
@@ -108,7 +108,7 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
     record_size: Annotated[
         int,
         Option("Maximum size of the recording. At half, FILE is rotated to FILE.1.", type=Size()),
-    ] = Settings.record_size
+    ] = WebhookSettings.record_size
     offline: Annotated[
         bool,
         Option("Run without a cluster: disable the guards that need one and use the local clock."),
@@ -123,9 +123,9 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
         if self.offline and self.gate not in (None, GateMode.OFF):
             yield f"--gate {self.gate} needs a cluster; remove --offline or --gate"
 
-    def settings(self, certificate: Path, key: Path) -> Settings:
+    def settings(self, certificate: Path, key: Path) -> WebhookSettings:
         """Return the server's settings for serving this key pair."""
-        return Settings(
+        return WebhookSettings(
             certificate=certificate,
             key=key,
             client_ca=self.client_ca,

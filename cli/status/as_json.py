@@ -8,7 +8,7 @@ from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from controller.evictor.planning import refusing_budget
 from rules.api import EvictionRequest
-from rules.requests import CALLER_ANNOTATION, call_time_of, deadline_of
+from rules.request_metadata import CALLER_ANNOTATION, call_time_of, deadline_of
 from rules.times import ZERO, format_time
 
 

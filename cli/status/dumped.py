@@ -6,7 +6,7 @@ from datetime import datetime
 from cli.dumps import read_dump
 from cli.exits import InputError
 from cli.manifests.sources import Source
-from cli.status.overview import Overview, Selection, StatusPod, place_of, pod_evictions
+from cli.status.overview import Overview, Selection, StatusPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, POD
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
@@ -35,7 +35,7 @@ def overview_of_dump(
         raise InputError(f"{source.name}: {error.strerror}") from None
     snapshot, placed = decode_model(Snapshot, value), decode_model(_DumpedPods, value).pods
     keys = [Key(pod.metadata.namespace, pod.metadata.name) for pod in snapshot.pods]
-    pods = dict(zip(keys, map(place_of, placed), strict=True))
+    pods = dict(zip(keys, map(summarize_pod, placed), strict=True))
     selection = _selection(names, namespace, {pod.node for pod in pods.values()})
     if missing := next((pod for pod in selection.pods if not _exists(pod, pods)), None):
         raise InputError(f"{source.name}: there is no node and no pod '{missing.name}'")

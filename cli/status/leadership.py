@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from cluster.client import Document
-from cluster.controller_lease import Pause, instant_of, pause_of
+from cluster.controller_lease import Pause, parse_lease_time, pause_of
 from cluster.key import Key
 
 
@@ -25,13 +25,13 @@ class Leadership(NamedTuple):
 def leadership_of(key: Key, lease: Document, now: datetime) -> Leadership:
     """Interpret ``lease`` at ``now`` (API server time). An expired Lease has no leader."""
     spec = lease.get("spec") or {}
-    heard = instant_of(spec.get("renewTime"))
+    heard = parse_lease_time(spec.get("renewTime"))
     duration = timedelta(seconds=spec.get("leaseDurationSeconds") or 0)
     leads = bool(spec.get("holderIdentity")) and heard is not None and now <= heard + duration
     return Leadership(
         lease=key,
         leader=spec["holderIdentity"] if leads else "",
-        since=instant_of(spec.get("acquireTime")) if leads else None,
+        since=parse_lease_time(spec.get("acquireTime")) if leads else None,
         heard=heard,
         pause=pause_of(lease),
     )

@@ -10,12 +10,12 @@ from typing import Final, NamedTuple
 
 from cli.status.leadership import Leadership
 from cluster.key import Key
-from controller.evictor.planning import Answer, Attempts
+from controller.evictor.planning import AttemptResult, Attempts
 from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
 from rules.pod_parts import NodeNameSpec
 from rules.progress import STUCK_TERMINATING_PREFIX, EvictionProgress, Stage, classify
 from rules.relevance import relevant_eviction
-from rules.requests import blocker_of, deadline_of, is_queued, wants_eviction
+from rules.request_metadata import blocker_of, deadline_of, is_queued, wants_eviction
 from rules.times import ZERO
 from rules.turns import ActiveResponder
 
@@ -43,7 +43,7 @@ class StatusPod(ApiType):
     spec: NodeNameSpec = NodeNameSpec()
 
 
-def place_of(pod: StatusPod) -> PodSummary:
+def summarize_pod(pod: StatusPod) -> PodSummary:
     is_terminating = pod.metadata.deletion_timestamp is not None
     return PodSummary(pod.metadata.uid, pod.spec.node_name, is_terminating, pod.metadata.finalizers)
 
@@ -75,7 +75,7 @@ _PHASES: Final = {
     Stage.INVALID: Phase.FAILED,
     Stage.FAILED: Phase.FAILED,
 }
-_REJECTIONS: Final = {Stage.BLOCKED: Answer.REFUSED, Stage.DEFERRED: Answer.NOT_YET}
+_REJECTIONS: Final = {Stage.BLOCKED: AttemptResult.REFUSED, Stage.DEFERRED: AttemptResult.NOT_YET}
 
 
 @dataclass(frozen=True, slots=True)

@@ -37,14 +37,14 @@ def _heading(overview: Overview) -> Iterator[Text]:
 
 def _details(eviction: PodEviction, now: datetime) -> Iterator[str]:
     if eviction.phase is Phase.WAITING and (turn := eviction.turn) is not None:
-        yield f"{', '.join(words.turn_times(turn, now))}; next: {words.following(turn)}"
+        yield f"{', '.join(words.turn_times(turn, now))}; next: {words.next_step(turn)}"
     facts = [f"on {eviction.node}"] if eviction.node else []
     if eviction.requests:
         facts.append(f"requested by {words.requesters(eviction, now)}")
     if (deadline := eviction.deadline) is not None:
         is_ahead = deadline > now and eviction.phase is not Phase.FAILED
         facts.append(
-            f"deadline {words.ahead(deadline, now) if is_ahead else format_time(deadline)}"
+            f"deadline {words.format_due(deadline, now) if is_ahead else format_time(deadline)}"
         )
     if facts:
         yield "; ".join(facts)

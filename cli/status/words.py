@@ -7,10 +7,10 @@ from typing import Final
 
 from cli.status.leadership import Leadership
 from cli.status.overview import Phase, PodEviction
-from controller.evictor.planning import Answer, Attempts, refusing_budget
+from controller.evictor.planning import AttemptResult, Attempts, refusing_budget
 from rules.api import EVICTOR, EvictionRequest
 from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
-from rules.requests import CALLER_ANNOTATION, call_time_of
+from rules.request_metadata import CALLER_ANNOTATION, call_time_of
 from rules.texts import counted, cut, printable
 from rules.times import format_duration
 from rules.turns import ActiveResponder
@@ -40,7 +40,7 @@ def _rejected_state(refusal: Attempts) -> str:
     if budget := refusing_budget(refusal.words):
         attempts = f" ({counted(refusal.count, 'attempt')})" if refusal.count else ""
         return f"blocked by PDB {printable(budget)}{attempts}"
-    if refusal.answer is Answer.REFUSED:
+    if refusal.answer is AttemptResult.REFUSED:
         return "rejected by the API server"
     return "delayed by another webhook"
 
@@ -68,7 +68,7 @@ def message(eviction: PodEviction) -> str:
     return cut(printable(text), MAX_MESSAGE)
 
 
-def following(turn: ActiveResponder) -> str:
+def next_step(turn: ActiveResponder) -> str:
     """Name the step after ``turn``."""
     return "eviction" if turn.next_responder in (EVICTOR, None) else str(turn.next_responder)
 
@@ -77,9 +77,11 @@ def turn_times(turn: ActiveResponder, now: datetime) -> Iterator[str]:
     """Describe the responder's last heartbeat, its timeout and its own estimate."""
     yield f"heartbeat {ago(turn.heartbeat_time, now)}" if turn.heartbeat_time else "no heartbeat"
     if turn.silent_until is not None:
-        yield f"timeout {ahead(turn.silent_until, now)}"
+        yield f"timeout {format_due(turn.silent_until, now)}"
     if (expected := turn.expected_completion_time) is not None:
-        yield f"estimated end {ahead(expected, now)}" if expected > now else "past its estimate"
+        yield (
+            f"estimated end {format_due(expected, now)}" if expected > now else "past its estimate"
+        )
 
 
 def requesters(eviction: PodEviction, now: datetime | None) -> str:
@@ -111,7 +113,7 @@ def ago(instant: datetime, now: datetime) -> str:
     return f"{format_duration(now - instant)} ago"
 
 
-def ahead(instant: datetime, now: datetime) -> str:
+def format_due(instant: datetime, now: datetime) -> str:
     """Format a due time, as in "in 5m", or "5m ago" once it has passed."""
     return f"in {format_duration(instant - now)}" if instant > now else ago(instant, now)
 

@@ -23,7 +23,7 @@ def crashes_after(lifetime: float, crashes: int) -> int:
     return 1 if lifetime >= _BACKOFF_RESET else crashes + 1
 
 
-def pause_after(crashes: int) -> int:
+def restart_delay(crashes: int) -> int:
     """Return the backoff in seconds after this many consecutive crashes."""
     doublings = min(crashes - 2, _MAX_BACKOFF)  # keeps the number small
     return min(int(_INITIAL_BACKOFF * 2**doublings), _MAX_BACKOFF) if crashes > 1 else 0

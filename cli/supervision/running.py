@@ -10,7 +10,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Final
 
-from cli.supervision.restarts import crashes_after, fault, pause_after
+from cli.supervision.restarts import crashes_after, fault, restart_delay
 
 Report = Callable[[str, float, int], None]
 """Called after each exit with the reason, the lifetime and the backoff in seconds."""
@@ -43,7 +43,7 @@ def supervise(command: tuple[str, ...], health_port: int, report: Report) -> int
             return code if code >= 0 else 128 - code  # as shells and kubelets count signals
         lifetime = time.monotonic() - began
         crashes = crashes_after(lifetime, crashes)
-        pause = pause_after(crashes)
+        pause = restart_delay(crashes)
         report(child.fault or _describe_exit(code), lifetime, pause)
         if signal.sigtimedwait(_STOP_SIGNALS, pause):
             return 0

@@ -5,7 +5,7 @@ from typing import Final
 
 from msgspec import field
 
-from controller.eviction.planning.metadata import Role
+from controller.eviction.planning.metadata import ParticipantRole
 from rules.api import ApiType, Time
 
 MANAGER: Final = "usher-controller"
@@ -45,7 +45,7 @@ def without_foreign_requesters(
     An apply cannot remove those, so the controller would try forever. Without ``managed_fields``,
     every label counts as the controller's.
     """
-    if Role.REQUESTER not in labels.values() or not managed_fields:
+    if ParticipantRole.REQUESTER not in labels.values() or not managed_fields:
         return labels
     own = {
         name
@@ -54,5 +54,7 @@ def without_foreign_requesters(
         for name in entry.fields.metadata.labels
     }
     return {
-        name: role for name, role in labels.items() if role != Role.REQUESTER or f"f:{name}" in own
+        name: role
+        for name, role in labels.items()
+        if role != ParticipantRole.REQUESTER or f"f:{name}" in own
     }

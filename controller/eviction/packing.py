@@ -17,7 +17,7 @@ from controller.eviction.planning.request import is_done
 from controller.eviction.planning.writes import request_reference
 from rules.api import EVICTOR, Eviction, EvictionRequest, EvictionStatus
 from rules.decode import read
-from rules.requests import wants_eviction
+from rules.request_metadata import wants_eviction
 from rules.states import FINAL_CONDITIONS, is_true
 
 ModelT = TypeVar("ModelT", Eviction, EvictionRequest)

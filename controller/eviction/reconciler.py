@@ -14,7 +14,7 @@ from controller.eviction.planning.admission import as_request
 from controller.eviction.planning.claims import claims_of
 from controller.eviction.planning.deferral import with_deferral
 from controller.eviction.planning.events import events, references
-from controller.eviction.planning.extras import Extras, expiry, extended
+from controller.eviction.planning.extras import Extras, expiry, with_extensions
 from controller.eviction.planning.metadata import complete_creation
 from controller.eviction.planning.owners import bounded_owners, with_bounded_owners
 from controller.eviction.planning.snapshot import Snapshot
@@ -93,7 +93,7 @@ class Reconciler:
         """Plan as the upstream controller does, then apply Usher's extensions."""
         extras = self._extras()
         planned = plan(sync, key, snapshot, now, counts_silence=extras.counts_silence)
-        planned = extended(sync, planned, key, snapshot, now, extras)
+        planned = with_extensions(sync, planned, key, snapshot, now, extras)
         if sync == Sync.METADATA:
             planned = with_bounded_owners(planned, key, snapshot)
         return with_deferral(sync, planned, key, snapshot, now)

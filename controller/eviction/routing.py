@@ -13,7 +13,7 @@ from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Eviction, EvictionRequest, OwnerReference
 from rules.budgets import DisruptionBudget
 from rules.relevance import has_ended
-from rules.requests import deadline_of, wants_evictor
+from rules.request_metadata import deadline_of, wants_evictor
 from rules.states import FINAL_CONDITIONS, condition_of
 
 PLANNING: Final = "node-health"

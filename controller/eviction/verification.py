@@ -7,11 +7,11 @@ from cluster.client import Cluster
 from cluster.failures import Missing
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, PODS
-from controller.eviction.planning.claims import Claim, NobodyAsks, PodIsGone, RequestIsVoid
+from controller.eviction.planning.claims import Claim, NoActiveRequest, PodIsGone, RequestIsInactive
 from controller.eviction.view import View, read_request
 from rules.api import PodReference
 from rules.decode import DecodeError, Encoded
-from rules.requests import wants_eviction
+from rules.request_metadata import wants_eviction
 
 Learn = Callable[[Encoded], None]
 
@@ -51,9 +51,9 @@ class Verifier:
         match claim:
             case PodIsGone(pod):
                 return await self._is_gone(namespace, pod)
-            case RequestIsVoid():
+            case RequestIsInactive():
                 return await self._is_void(namespace, claim)
-            case NobodyAsks(pod):
+            case NoActiveRequest(pod):
                 return await self._has_no_active_request(namespace, pod)
 
     async def _is_gone(self, namespace: str, pod: PodReference) -> bool:
@@ -66,7 +66,7 @@ class Verifier:
         self._learn[PODS.name](document)
         return bool(document["metadata"]["uid"] != pod.uid)
 
-    async def _is_void(self, namespace: str, claim: RequestIsVoid) -> bool:
+    async def _is_void(self, namespace: str, claim: RequestIsInactive) -> bool:
         if self._view.requests.was_deleted(claim.uid):
             return True
         key = Key(namespace, claim.name)

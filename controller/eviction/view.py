@@ -19,7 +19,12 @@ from cluster.store import Entry, Index, Store
 from controller.eviction.ownership import ManagedFields, without_foreign_requesters
 from controller.eviction.packing import Compressed, pack_eviction, pack_request
 from controller.eviction.planning.progression import evictor_turn
-from controller.eviction.planning.snapshot import Pod, PodSpec, PodStatus, Snapshot
+from controller.eviction.planning.snapshot import (
+    Snapshot,
+    TargetPod,
+    TargetPodSpec,
+    TargetPodStatus,
+)
 from rules.api import (
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,
@@ -35,7 +40,7 @@ from rules.budgets import READY, DisruptionBudget
 from rules.decode import Encoded, decode, read
 from rules.mutation import Mode
 from rules.pod_parts import BasePodMeta
-from rules.requests import HEEDED_ANNOTATIONS, wants_eviction
+from rules.request_metadata import HEEDED_ANNOTATIONS, wants_eviction
 from rules.slots import workload_of
 from rules.times import ZERO
 
@@ -70,7 +75,7 @@ class KnownPod(NamedTuple):
     """A pod's cache entry."""
 
     kept: bytes
-    """The fields that planners read; see :func:`kept_of`."""
+    """The fields that planners read; see :func:`pack_pod`."""
     place: Any = None
     """Its node and tolerations, if node health is enabled."""
     labels: tuple[tuple[str, str], ...] = ()
@@ -222,7 +227,7 @@ class _WatchedPodMeta(BasePodMeta):
     owner_references: tuple[OwnerReference, ...] = ()
 
 
-class _WatchedPodSpec(PodSpec):
+class _WatchedPodSpec(TargetPodSpec):
     node_name: str = ""
 
 
@@ -231,11 +236,11 @@ class _PodCondition(ApiType):
     status: str = ""
 
 
-class _WatchedPodStatus(PodStatus):
+class _WatchedPodStatus(TargetPodStatus):
     conditions: tuple[_PodCondition, ...] = ()
 
 
-class _WatchedPod(Pod):
+class _WatchedPod(TargetPod):
     metadata: _WatchedPodMeta = _WatchedPodMeta()
     spec: _WatchedPodSpec = _WatchedPodSpec()
     status: _WatchedPodStatus = _WatchedPodStatus()
@@ -252,7 +257,7 @@ def read_pod(document: Encoded, mode: Mode = Mode.AUTO) -> KnownPod:
         _PodCondition(READY, "True") in pod.status.conditions,
         metadata.deletion_timestamp is not None,
     )
-    return KnownPod(kept_of(pod, mode), labels=_labels_of(metadata.labels), health=health)
+    return KnownPod(pack_pod(pod, mode), labels=_labels_of(metadata.labels), health=health)
 
 
 def _labels_of(labels: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
@@ -265,7 +270,7 @@ def _shared(labels: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str], ...]:
     return labels
 
 
-def kept_of(pod: Pod, mode: Mode) -> bytes:
+def pack_pod(pod: TargetPod, mode: Mode) -> bytes:
     """Encode the fields that planners read as compact JSON. Most pods are never decoded again.
 
     Changes to other fields give the same bytes. Responders are dropped where ``mode`` ignores them.
@@ -273,7 +278,7 @@ def kept_of(pod: Pod, mode: Mode) -> bytes:
     metadata, spec, status = pod.metadata, pod.spec, pod.status
     annotations = {} if mode is Mode.NATIVE else metadata.annotations
     responders = annotations.get(RESPONDERS_ANNOTATION)
-    kept = Pod(
+    kept = TargetPod(
         metadata=BasePodMeta(
             name=metadata.name,
             namespace=metadata.namespace,
@@ -281,7 +286,7 @@ def kept_of(pod: Pod, mode: Mode) -> bytes:
             deletion_timestamp=metadata.deletion_timestamp,
             annotations={} if responders is None else {RESPONDERS_ANNOTATION: responders},
         ),
-        spec=PodSpec(
+        spec=TargetPodSpec(
             eviction_responders=() if mode is Mode.CRD else spec.eviction_responders,
             scheduling_group=spec.scheduling_group,
             init_containers=tuple(
@@ -289,14 +294,16 @@ def kept_of(pod: Pod, mode: Mode) -> bytes:
             ),
         ),
         # Container statuses matter only for a terminal pod.
-        status=PodStatus(status.phase, status.container_statuses, status.init_container_statuses)
+        status=TargetPodStatus(
+            status.phase, status.container_statuses, status.init_container_statuses
+        )
         if status.phase in TERMINAL_PHASES
-        else PodStatus(),
+        else TargetPodStatus(),
     )
     # msgspec may overallocate; the copy has the exact size.
     return bytes(memoryview(msgspec.json.encode(kept)))
 
 
-def pod_of(kept: bytes) -> Pod:
-    """Decode the result of :func:`kept_of`. Raises DecodeError."""
-    return read(Pod, kept)
+def pod_of(kept: bytes) -> TargetPod:
+    """Decode the result of :func:`pack_pod`. Raises DecodeError."""
+    return read(TargetPod, kept)

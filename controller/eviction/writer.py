@@ -14,7 +14,7 @@ from controller.metrics import Metrics
 from rules.api import ObjectMeta
 from rules.decode import Encoded
 from rules.evaluate import evaluate
-from rules.request import STATUS, Judged, Request
+from rules.request import STATUS, Request, ValidatedObject
 
 Learn = Callable[[Encoded], None]
 
@@ -193,7 +193,7 @@ def _with_precondition(write: Write, judged: Request | None) -> Mapping[str, Any
     return _with_metadata(write.apply, uid=stored.metadata.uid)
 
 
-def _of_version(document: Mapping[str, Any], stored: Judged) -> Mapping[str, Any]:
+def _of_version(document: Mapping[str, Any], stored: ValidatedObject) -> Mapping[str, Any]:
     return _with_metadata(document, resourceVersion=stored.metadata.resource_version)
 
 

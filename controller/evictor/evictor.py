@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 import structlog
 
+from cluster.backoff import jittered
 from cluster.failures import (
     Busy,
     BusySource,
@@ -20,31 +21,30 @@ from cluster.failures import (
     Unauthenticated,
 )
 from cluster.key import Key
-from cluster.pauses import jittered
 from cluster.recorder import Record
 from controller.eviction.budgets import budgets_in, guarded_pod
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.events import references, refused
 from controller.eviction.planning.progression import evictor_turn
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.routing import Item
 from controller.eviction.verification import Verifier
 from controller.eviction.view import View
 from controller.eviction.writer import Writer
 from controller.evictor.planning import (
     TERMINATION_MARGIN,
-    Answer,
+    AttemptResult,
     Attempts,
     EvictorPlan,
     plan_evictor,
+    recover_attempts,
     refusing_budget,
-    remembered,
     report_request,
     report_write,
 )
 from controller.metrics import Metrics
 from rules.api import Eviction, PodReference
-from rules.budgets import BudgetRefusal, guards_of, refusal_of
+from rules.budgets import BudgetRefusal, budgets_for_pod, refusal_of
 from rules.delete_options import DeleteOptions, requested_options
 
 _log = structlog.get_logger()
@@ -102,11 +102,13 @@ class Evictor:
         if pod is None or evictor_turn(eviction) is None:
             return None
         # Only once: later heartbeats would move the time of the recovered attempt.
-        self._attempts.setdefault(uid, remembered(eviction))
+        self._attempts.setdefault(uid, recover_attempts(eviction))
         observed = self._observed.setdefault(uid, _Observed())
         refusal = self._check_budgets(uid, Key(key.namespace, pod.name))
         snapshot = self._view.snapshot(key.namespace, eviction, {})
-        cause = await self._diagnose(key.namespace, Target.find(snapshot, key.namespace, pod))
+        cause = await self._diagnose(
+            key.namespace, ResolvedTarget.find(snapshot, key.namespace, pod)
+        )
 
         def next_plan() -> EvictorPlan:
             return plan_evictor(
@@ -139,20 +141,20 @@ class Evictor:
         if entry is None:
             return None
         pod = guarded_pod(entry)
-        guards = guards_of(pod, budgets_in(self._view, pod.namespace))
+        guards = budgets_for_pod(pod, budgets_in(self._view, pod.namespace))
         refusal = refusal_of(pod, guards)
         stored = (self._view.budgets.get(Key(pod.namespace, each.metadata.name)) for each in guards)
         state = [(each.version, pod.is_ready) for each in stored if each] or None
         observed, attempts = self._observed[uid], self._attempts[uid]
         # Concurrent evictions under one PDB can also fail with a conflict on its status.
-        was_conflict = attempts.answer is Answer.NONE and not attempts.retry_after
-        was_denied = attempts.answer is Answer.REFUSED or was_conflict
+        was_conflict = attempts.answer is AttemptResult.NONE and not attempts.retry_after
+        was_denied = attempts.answer is AttemptResult.REFUSED or was_conflict
         if was_denied and refusal is None and state != observed.budget_state:
             self._attempts[uid] = replace(attempts, last_time=None)
         observed.budget_state = state
         return refusal
 
-    async def _diagnose(self, namespace: str, target: Target) -> str:
+    async def _diagnose(self, namespace: str, target: ResolvedTarget) -> str:
         """Return why the pod has outlived its grace period, or "" if it has not."""
         end = target.pod.metadata.deletion_timestamp if target.pod else None
         if end is None or self._now() < end + TERMINATION_MARGIN or not self._termination_cause:
@@ -163,7 +165,7 @@ class Evictor:
         self, key: Key, eviction: Eviction, pod: PodReference, options: DeleteOptions
     ) -> None:
         """Call ``pods/eviction`` and store the outcome. Raises ClusterFailure without one."""
-        answer, words, retry_after = Answer.ACCEPTED, "", 0.0
+        answer, words, retry_after = AttemptResult.ACCEPTED, "", 0.0
         try:
             await self._writer.evict(
                 Key(key.namespace, pod.name), pod.uid, msgspec.to_builtins(options)
@@ -175,14 +177,14 @@ class Evictor:
             if isinstance(failure, (Busy, ServerFailure)):
                 retry_after = jittered(failure.retry_after or 0.0)
         uid = eviction.metadata.uid
-        before = self._attempts.get(uid) or remembered(eviction)
+        before = self._attempts.get(uid) or recover_attempts(eviction)
         attempts = before.after(self._now(), answer, words, timedelta(seconds=retry_after))
         stored = self._view.evictions.get(key)
         if stored is not None and stored.uid == uid:  # else it was forgotten meanwhile
             self._attempts[uid] = attempts
-        if answer is Answer.REFUSED:
+        if answer is AttemptResult.REFUSED:
             self._report_refusal(
-                key, eviction, attempts, is_first=before.answer is not Answer.REFUSED
+                key, eviction, attempts, is_first=before.answer is not AttemptResult.REFUSED
             )
 
     def _report_refusal(
@@ -203,16 +205,16 @@ class Evictor:
         self._record(refused(attempts.words), references(eviction))
 
 
-def _answer(failure: ClusterFailure) -> Answer:
+def _answer(failure: ClusterFailure) -> AttemptResult:
     if isinstance(failure, Busy):
         return _BUSY[failure.source]
-    return Answer.NONE if isinstance(failure, (Conflict, Missing)) else Answer.REFUSED
+    return AttemptResult.NONE if isinstance(failure, (Conflict, Missing)) else AttemptResult.REFUSED
 
 
 _BUSY: Final = {
-    BusySource.BUDGET: Answer.REFUSED,
-    BusySource.ADMISSION: Answer.NOT_YET,
-    BusySource.SERVER: Answer.NONE,
+    BusySource.BUDGET: AttemptResult.REFUSED,
+    BusySource.ADMISSION: AttemptResult.NOT_YET,
+    BusySource.SERVER: AttemptResult.NONE,
 }
 
 

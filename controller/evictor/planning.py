@@ -17,7 +17,7 @@ from cluster.key import Key
 from controller.eviction.planning.claims import PodIsGone
 from controller.eviction.planning.progression import evictor_turn
 from controller.eviction.planning.snapshot import Snapshot
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Write
 from rules.api import (
     API_VERSION,
@@ -37,7 +37,7 @@ from rules.progress import (
     classify,
 )
 from rules.request import STATUS, Operation, Request
-from rules.requests import wants_eviction, wants_evictor
+from rules.request_metadata import wants_eviction, wants_evictor
 from rules.states import CLOCK_SKEW, HEARTBEAT_SPACING
 from rules.times import format_time
 
@@ -61,7 +61,7 @@ _DONE: Final = "The pod is gone."
 _ENDED: Final = "The pod has ended."
 
 
-class Answer(Enum):
+class AttemptResult(Enum):
     """The outcome of a ``pods/eviction`` call."""
 
     ACCEPTED = auto()
@@ -74,11 +74,11 @@ class Answer(Enum):
 
 
 _MESSAGES: Final = {
-    Answer.ACCEPTED: _ACCEPTED,
-    Answer.REFUSED: BLOCKED_MESSAGE,
-    Answer.NOT_YET: DEFERRED_MESSAGE,
+    AttemptResult.ACCEPTED: _ACCEPTED,
+    AttemptResult.REFUSED: BLOCKED_MESSAGE,
+    AttemptResult.NOT_YET: DEFERRED_MESSAGE,
 }
-_ANSWERS: Final = {Stage.BLOCKED: Answer.REFUSED, Stage.DEFERRED: Answer.NOT_YET}
+_ANSWERS: Final = {Stage.BLOCKED: AttemptResult.REFUSED, Stage.DEFERRED: AttemptResult.NOT_YET}
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,17 +87,21 @@ class Attempts:
 
     count: int = 0
     last_time: datetime | None = None
-    answer: Answer = Answer.ACCEPTED
+    answer: AttemptResult = AttemptResult.ACCEPTED
     """The outcome of the last call."""
     words: str = ""
     """Its error message, if any."""
     retry_after: timedelta = timedelta()
 
     def after(
-        self, now: datetime, answer: Answer, words: str = "", retry_after: timedelta = timedelta()
+        self,
+        now: datetime,
+        answer: AttemptResult,
+        words: str = "",
+        retry_after: timedelta = timedelta(),
     ) -> "Attempts":
         """Add a call made at ``now``. An inconclusive one is not counted."""
-        count = self.count if answer is Answer.NONE else self.count + 1
+        count = self.count if answer is AttemptResult.NONE else self.count + 1
         return Attempts(count, now, answer, words, retry_after)
 
     def left(self, now: datetime) -> timedelta:
@@ -106,7 +110,7 @@ class Attempts:
             return timedelta()
         doublings = min(max(self.count - 1, 0), _MAX_DOUBLINGS)
         backoff: timedelta = min(FIRST_BACKOFF * 2**doublings, LONGEST_BACKOFF)
-        if self.answer is Answer.NOT_YET:
+        if self.answer is AttemptResult.NOT_YET:
             backoff = min(backoff, NOT_YET_PAUSE)
         return max(backoff, self.retry_after) - (now - self.last_time)
 
@@ -149,7 +153,7 @@ def plan_evictor(
     if eviction is None or stored is None or eviction.spec.target.pod is None:
         return EvictorPlan()
     reference = eviction.spec.target.pod
-    target = Target.find(snapshot, key.namespace, reference)
+    target = ResolvedTarget.find(snapshot, key.namespace, reference)
     if target.pod is None or target.is_terminal:
         done = {"message": _DONE if target.pod is None else _ENDED, "completion_time": now}
         claim = PodIsGone(reference) if target.pod is None else None
@@ -161,14 +165,14 @@ def plan_evictor(
     if not any(map(wants_evictor, requests)):
         is_held = any(map(wants_eviction, requests))
         return _wait_for_caller(stored, budget_refusal, now) if is_held else EvictorPlan()
-    attempts = attempts or remembered(eviction)
+    attempts = attempts or recover_attempts(eviction)
     left = attempts.left(now)
     if left <= timedelta():
         return EvictorPlan(calls=reference)
     return _wait_for_attempt(stored, attempts, left, now)
 
 
-def remembered(eviction: Eviction) -> Attempts:
+def recover_attempts(eviction: Eviction) -> Attempts:
     """Recover the attempts of an earlier leader from the evictor's status message."""
     progress = classify(eviction)
     if not progress.attempts or progress.turn is None:
@@ -221,7 +225,7 @@ def _wait_for_end(stored: ResponderStatus, end: datetime, now: datetime, cause: 
 def _wait_for_attempt(
     stored: ResponderStatus, attempts: Attempts, left: timedelta, now: datetime
 ) -> EvictorPlan:
-    if attempts.answer is Answer.NONE:
+    if attempts.answer is AttemptResult.NONE:
         return _heartbeat_only(stored, left, now)
     if not (attempts.words or stored.heartbeat_time):
         # The call has just succeeded, and the watch will report the deletion.

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from cluster.event import Event
 from controller.eviction.planning.request import is_done
 from rules.api import EvictionRequest
-from rules.requests import (
+from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
     GATE_REQUESTER,
@@ -40,7 +40,7 @@ class Cause(StrEnum):
     """Its caller stopped retrying, and another caller needs its slot."""
 
 
-class Finding(NamedTuple):
+class GateRequestPlan(NamedTuple):
     """The plan for one gate request."""
 
     cause: Cause | None = None
@@ -50,20 +50,22 @@ class Finding(NamedTuple):
     """If this node is no longer being drained, withdraw the request."""
 
 
-def look_at(request: EvictionRequest, now: datetime, patience: timedelta) -> Finding:
+def plan_gate_request(
+    request: EvictionRequest, now: datetime, patience: timedelta
+) -> GateRequestPlan:
     """Plan for ``request``. With a ``patience`` of zero, nothing is withdrawn."""
     if request.spec.requester != GATE_REQUESTER or not wants_eviction(request) or is_done(request):
-        return Finding()
+        return GateRequestPlan()
     if not patience or is_background(request):
-        return Finding()
+        return GateRequestPlan()
     called = call_time_of(request) or request.metadata.creation_timestamp or now
     silent = now - called
     if silent >= patience:
-        return Finding(Cause.SILENCE)
+        return GateRequestPlan(Cause.SILENCE)
     node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
     if not node or AUTOSCALER_ANNOTATION in request.metadata.annotations:
-        return Finding(requeue_after=patience - silent)
-    return Finding(requeue_after=min(NODE_CHECK_INTERVAL, patience - silent), node=node)
+        return GateRequestPlan(requeue_after=patience - silent)
+    return GateRequestPlan(requeue_after=min(NODE_CHECK_INTERVAL, patience - silent), node=node)
 
 
 def withdrawn(cause: Cause, request: EvictionRequest, patience: timedelta) -> Event:

@@ -22,13 +22,13 @@ from controller.eviction.view import View, read_request
 from controller.eviction.writer import Writer
 from controller.gate.metrics import count_withdrawals
 from controller.gate.nodes import NodeDrains
-from controller.gate.planning import Cause, Finding, look_at, withdrawn
+from controller.gate.planning import Cause, GateRequestPlan, plan_gate_request, withdrawn
 from controller.metrics import Metrics
 from rules.api import EvictionRequest, Intent, PodReference
 from rules.decode import Encoded
 from rules.node_drain import NodeDrain
 from rules.relevance import relevant_eviction
-from rules.requests import GATE_REQUESTER
+from rules.request_metadata import GATE_REQUESTER
 
 _MANAGER: Final = "usher-controller-gate"
 """The field manager of withdrawals."""
@@ -87,8 +87,8 @@ class GateReconciler:
 
     def _schedule(self, entry: Entry[EvictionRequest]) -> None:
         if isinstance(entry.kept, EvictionRequest):  # a request that has ended is packed
-            finding = look_at(entry.kept, self._cluster.time.now(), self._patience)
-            if finding != Finding():
+            finding = plan_gate_request(entry.kept, self._cluster.time.now(), self._patience)
+            if finding != GateRequestPlan():
                 item = Item(GATE_REQUEST, entry.key, target_uid(entry.kept))
                 self._add(item, (finding.requeue_after or timedelta()).total_seconds())
 
@@ -115,12 +115,12 @@ class GateReconciler:
             await self._withdraw(item.key, request, pod, finding.cause)
         return None
 
-    async def _look(self, request: EvictionRequest) -> Finding:
+    async def _look(self, request: EvictionRequest) -> GateRequestPlan:
         if not self._cluster.time.is_settled:
-            return Finding(requeue_after=_UNSETTLED)
-        finding = look_at(request, self._cluster.time.now(), self._patience)
+            return GateRequestPlan(requeue_after=_UNSETTLED)
+        finding = plan_gate_request(request, self._cluster.time.now(), self._patience)
         if finding.node and await self._nodes.get(finding.node) is NodeDrain.NONE:
-            return Finding(Cause.UNCORDONED)
+            return GateRequestPlan(Cause.UNCORDONED)
         return finding
 
     async def _is_staying(self, namespace: str, pod: PodReference) -> bool:

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 from rules.api import EvictionRequest, Intent
 from rules.budgets import DisruptionBudget
 from rules.node_drain import NodeDrain
-from rules.requests import (
+from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BLOCKER_ANNOTATION,
     CORDONED_NODE_ANNOTATION,

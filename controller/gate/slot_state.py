@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from cluster.key import Key
 from cluster.store import Change, Entry
 from controller.eviction.budgets import budgets_in, guarded_pod
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.view import KnownPod, View, pod_of
 from rules.api import EVICTOR, EvictionRequest, PodReference
 from rules.budgets import DisruptionBudget, GuardedPod, covers
@@ -30,7 +30,7 @@ def target_of(view: View, request: EvictionRequest) -> Entry[KnownPod] | None:
 
 def slot_pod(entry: Entry[KnownPod], now: datetime, *, is_node_draining: bool = False) -> SlotPod:
     pod = pod_of(entry.value.kept)
-    target = Target(PodReference(name=entry.key.name, uid=entry.uid), pod)
+    target = ResolvedTarget(PodReference(name=entry.key.name, uid=entry.uid), pod)
     responders = tuple(each.name for each in target.responders if each.name != EVICTOR)
     if now - (pod.metadata.deletion_timestamp or now) >= _STUCK_TIME:
         responders = ()  # a finalizer or a dead node must not block the rest of the workload

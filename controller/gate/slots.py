@@ -30,7 +30,7 @@ from controller.gate.slot_state import BudgetRecount, slot_pod, target_of
 from rules.api import EvictionRequest, PodReference
 from rules.budgets import DisruptionBudget
 from rules.node_drain import NodeDrain
-from rules.requests import (
+from rules.request_metadata import (
     BLOCKER_ANNOTATION,
     GATE_REQUESTER,
     blocker_of,

@@ -6,7 +6,7 @@ from cluster.controller_lease import BUDGETS
 from cluster.store import Change
 from controller.add_on import AddOn, Core
 from controller.eviction.view import KnownPod
-from controller.node_health.reconciler import NodeHealth, NodeReconciler
+from controller.node_health.reconciler import NodeHealthSettings, NodeReconciler
 from controller.node_health.view import with_placement
 from rules.api import EvictionRequest
 from rules.decode import Encoded
@@ -15,7 +15,7 @@ from rules.decode import Encoded
 class NodeHealthAddOn(AddOn):
     """Requests the eviction of pods on failed nodes."""
 
-    def __init__(self, settings: NodeHealth, core: Core) -> None:
+    def __init__(self, settings: NodeHealthSettings, core: Core) -> None:
         self._mode = core.mode
         self._reconciler = NodeReconciler(
             settings,

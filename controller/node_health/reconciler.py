@@ -14,7 +14,7 @@ from uuid import UUID
 
 from cluster import clock
 from cluster.client import Cluster
-from cluster.controller_lease import Lead
+from cluster.controller_lease import LeaderRole
 from cluster.failures import ClusterFailure, Missing
 from cluster.informer import Informer
 from cluster.key import Key
@@ -41,7 +41,7 @@ from controller.node_health.planning.plan import (
 )
 from controller.node_health.planning.zones import DEFAULTS, Limits, Node
 from controller.node_health.recorder import NodeRecorder
-from controller.node_health.requests import NodeRequests, PretendedRequests
+from controller.node_health.requests import DryRunRequests, NodeRequests
 from controller.node_health.view import NodeView, read_node
 from controller.node_health.zone_budgets import ZoneBudgets
 from rules.api import EvictionRequest, Intent, PodReference
@@ -56,7 +56,7 @@ BLIND_SECONDS: Final = 5.0
 
 
 @dataclass(frozen=True)
-class NodeHealth:
+class NodeHealthSettings:
     """The settings of node health evictions."""
 
     limits: Limits = DEFAULTS
@@ -79,11 +79,11 @@ class NodeReconciler:
 
     def __init__(
         self,
-        settings: NodeHealth,
+        settings: NodeHealthSettings,
         cluster: Cluster,
         view: View,
         writer: Writer,
-        lead: Lead,
+        lead: LeaderRole,
         record: Record,
         metrics: Metrics,
         add: Callable[[Item, float], None],
@@ -103,7 +103,7 @@ class NodeReconciler:
         )
         self._budgets = ZoneBudgets(cluster.time.now, lead.margin)
         self._requests = (
-            PretendedRequests(nodes, counters)
+            DryRunRequests(nodes, counters)
             if settings.dry_run
             else NodeRequests(settings.requester, nodes, view, writer, self._budgets, counters)
         )

@@ -5,18 +5,18 @@ from collections.abc import Iterable
 
 import structlog
 
-from cluster.controller_lease import Lead
+from cluster.controller_lease import LeaderRole
 from cluster.event import Event
 from cluster.recorder import Record
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.events import (
-    asked_to_leave,
-    may_stay,
+    eviction_requested,
+    eviction_withdrawn,
     tainted,
     zone_changed,
 )
 from controller.node_health.planning.plan import NodeHealthPlan
-from controller.node_health.planning.pods import OwnRequest
+from controller.node_health.planning.pods import NodeRequest
 from controller.node_health.planning.zones import Zone, ZoneState
 from controller.node_health.view import NodeView
 
@@ -27,7 +27,13 @@ class NodeRecorder:
     """Reports each action and zone change once. A dry run logs them and writes no Events."""
 
     def __init__(
-        self, nodes: NodeView, lead: Lead, record: Record, metrics: NodeMetrics, *, dry_run: bool
+        self,
+        nodes: NodeView,
+        lead: LeaderRole,
+        record: Record,
+        metrics: NodeMetrics,
+        *,
+        dry_run: bool,
     ) -> None:
         self._nodes = nodes
         self._lead = lead
@@ -41,18 +47,18 @@ class NodeRecorder:
         """Reset the known zone states. Zones that start out normal are not reported."""
         self._seen: dict[Zone, tuple[ZoneState, float]] = {}
 
-    def record(self, plan: NodeHealthPlan, withdrawals: Iterable[OwnRequest]) -> None:
+    def record(self, plan: NodeHealthPlan, withdrawals: Iterable[NodeRequest]) -> None:
         """Report the plan's zone changes and evictions, and the given ``withdrawals``."""
         self._record_zones(plan)
         for node, pods in plan.turns:
             self._metrics.turns.labels(*node.zone).inc()
-            self._record_node(node.name, asked_to_leave(node, len(pods)))
+            self._record_node(node.name, eviction_requested(node, len(pods)))
         for node, pods in plan.tainted:
             self._record_node(node.name, tainted(node, len(pods)))
         found = (self._nodes.node_of(own.pod_uid) for own in withdrawals)
         withdrawn = Counter(node.name for node in found if node is not None)
         for name, number in withdrawn.items():
-            self._record_node(name, may_stay(number, is_down=plan.status.is_down))
+            self._record_node(name, eviction_withdrawn(number, is_down=plan.status.is_down))
 
     def _record_zones(self, plan: NodeHealthPlan) -> None:
         before, self._seen = self._seen, {}

@@ -21,7 +21,7 @@ from controller.eviction.view import View
 from controller.eviction.writer import RefusedPlanError, Writer
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.plan import NodeBatch, NodeHealthPlan, request_key
-from controller.node_health.planning.pods import NodePod, OwnRequest
+from controller.node_health.planning.pods import NodePod, NodeRequest
 from controller.node_health.planning.zones import Node, Zone
 from controller.node_health.view import NodeView
 from controller.node_health.zone_budgets import ZoneBudgets
@@ -49,7 +49,7 @@ class _Refusal(NamedTuple):
 
     until: float
     """The retry time on the monotonic clock."""
-    placeholder: OwnRequest
+    placeholder: NodeRequest
     """A placeholder that keeps the planner from requesting the pod again."""
 
 
@@ -86,7 +86,7 @@ class NodeRequests:
 
     # --- for plans ------------------------------------------------------------------------------
 
-    def known(self) -> dict[str, OwnRequest]:
+    def known(self) -> dict[str, NodeRequest]:
         """Return the requests and the placeholders of rejected ones, by pod UID."""
         now = monotonic()
         self._refused = {uid: each for uid, each in self._refused.items() if each.until > now}
@@ -138,11 +138,11 @@ class NodeRequests:
         item = Item(NODE_REQUEST, request_key(pod), pod.uid)
         return self._tasks.get(item) == _taint_task(pod, node)
 
-    def new_withdrawals(self, plan: NodeHealthPlan) -> list[OwnRequest]:
+    def new_withdrawals(self, plan: NodeHealthPlan) -> list[NodeRequest]:
         """Return the plan's withdrawals that are not queued yet."""
         return [own for own in plan.withdrawals if self._intent(own) is not Intent.WITHDRAWN]
 
-    def _intent(self, own: OwnRequest) -> Intent | None:
+    def _intent(self, own: NodeRequest) -> Intent | None:
         task = self._tasks.get(Item(NODE_REQUEST, own.key, own.pod_uid))
         return task.intent if task is not None else None
 
@@ -218,7 +218,7 @@ class NodeRequests:
         self._deleted.add(entry.uid)
 
     def _defer_rejected(self, item: Item, task: _Task) -> None:
-        placeholder = OwnRequest(item.key, item.target, task.pod_name, is_deleted=True)
+        placeholder = NodeRequest(item.key, item.target, task.pod_name, is_deleted=True)
         self._refused[item.target] = _Refusal(monotonic() + REFUSED_SECONDS, placeholder)
         self._finish(item)
 
@@ -246,7 +246,7 @@ def _taint_task(pod: NodePod, node: Node) -> _Task:
     return _Task(Intent.EVICTION, pod.key.name, node.zone, is_limited=False)
 
 
-class PretendedRequests:
+class DryRunRequests:
     """The dry-run counterpart of :class:`NodeRequests`, which keeps its requests in memory.
 
     It ignores the real requests of an earlier run.
@@ -258,9 +258,9 @@ class PretendedRequests:
         self.clear()
 
     def clear(self) -> None:
-        self._pretended: dict[str, OwnRequest] = {}
+        self._pretended: dict[str, NodeRequest] = {}
 
-    def known(self) -> dict[str, OwnRequest]:
+    def known(self) -> dict[str, NodeRequest]:
         """Return the simulated requests by pod UID."""
         return self._pretended
 
@@ -274,7 +274,7 @@ class PretendedRequests:
         """Return all batches: a dry run queues nothing."""
         return tuple(turns)
 
-    def new_withdrawals(self, plan: NodeHealthPlan) -> list[OwnRequest]:
+    def new_withdrawals(self, plan: NodeHealthPlan) -> list[NodeRequest]:
         """Return all withdrawals: a dry run queues nothing."""
         return list(plan.withdrawals)
 
@@ -292,5 +292,5 @@ class PretendedRequests:
         for turn in plan.turns + plan.tainted:
             self._metrics.asked.labels(*turn.node.zone).inc(len(turn.pods))
             for pod in turn.pods:
-                self._pretended[pod.uid] = OwnRequest(request_key(pod), pod.uid, pod.key.name)
+                self._pretended[pod.uid] = NodeRequest(request_key(pod), pod.uid, pod.key.name)
         return iter(())

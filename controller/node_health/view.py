@@ -13,7 +13,7 @@ from controller.eviction.view import KnownPod, read_pod
 from controller.node_health.planning.budget import Budget
 from controller.node_health.planning.outage import Outage
 from controller.node_health.planning.plan import NodeHealthSnapshot, request_name
-from controller.node_health.planning.pods import NodePod, OwnRequest, PodObject, Pods, has_to_leave
+from controller.node_health.planning.pods import NodePod, NodeRequest, PodObject, Pods, has_to_leave
 from controller.node_health.planning.zones import Node, NodeObject, Zone
 from rules.api import EvictionRequest
 from rules.decode import Encoded, decode
@@ -30,7 +30,7 @@ class NodeView:
         self.nodes: dict[str, Node] = {}
         self._pods: dict[str, NodePod] = {}
         self._by_node: defaultdict[str, dict[NodePod, None]] = defaultdict(dict)
-        self._own: dict[Key, OwnRequest] = {}
+        self._own: dict[Key, NodeRequest] = {}
         self._requested_pods: set[str] = set()
         """UIDs of the pods that have a request."""
 
@@ -92,7 +92,7 @@ class NodeView:
         node = self.nodes.get(pod.node) if pod is not None else None
         return pod is not None and node is not None and has_to_leave(pod, node)
 
-    def requests(self) -> dict[str, OwnRequest]:
+    def requests(self) -> dict[str, NodeRequest]:
         """Return node health's requests by pod UID.
 
         A request outside its pod's namespace is ignored, so that it cannot mask the real one.
@@ -106,7 +106,7 @@ class NodeView:
 
     def snapshot(
         self,
-        requests: Mapping[str, OwnRequest],
+        requests: Mapping[str, NodeRequest],
         budgets: Mapping[Zone, Budget],
         elapsed: timedelta,
         outage: Outage | None = None,
@@ -122,7 +122,7 @@ class NodeView:
         )
 
 
-def own_request(entry: Entry[EvictionRequest], requester: str) -> OwnRequest | None:
+def own_request(entry: Entry[EvictionRequest], requester: str) -> NodeRequest | None:
     """Summarize an EvictionRequest if node health created it.
 
     The object name must match too, because other clients may use the same requester name.
@@ -130,7 +130,7 @@ def own_request(entry: Entry[EvictionRequest], requester: str) -> OwnRequest | N
     pod = entry.value.spec.target.pod
     if pod is None or entry.value.spec.requester != requester:
         return None
-    return OwnRequest.of(entry.value) if entry.key.name == request_name(pod.uid) else None
+    return NodeRequest.of(entry.value) if entry.key.name == request_name(pod.uid) else None
 
 
 def read_pod_on_node(document: Encoded, mode: Mode = Mode.AUTO) -> KnownPod:

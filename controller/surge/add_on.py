@@ -1,14 +1,14 @@
 """Attaches the surge responder to the controller."""
 
 from controller.add_on import AddOn, Core
-from controller.surge.reconciler import SurgeReconciler, Surges
+from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 from rules.decode import Encoded
 
 
 class SurgeAddOn(AddOn):
     """Replaces a Deployment's pods before they are evicted."""
 
-    def __init__(self, settings: Surges, core: Core) -> None:
+    def __init__(self, settings: SurgeSettings, core: Core) -> None:
         self._reconciler = SurgeReconciler(
             settings, core.cluster, core.lead, core.record, core.metrics.registry, core.enqueue
         )

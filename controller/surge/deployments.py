@@ -11,7 +11,7 @@ from typing import Final
 from msgspec import field
 
 from controller.surge import model
-from controller.surge.model import Reason, Trouble
+from controller.surge.model import FailureReason, ReplacementProblem
 from rules.api import TERMINAL_PHASES, ApiType, Condition, ConditionStatus, ObjectMeta
 from rules.api import OwnerReference as Owner
 from rules.pod_parts import ConditionsStatus, NodeNameSpec
@@ -26,7 +26,7 @@ _STUCK: Final = "ProgressDeadlineExceeded"
 _UNOBSERVED: Final = "it has just been changed"
 
 
-class Owned(ApiType):
+class PartialObject(ApiType):
     """Any API object, decoded only for its metadata."""
 
     metadata: ObjectMeta = ObjectMeta()
@@ -62,7 +62,7 @@ class DeploymentStatus(ApiType):
     conditions: tuple[Condition, ...] = ()
 
 
-class Deployment(ApiType):
+class DeploymentObject(ApiType):
     """The fields of a Deployment that surge reads."""
 
     metadata: ObjectMeta = ObjectMeta()
@@ -70,24 +70,24 @@ class Deployment(ApiType):
     status: DeploymentStatus = DeploymentStatus()
 
 
-class Waiting(ApiType):
+class ContainerStateWaiting(ApiType):
     """``ContainerStateWaiting``."""
 
     reason: str = ""
     message: str = ""
 
 
-class ContainerState(ApiType):
-    waiting: Waiting | None = None
+class ReplicaContainerState(ApiType):
+    waiting: ContainerStateWaiting | None = None
 
 
-class ContainerStatus(ApiType):
-    state: ContainerState = ContainerState()
+class ReplicaContainerStatus(ApiType):
+    state: ReplicaContainerState = ReplicaContainerState()
 
 
-class PodStatus(ConditionsStatus):
-    init_container_statuses: tuple[ContainerStatus, ...] = ()
-    container_statuses: tuple[ContainerStatus, ...] = ()
+class ReplicaStatus(ConditionsStatus):
+    init_container_statuses: tuple[ReplicaContainerStatus, ...] = ()
+    container_statuses: tuple[ReplicaContainerStatus, ...] = ()
 
 
 class SpreadConstraint(ApiType):
@@ -108,27 +108,27 @@ class SpreadConstraint(ApiType):
         return ",".join(filter(None, (query(self.label_selector), *same)))
 
 
-class PodSpec(NodeNameSpec):
+class ReplicaSpec(NodeNameSpec):
     topology_spread_constraints: tuple[SpreadConstraint, ...] = ()
 
 
-class NodeSpec(ApiType):
+class TopologyNodeSpec(ApiType):
     unschedulable: bool = False
 
 
-class Node(ApiType):
+class TopologyNode(ApiType):
     """The fields of a node that the topology spread check reads."""
 
     metadata: ObjectMeta = ObjectMeta()
-    spec: NodeSpec = NodeSpec()
+    spec: TopologyNodeSpec = TopologyNodeSpec()
 
 
-class Pod(ApiType):
+class ReplicaObject(ApiType):
     """The fields of a pod that surge reads."""
 
     metadata: ObjectMeta = ObjectMeta()
-    status: PodStatus = PodStatus()
-    spec: PodSpec = PodSpec()
+    status: ReplicaStatus = ReplicaStatus()
+    spec: ReplicaSpec = ReplicaSpec()
 
     @property
     def is_active(self) -> bool:
@@ -150,7 +150,7 @@ class AutoscalerSpec(ApiType):
     max_replicas: int = 1
 
 
-class Autoscaler(ApiType):
+class AutoscalerObject(ApiType):
     """A HorizontalPodAutoscaler."""
 
     metadata: ObjectMeta = ObjectMeta()
@@ -166,32 +166,32 @@ def controller_of(metadata: ObjectMeta) -> Owner:
     return next((owner for owner in metadata.owner_references if owner.controller), Owner())
 
 
-def not_replaceable(owner: Owner) -> Trouble:
+def not_replaceable(owner: Owner) -> ReplacementProblem:
     """Explain why surge does not support a pod controlled by ``owner``."""
     whose = f"{owner.kind} {owner.name}" if owner.name else "no workload"
     message = f"the pod belongs to {whose}; only pods of Deployments are replaced"
-    return Trouble(reason=Reason.UNSUPPORTED, message=message)
+    return ReplacementProblem(reason=FailureReason.UNSUPPORTED, message=message)
 
 
-def obstacle(deployment: Deployment) -> Trouble | None:
+def obstacle(deployment: DeploymentObject) -> ReplacementProblem | None:
     """Return why the Deployment cannot surge, or None if it can."""
     name, spec = f"Deployment {deployment.metadata.name}", deployment.spec
     if spec.paused:
-        return Trouble(reason=Reason.UNSUPPORTED, message=f"{name} is paused")
+        return ReplacementProblem(reason=FailureReason.UNSUPPORTED, message=f"{name} is paused")
     if spec.strategy.type != "RollingUpdate":
         message = f"{name} has the strategy {spec.strategy.type}, which allows no extra pod"
-        return Trouble(reason=Reason.UNSUPPORTED, message=message)
+        return ReplacementProblem(reason=FailureReason.UNSUPPORTED, message=message)
     if spec.strategy.rolling_update.max_surge in (0, "0%"):
         message = f"{name} has maxSurge 0, which allows no extra pod"
-        return Trouble(reason=Reason.UNSUPPORTED, message=message)
+        return ReplacementProblem(reason=FailureReason.UNSUPPORTED, message=message)
     progress = _condition(deployment.status.conditions, "Progressing")
     if rollout(deployment) not in ("", _UNOBSERVED) and progress.reason == _STUCK:
         message = f"{name} is stuck in a rollout: {progress.message}"
-        return Trouble(reason=Reason.ROLLOUT, message=message)
+        return ReplacementProblem(reason=FailureReason.ROLLOUT, message=message)
     return None
 
 
-def rollout(deployment: Deployment) -> str:
+def rollout(deployment: DeploymentObject) -> str:
     """Describe the progress of the current rollout, or return "" without one."""
     status = deployment.status
     if status.observed_generation < deployment.metadata.generation:
@@ -202,7 +202,10 @@ def rollout(deployment: Deployment) -> str:
 
 
 def planned_deployment(
-    deployment: Deployment, pods: Sequence[Pod], autoscaler: Autoscaler | None, now: datetime
+    deployment: DeploymentObject,
+    pods: Sequence[ReplicaObject],
+    autoscaler: AutoscalerObject | None,
+    now: datetime,
 ) -> model.Deployment:
     """Build the planner's view of a Deployment from its active ``pods``."""
     spec = deployment.spec
@@ -215,19 +218,19 @@ def planned_deployment(
         pods=[_planned_pod(pod, settled, now) for pod in pods],
         rollout=rollout(deployment),
         obstacle=obstacle(deployment),
-        trouble=Trouble(reason=Reason.NOT_CREATED, message=refused.message)
+        trouble=ReplacementProblem(reason=FailureReason.NOT_CREATED, message=refused.message)
         if refused.status == ConditionStatus.TRUE
         else None,
         autoscaler=model.Autoscaler(limits.min_replicas, limits.max_replicas) if limits else None,
     )
 
 
-def _planned_pod(pod: Pod, settled: timedelta, now: datetime) -> model.Pod:
+def _planned_pod(pod: ReplicaObject, settled: timedelta, now: datetime) -> model.Replica:
     ready = _condition(pod.status.conditions, "Ready")
     since = ready.last_transition_time or now
     is_ready = ready.status == ConditionStatus.TRUE
     metadata = pod.metadata
-    return model.Pod(
+    return model.Replica(
         uid=metadata.uid,
         name=metadata.name,
         created=metadata.creation_timestamp or now,
@@ -237,15 +240,17 @@ def _planned_pod(pod: Pod, settled: timedelta, now: datetime) -> model.Pod:
     )
 
 
-def _trouble(pod: Pod) -> Trouble:
+def _trouble(pod: ReplicaObject) -> ReplacementProblem:
     scheduled = _condition(pod.status.conditions, "PodScheduled")
     if scheduled.status == ConditionStatus.FALSE:
-        return Trouble(reason=Reason.UNSCHEDULABLE, message=scheduled.message or scheduled.reason)
+        return ReplacementProblem(
+            reason=FailureReason.UNSCHEDULABLE, message=scheduled.message or scheduled.reason
+        )
     message = next(_container_errors(pod.status), "it is not ready")
-    return Trouble(reason=Reason.NOT_READY, message=message)
+    return ReplacementProblem(reason=FailureReason.NOT_READY, message=message)
 
 
-def _container_errors(status: PodStatus) -> Iterator[str]:
+def _container_errors(status: ReplicaStatus) -> Iterator[str]:
     """Yield the errors that keep containers from starting."""
     for container in (*status.init_container_statuses, *status.container_statuses):
         waiting = container.state.waiting

@@ -4,28 +4,28 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from cluster.event import Event
-from controller.surge.model import Phase, Replacement, Surge, Trouble
+from controller.surge.model import Replacement, ReplacementPhase, ReplacementProblem, Surge
 
 
-class Step(NamedTuple):
+class PhaseChange(NamedTuple):
     """A replacement's phase change and its Event."""
 
     replacement: Replacement
     event: Event
 
 
-def steps(before: Surge | None, after: Surge | None) -> Iterator[Step]:
+def steps(before: Surge | None, after: Surge | None) -> Iterator[PhaseChange]:
     """Yield the replacements that started or became ready between two stored states."""
     phases = {each.pod: each.phase for each in before.replacements} if before else {}
     for each in after.replacements if after else ():
         if each.phase is phases.get(each.pod):
             continue
-        if each.phase is Phase.ADDING and each.pod not in phases:
+        if each.phase is ReplacementPhase.ADDING and each.pod not in phases:
             message = f"Adding a replica to replace pod {each.name}."
-            yield Step(each, Event("ReplacingPod", message))
-        elif each.phase is Phase.LEAVING:
+            yield PhaseChange(each, Event("ReplacingPod", message))
+        elif each.phase is ReplacementPhase.LEAVING:
             message = f"A replacement is ready; removing pod {each.name}."
-            yield Step(each, Event("ReplacementReady", message))
+            yield PhaseChange(each, Event("ReplacementReady", message))
 
 
 def replicas_taken(manager: str) -> Event:
@@ -37,7 +37,7 @@ def replicas_taken(manager: str) -> Event:
     return Event("ReplicasOwnershipTaken", message, is_warning=True)
 
 
-def given_up(trouble: Trouble) -> Event:
+def given_up(trouble: ReplacementProblem) -> Event:
     """Return the Event for a pod that is handed over without a replacement."""
     message = f"Handing the pod to the next responder: {trouble.message}"
     return Event("NoReplacement", message, is_warning=True)

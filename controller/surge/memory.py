@@ -27,7 +27,7 @@ _DESCRIPTION: Final = (
 )
 
 
-class Remembered(ApiType):
+class StoredSurge(ApiType):
     """One Deployment's entry in the ConfigMap."""
 
     namespace: str
@@ -35,7 +35,7 @@ class Remembered(ApiType):
     surge: Surge
 
 
-class Memory:
+class SurgeStore:
     """The stored surges, by Deployment UID."""
 
     def __init__(self, cluster: Cluster, key: Key) -> None:
@@ -44,10 +44,10 @@ class Memory:
         self._key = key
         self._version = ""
         """Resource version of the ConfigMap; "" for none."""
-        self._entries: dict[str, Remembered] = {}
+        self._entries: dict[str, StoredSurge] = {}
         self._writing = asyncio.Lock()
 
-    def __iter__(self) -> Iterator[tuple[str, Remembered]]:
+    def __iter__(self) -> Iterator[tuple[str, StoredSurge]]:
         return iter(tuple(self._entries.items()))
 
     def get(self, uid: str) -> Surge | None:
@@ -64,10 +64,10 @@ class Memory:
         self._version = found["metadata"]["resourceVersion"]
         self._entries = dict(self._read(found.get("data") or {}))
 
-    def _read(self, data: dict[str, str]) -> Iterator[tuple[str, Remembered]]:
+    def _read(self, data: dict[str, str]) -> Iterator[tuple[str, StoredSurge]]:
         for uid, text in data.items():
             try:
-                yield uid, read(Remembered, text.encode())
+                yield uid, read(StoredSurge, text.encode())
             except DecodeError as error:
                 where = f"{self._key.namespace}/{self._key.name}"
                 _log.error(
@@ -79,7 +79,7 @@ class Memory:
         async with self._writing:
             entries = {key: value for key, value in self._entries.items() if key != uid}
             if surge is not None:
-                entries[uid] = Remembered(deployment.namespace, deployment.name, surge)
+                entries[uid] = StoredSurge(deployment.namespace, deployment.name, surge)
             try:
                 written = await self._write(entries)
             except Conflict:
@@ -91,7 +91,7 @@ class Memory:
             self._version = written["metadata"]["resourceVersion"]
             self._entries = entries
 
-    async def _write(self, entries: dict[str, Remembered]) -> Document:
+    async def _write(self, entries: dict[str, StoredSurge]) -> Document:
         metadata = {"name": self._key.name, "namespace": self._key.namespace}
         document: Document = {
             "apiVersion": "v1",

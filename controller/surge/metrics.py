@@ -5,7 +5,7 @@ from typing import Final
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 from controller.metrics import PREFIX
-from controller.surge.model import Reason
+from controller.surge.model import FailureReason
 
 _BUCKETS: Final = (5.0, 10.0, 20.0, 30.0, 60.0, 120.0, 180.0, 300.0, 600.0, 900.0)
 """Histogram buckets, up to the longest ``--surge-timeout``."""
@@ -30,5 +30,5 @@ class SurgeMetrics:
             ("reason",),
             registry=registry,
         )
-        for reason in Reason:
+        for reason in FailureReason:
             self.given_up.labels(reason)

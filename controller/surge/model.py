@@ -17,7 +17,7 @@ FIRST_TO_GO: Final = "-2147483648"
 """The lowest deletion cost that a pod can have."""
 
 
-class Phase(StrEnum):
+class ReplacementPhase(StrEnum):
     """The progress of one pod's replacement."""
 
     ADDING = "Adding"
@@ -30,7 +30,7 @@ class Phase(StrEnum):
     """This pod is an unneeded replacement, which the ReplicaSet is about to delete."""
 
 
-class Reason(StrEnum):
+class FailureReason(StrEnum):
     """Why a pod was not replaced, as a metric label."""
 
     UNSUPPORTED = "Unsupported"
@@ -46,10 +46,10 @@ class Reason(StrEnum):
     NOT_READY = "NotReady"
 
 
-class Trouble(ApiType):
+class ReplacementProblem(ApiType):
     """Why a replacement cannot start or is not ready."""
 
-    reason: Reason
+    reason: FailureReason
     message: str
 
 
@@ -60,14 +60,14 @@ class Replacement(ApiType):
     """The pod's UID."""
     name: str
     since: Time
-    phase: Phase = Phase.ADDING
+    phase: ReplacementPhase = ReplacementPhase.ADDING
     cost: str | None = None
     """The pod's original deletion cost, if it had one."""
-    trouble: Trouble | None = None
+    trouble: ReplacementProblem | None = None
     """The cause of the GivenUp phase."""
 
 
-class Number(ApiType):
+class ManagedCount(ApiType):
     """A replica count that Usher changes temporarily.
 
     Each change is stored before it is made. A live value other than ``previous`` or ``wanted`` was
@@ -82,15 +82,15 @@ class Number(ApiType):
     """The target of Usher's last change, which may not be applied yet."""
 
     @classmethod
-    def of(cls, found: int) -> "Number":
+    def of(cls, found: int) -> "ManagedCount":
         """Start tracking a count that Usher has not changed."""
         return cls(users=found, previous=found, wanted=found)
 
-    def seen(self, found: int) -> "Number":
+    def seen(self, found: int) -> "ManagedCount":
         """Adopt the live value ``found`` if another client set it."""
         return self if found in (self.previous, self.wanted) else self.of(found)
 
-    def changed(self, found: int, wanted: int) -> "Number":
+    def changed(self, found: int, wanted: int) -> "ManagedCount":
         """Record an upcoming change from ``found`` to ``wanted``."""
         if wanted == self.wanted:
             return self
@@ -106,7 +106,7 @@ class Baseline(ApiType):
     """The UIDs of those created in that second."""
 
     @classmethod
-    def of(cls, pods: Sequence["Pod"]) -> "Baseline | None":
+    def of(cls, pods: Sequence["Replica"]) -> "Baseline | None":
         if not pods:
             return None
         latest = max(pod.created for pod in pods)
@@ -116,19 +116,19 @@ class Baseline(ApiType):
 class Surge(ApiType):
     """The stored state of one Deployment while its pods are replaced."""
 
-    replicas: Number
+    replicas: ManagedCount
     replacements: tuple[Replacement, ...] = ()
-    minimum: Number | None = None
+    minimum: ManagedCount | None = None
     """``minReplicas`` of the autoscaler, if there is one."""
     baseline: Baseline | None = None
     """Absent from surges that earlier releases stored."""
 
-    def is_new(self, pod: "Pod") -> bool:
+    def is_new(self, pod: "Replica") -> bool:
         """Whether the pod may have been created during this surge."""
         baseline = self.baseline
         return not baseline or (pod.created >= baseline.created and pod.uid not in baseline.pods)
 
-    def having(self, *phases: Phase) -> list[Replacement]:
+    def having(self, *phases: ReplacementPhase) -> list[Replacement]:
         """The replacements in one of these phases."""
         return [each for each in self.replacements if each.phase in phases]
 
@@ -140,7 +140,7 @@ class Autoscaler(NamedTuple):
     maximum: int
 
 
-class Pod(NamedTuple):
+class Replica(NamedTuple):
     """A pod of the Deployment that is neither terminating nor finished."""
 
     uid: str
@@ -149,7 +149,7 @@ class Pod(NamedTuple):
     is_available: bool
     """Whether the pod has been ready for ``minReadySeconds``."""
     cost: str | None = None
-    trouble: Trouble | None = None
+    trouble: ReplacementProblem | None = None
     """Why the pod is not ready, or None if it is."""
 
     @property
@@ -160,7 +160,7 @@ class Pod(NamedTuple):
     def scheduling_error(self) -> str:
         """The scheduler's message if the pod is unschedulable, or ""."""
         trouble = self.trouble
-        return trouble.message if trouble and trouble.reason is Reason.UNSCHEDULABLE else ""
+        return trouble.message if trouble and trouble.reason is FailureReason.UNSCHEDULABLE else ""
 
 
 class Spread(NamedTuple):
@@ -180,12 +180,12 @@ class Deployment(NamedTuple):
     replicas: int
     max_surge: int | str
     """The strategy's ``maxSurge``: a number of pods or a percentage."""
-    pods: Sequence[Pod]
+    pods: Sequence[Replica]
     rollout: str = ""
     """The progress of the current rollout as a message, or "" without one."""
-    obstacle: Trouble | None = None
+    obstacle: ReplacementProblem | None = None
     """Why no replacement can start."""
-    trouble: Trouble | None = None
+    trouble: ReplacementProblem | None = None
     """Why the ReplicaSet cannot create pods."""
     autoscaler: Autoscaler | None = None
     spreads: Sequence[Spread] = ()
@@ -228,12 +228,12 @@ class SetCost(NamedTuple):
 Write: TypeAlias = Save | Scale | SetMinimum | SetCost
 
 
-class Plan(NamedTuple):
+class SurgePlan(NamedTuple):
     """The next write, and the status to report for each requested pod."""
 
     write: Write | None
     """None: nothing to do until something changes, or time passes."""
     progress: Mapping[str, str] = {}
     """Progress messages by pod UID."""
-    given_up: Mapping[str, Trouble] = {}
+    given_up: Mapping[str, ReplacementProblem] = {}
     """The pods to hand over to the next responder, by UID, with the cause."""

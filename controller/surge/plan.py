@@ -22,23 +22,23 @@ from controller.surge.model import (
     FIRST_TO_GO,
     Baseline,
     Deployment,
-    Number,
-    Phase,
-    Plan,
-    Pod,
-    Reason,
+    FailureReason,
+    ManagedCount,
     Replacement,
+    ReplacementPhase,
+    ReplacementProblem,
+    Replica,
     RequestedPod,
     Save,
     Scale,
     SetCost,
     SetMinimum,
     Surge,
-    Trouble,
+    SurgePlan,
     Write,
 )
 
-_MARKED: Final = (Phase.ADDING, Phase.LEAVING, Phase.SURPLUS)
+_MARKED: Final = (ReplacementPhase.ADDING, ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS)
 """The phases in which a pod has the lowest deletion cost."""
 _PLACEMENT_RULES: Final = ("anti-affinity", "topology spread")
 """Words in kube-scheduler's message that suggest that the old pod blocks its replacement. Other
@@ -55,14 +55,14 @@ def plan(
     turns: Sequence[RequestedPod],
     now: datetime,
     patience: timedelta,
-) -> Plan:
+) -> SurgePlan:
     """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
     ``turns`` are the requested pods, oldest first. ``patience`` is how long a replacement may take
     to become available.
     """
     if surge is None and not turns:
-        return Plan(None)
+        return SurgePlan(None)
     requested = [turn.pod for turn in turns]
     before = _observe(surge, deployment)
     after = _carry_over(before, deployment, requested)
@@ -71,7 +71,7 @@ def plan(
     after = _mark_surplus(before, after, deployment, now)
     after = _release(after, deployment)
     after = _set_counts(after, deployment, requested)
-    return Plan(
+    return SurgePlan(
         next(_writes(surge, after, deployment), None),
         {uid: _progress(uid, ahead, after, deployment) for ahead, uid in enumerate(requested)},
         _handovers(after, deployment, requested, now),
@@ -80,10 +80,10 @@ def plan(
 
 def _observe(surge: Surge | None, deployment: Deployment) -> Surge:
     """Adopt the replica counts that other clients have set, and renew an idle surge's baseline."""
-    surge = surge or Surge(Number.of(deployment.replicas))
+    surge = surge or Surge(ManagedCount.of(deployment.replicas))
     minimum = surge.minimum
     if scaler := deployment.autoscaler:
-        minimum = minimum.seen(scaler.minimum) if minimum else Number.of(scaler.minimum)
+        minimum = minimum.seen(scaler.minimum) if minimum else ManagedCount.of(scaler.minimum)
     replicas = surge.replicas.seen(deployment.replicas)
     is_idle = not surge.having(*_MARKED) and replicas.users == deployment.replicas
     baseline = Baseline.of(deployment.pods) if is_idle else surge.baseline
@@ -96,11 +96,12 @@ def _carry_over(surge: Surge, deployment: Deployment, requested: Collection[str]
     # A pod that survived the scale-down needs another round: an unready pod was deleted instead.
     is_scaled_down = len(existing) <= deployment.replicas == surge.replicas.wanted
     kept = tuple(
-        replace(each, phase=Phase.ADDING)
-        if each.phase is Phase.LEAVING and is_scaled_down
+        replace(each, phase=ReplacementPhase.ADDING)
+        if each.phase is ReplacementPhase.LEAVING and is_scaled_down
         else each
         for each in surge.replacements
-        if each.pod in existing and (each.pod in requested or each.phase is Phase.SURPLUS)
+        if each.pod in existing
+        and (each.pod in requested or each.phase is ReplacementPhase.SURPLUS)
     )
     return replace(surge, replacements=kept)
 
@@ -114,19 +115,21 @@ def _start(surge: Surge, deployment: Deployment, requested: Sequence[str], now: 
     scaler, obstacle = deployment.autoscaler, deployment.obstacle
     if scaler and scaler.maximum <= surge.replicas.users:
         message = f"its autoscaler allows no more than {scaler.maximum} replicas"
-        obstacle = Trouble(reason=Reason.AUTOSCALER, message=message)
+        obstacle = ReplacementProblem(reason=FailureReason.AUTOSCALER, message=message)
     if obstacle := obstacle or _unready_sibling(started, deployment):
         return _extended(surge, [_failed(_new(pod, now), obstacle) for pod in waiting])
     return started
 
 
-def _admitted(surge: Surge, deployment: Deployment, waiting: Sequence[Pod]) -> Iterator[Pod]:
+def _admitted(
+    surge: Surge, deployment: Deployment, waiting: Sequence[Replica]
+) -> Iterator[Replica]:
     """Yield the waiting pods that ``maxSurge`` and the autoscaler leave room for."""
-    if deployment.rollout or surge.having(Phase.LEAVING, Phase.SURPLUS):
+    if deployment.rollout or surge.having(ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS):
         return  # a scale-up would cancel the scale-down that is in progress
     users, scaler = surge.replicas.users, deployment.autoscaler
     limit = _max_surge(deployment.max_surge, users)
-    adding = len(surge.having(Phase.ADDING))
+    adding = len(surge.having(ReplacementPhase.ADDING))
     for pod in sorted(waiting, key=lambda pod: pod.is_ready):
         # An unready pod cannot wait for a slot, because the pods that hold the slots wait for it.
         has_slot = adding < (limit if pod.is_ready else 2 * limit)
@@ -144,7 +147,7 @@ def _max_surge(value: int | str, replicas: int) -> int:
 
 def _give_up(surge: Surge, deployment: Deployment, now: datetime, timeout: timedelta) -> Surge:
     """Give up on the replacements that cannot succeed or have timed out."""
-    adding = surge.having(Phase.ADDING)
+    adding = surge.having(ReplacementPhase.ADDING)
     # Each new pod that cannot be placed or created ends one replacement, the latest first.
     lost = list(_placement_conflicts(surge, deployment))
     if deployment.trouble and all(now - each.since >= _CREATION_TIMEOUT for each in adding):
@@ -164,23 +167,23 @@ def _give_up(surge: Surge, deployment: Deployment, now: datetime, timeout: timed
     return replace(surge, replacements=replacements)
 
 
-def _unready_sibling(surge: Surge, deployment: Deployment) -> Trouble | None:
+def _unready_sibling(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
     """Describe an original pod that a scale-down would delete in place of a requested one."""
     for pod in () if deployment.rollout else _unmarked(surge, deployment):
         if not pod.is_ready and not surge.is_new(pod):
             message = f"pod {pod.name} is not ready, and scaling back down would delete it instead"
-            return Trouble(reason=Reason.NOT_READY, message=message)
+            return ReplacementProblem(reason=FailureReason.NOT_READY, message=message)
     return None
 
 
-def _placement_conflicts(surge: Surge, deployment: Deployment) -> Iterator[Trouble]:
+def _placement_conflicts(surge: Surge, deployment: Deployment) -> Iterator[ReplacementProblem]:
     for pod in _unmarked(surge, deployment):
         if any(rule in pod.scheduling_error for rule in _PLACEMENT_RULES):
             message = f"replacement {pod.name} cannot be scheduled: {pod.scheduling_error}"
-            yield Trouble(reason=Reason.UNSCHEDULABLE, message=message)
+            yield ReplacementProblem(reason=FailureReason.UNSCHEDULABLE, message=message)
 
 
-def _spread_violation(surge: Surge, deployment: Deployment) -> Trouble | None:
+def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
     """Describe a new pod that would exceed a hard ``maxSkew`` once the requested pods are gone.
 
     The scheduler still counted the requested pods, so only their domains need another check.
@@ -192,7 +195,11 @@ def _spread_violation(surge: Surge, deployment: Deployment) -> Trouble | None:
             continue  # a later replacement may still restore the balance
         domains = spread.domains
         counts = Counter(domain for uid, domain in domains.items() if uid not in marked)
-        vacated = [domains[each.pod] for each in surge.having(Phase.ADDING) if each.pod in domains]
+        vacated = [
+            domains[each.pod]
+            for each in surge.having(ReplacementPhase.ADDING)
+            if each.pod in domains
+        ]
         for pod in filter(surge.is_new, staying):
             domain = domains.get(pod.uid, "")
             if any(counts[domain] - counts[each] > spread.max_skew for each in vacated):
@@ -200,11 +207,11 @@ def _spread_violation(surge: Surge, deployment: Deployment) -> Trouble | None:
                     f"replacement {pod.name} was scheduled to {spread.key}={domain}, which would "
                     f"violate the topology spread constraint (maxSkew {spread.max_skew})"
                 )
-                return Trouble(reason=Reason.UNSCHEDULABLE, message=message)
+                return ReplacementProblem(reason=FailureReason.UNSCHEDULABLE, message=message)
     return None
 
 
-def _timeout_cause(surge: Surge, deployment: Deployment) -> Trouble:
+def _timeout_cause(surge: Surge, deployment: Deployment) -> ReplacementProblem:
     troubles = [deployment.trouble] if deployment.trouble else []
     troubles += [
         replace(pod.trouble, message=f"{pod.name}: {pod.trouble.message}")
@@ -212,7 +219,9 @@ def _timeout_cause(surge: Surge, deployment: Deployment) -> Trouble:
         if pod.trouble
     ]
     if not troubles:
-        return Trouble(reason=Reason.NOT_READY, message="no replacement became available in time")
+        return ReplacementProblem(
+            reason=FailureReason.NOT_READY, message="no replacement became available in time"
+        )
     return replace(troubles[0], message="; ".join(each.message for each in troubles))
 
 
@@ -222,7 +231,9 @@ def _mark_surplus(before: Surge, after: Surge, deployment: Deployment, now: date
     Left alone, a ReplicaSet would start with the most crowded node, often the drained one.
     """
     pods = deployment.pods
-    replacing = {each.pod for each in after.having(Phase.ADDING, Phase.LEAVING)}
+    replacing = {
+        each.pod for each in after.having(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
+    }
     excess = len(pods) - after.replicas.users - len(replacing)
     # A rollout also has excess pods. Count only those that this surge is responsible for.
     abandoned = {each.pod for each in before.having(*_MARKED)} & {pod.uid for pod in pods}
@@ -235,10 +246,14 @@ def _mark_surplus(before: Surge, after: Surge, deployment: Deployment, now: date
     )
     stored = {each.pod: each for each in before.replacements}
     surplus = {
-        pod.uid: replace(stored.get(pod.uid) or _new(pod, now), phase=Phase.SURPLUS, trouble=None)
+        pod.uid: replace(
+            stored.get(pod.uid) or _new(pod, now), phase=ReplacementPhase.SURPLUS, trouble=None
+        )
         for pod in candidates[:count]
     }
-    kept = after.having(Phase.ADDING, Phase.LEAVING, Phase.GIVEN_UP)
+    kept = after.having(
+        ReplacementPhase.ADDING, ReplacementPhase.LEAVING, ReplacementPhase.GIVEN_UP
+    )
     kept = [each for each in kept if each.pod not in surplus]
     return replace(after, replacements=(*kept, *surplus.values()))
 
@@ -249,7 +264,9 @@ def _release(surge: Surge, deployment: Deployment) -> Surge:
     if len(staying) < surge.replicas.users or not all(pod.is_available for pod in staying):
         return surge
     replacements = tuple(
-        replace(each, phase=Phase.LEAVING) if each.phase is Phase.ADDING else each
+        replace(each, phase=ReplacementPhase.LEAVING)
+        if each.phase is ReplacementPhase.ADDING
+        else each
         for each in surge.replacements
     )
     return replace(surge, replacements=replacements)
@@ -257,7 +274,7 @@ def _release(surge: Surge, deployment: Deployment) -> Surge:
 
 def _set_counts(surge: Surge, deployment: Deployment, requested: Collection[str]) -> Surge:
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
-    adding = len(surge.having(Phase.ADDING))
+    adding = len(surge.having(ReplacementPhase.ADDING))
     needed = surge.replicas.users + adding
     wanted = max(needed, min(deployment.replicas, _safe_replicas(surge, deployment, requested)))
     minimum = surge.minimum
@@ -280,9 +297,9 @@ def _safe_replicas(surge: Surge, deployment: Deployment, requested: Collection[s
 
 def _handovers(
     surge: Surge, deployment: Deployment, requested: Collection[str], now: datetime
-) -> dict[str, Trouble]:
+) -> dict[str, ReplacementProblem]:
     """Return the pods to hand over to the next responder now, with the cause."""
-    surplus = surge.having(Phase.SURPLUS)
+    surplus = surge.having(ReplacementPhase.SURPLUS)
     is_scaling_down = len(deployment.pods) > surge.replicas.wanted
     if is_scaling_down and any(now - each.since < _SCALE_DOWN_TIMEOUT for each in surplus):
         return {}  # an eviction before the scale-down would let a misplaced pod survive
@@ -324,9 +341,9 @@ def _scaling_writes(surge: Surge, deployment: Deployment) -> Iterator[Write]:
 
 
 _PHASE_MESSAGES: Final = {
-    Phase.LEAVING: "a replacement is ready, and the pod is about to be deleted",
-    Phase.SURPLUS: "the pod is surplus and about to be deleted",
-    Phase.GIVEN_UP: "removing the unused replacement",
+    ReplacementPhase.LEAVING: "a replacement is ready, and the pod is about to be deleted",
+    ReplacementPhase.SURPLUS: "the pod is surplus and about to be deleted",
+    ReplacementPhase.GIVEN_UP: "removing the unused replacement",
 }
 
 
@@ -334,7 +351,7 @@ def _progress(uid: str, ahead: int, surge: Surge, deployment: Deployment) -> str
     phase = next((each.phase for each in surge.replacements if each.pod == uid), None)
     if phase in _PHASE_MESSAGES:
         return _PHASE_MESSAGES[phase]
-    if phase is Phase.ADDING:
+    if phase is ReplacementPhase.ADDING:
         return _replacement_progress(surge, deployment)
     if deployment.rollout:
         return f"waiting for the rollout of its Deployment: {deployment.rollout}"
@@ -354,7 +371,7 @@ def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
     return "waiting for a new pod"
 
 
-def _unmarked(surge: Surge, deployment: Deployment) -> list[Pod]:
+def _unmarked(surge: Surge, deployment: Deployment) -> list[Replica]:
     """Return the pods that the next scale-down must keep."""
     marked = {each.pod for each in surge.having(*_MARKED)}
     return [pod for pod in deployment.pods if pod.uid not in marked]
@@ -364,9 +381,9 @@ def _extended(surge: Surge, replacements: Sequence[Replacement]) -> Surge:
     return replace(surge, replacements=(*surge.replacements, *replacements))
 
 
-def _new(pod: Pod, now: datetime) -> Replacement:
+def _new(pod: Replica, now: datetime) -> Replacement:
     return Replacement(pod=pod.uid, name=pod.name, since=now, cost=pod.cost)
 
 
-def _failed(replacement: Replacement, cause: Trouble) -> Replacement:
-    return replace(replacement, phase=Phase.GIVEN_UP, trouble=cause)
+def _failed(replacement: Replacement, cause: ReplacementProblem) -> Replacement:
+    return replace(replacement, phase=ReplacementPhase.GIVEN_UP, trouble=cause)

@@ -12,18 +12,18 @@ from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, NODES, PODS, REPLICA_SETS
 from controller.surge import model
 from controller.surge.deployments import (
-    Autoscaler,
-    Deployment,
-    Node,
-    Owned,
-    Pod,
+    AutoscalerObject,
+    DeploymentObject,
+    PartialObject,
+    ReplicaObject,
+    TopologyNode,
     controller_of,
     not_replaceable,
     obstacle,
     planned_deployment,
     query,
 )
-from controller.surge.model import Trouble
+from controller.surge.model import ReplacementProblem
 from rules.api import OwnerReference
 from rules.decode import decode
 from rules.times import ZERO
@@ -34,7 +34,7 @@ _NODE_CACHE_SECONDS: Final = 10.0
 _log = structlog.get_logger()
 
 
-class Seen(NamedTuple):
+class ObservedDeployment(NamedTuple):
     """A freshly read Deployment, with the API objects that writes are based on."""
 
     deployment: model.Deployment
@@ -51,13 +51,13 @@ class Reader:
         """``has_autoscalers``: whether to look for HorizontalPodAutoscalers."""
         self._cluster = cluster
         self._has_autoscalers = has_autoscalers
-        self._nodes: TTLCache[str, Node] = TTLCache(_CACHE_SIZE, _NODE_CACHE_SECONDS)
+        self._nodes: TTLCache[str, TopologyNode] = TTLCache(_CACHE_SIZE, _NODE_CACHE_SECONDS)
         self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
         """The controller of each ReplicaSet, by the ReplicaSet's UID."""
 
-    async def find(self, pod: Key, uid: str) -> OwnerReference | Trouble:
+    async def find(self, pod: Key, uid: str) -> OwnerReference | ReplacementProblem:
         """Return the pod's Deployment, or why it cannot surge. Raises Missing for a deleted pod."""
-        metadata = decode(Owned, await self._cluster.get(PODS, pod)).metadata
+        metadata = decode(PartialObject, await self._cluster.get(PODS, pod)).metadata
         if metadata.uid != uid:
             raise Missing("the pod was recreated with another UID")
         replica_set = controller_of(metadata)
@@ -65,25 +65,25 @@ class Reader:
         if owner.kind != "Deployment":
             return not_replaceable(owner if owner.name else replica_set)
         found = await self._cluster.get(DEPLOYMENTS, Key(pod.namespace, owner.name))
-        return obstacle(decode(Deployment, found)) or owner
+        return obstacle(decode(DeploymentObject, found)) or owner
 
-    async def look(self, key: Key, uid: str) -> Seen | None:
+    async def look(self, key: Key, uid: str) -> ObservedDeployment | None:
         """Read the Deployment, or return None if it was deleted."""
         try:
             live = await self._cluster.get(DEPLOYMENTS, key)
         except Missing:
             return None
-        found = decode(Deployment, live)
+        found = decode(DeploymentObject, live)
         if found.metadata.uid != uid:
             return None
         pods = await self._pods(key.namespace, found)
         document = await self._autoscaler(key)
-        autoscaler = decode(Autoscaler, document) if document else None
+        autoscaler = decode(AutoscalerObject, document) if document else None
         planned = planned_deployment(found, pods, autoscaler, self._cluster.time.now())
         planned = planned._replace(spreads=[each async for each in self._spreads(pods)])
-        return Seen(planned, found.metadata.resource_version, document, live)
+        return ObservedDeployment(planned, found.metadata.resource_version, document, live)
 
-    async def _pods(self, namespace: str, deployment: Deployment) -> list[Pod]:
+    async def _pods(self, namespace: str, deployment: DeploymentObject) -> list[ReplicaObject]:
         """List the pods that the Deployment's ReplicaSets count."""
         pods = []
         for pod in await self._active_pods(namespace, query(deployment.spec.selector)):
@@ -92,14 +92,16 @@ class Reader:
                 pods.append(pod)
         return pods
 
-    async def _active_pods(self, namespace: str, selector: str) -> list[Pod]:
+    async def _active_pods(self, namespace: str, selector: str) -> list[ReplicaObject]:
         pages = self._cluster.encoded_pages(PODS, namespace, selector)
-        pods = [decode(Pod, each) async for page in pages for each in page.items]
+        pods = [decode(ReplicaObject, each) async for page in pages for each in page.items]
         return [pod for pod in pods if pod.is_active]
 
-    async def _spreads(self, pods: Sequence[Pod]) -> AsyncIterator[model.Spread]:
+    async def _spreads(self, pods: Sequence[ReplicaObject]) -> AsyncIterator[model.Spread]:
         """Yield the newest pod's hard topology spread constraints."""
-        newest = max(pods, key=lambda pod: pod.metadata.creation_timestamp or ZERO, default=Pod())
+        newest = max(
+            pods, key=lambda pod: pod.metadata.creation_timestamp or ZERO, default=ReplicaObject()
+        )
         has_unscheduled = not all(pod.spec.node_name for pod in pods)
         for constraint in newest.spec.topology_spread_constraints:
             selector, key = constraint.query(newest.metadata.labels), constraint.topology_key
@@ -113,17 +115,17 @@ class Reader:
                     domains[pod.metadata.uid] = node.metadata.labels[key]
             yield model.Spread(key, constraint.max_skew, domains, has_unscheduled)
 
-    async def _node(self, name: str) -> Node:
+    async def _node(self, name: str) -> TopologyNode:
         """Return the named node, or an empty one if it does not exist or may not be read."""
-        node = self._nodes.get(name) if name else Node()
+        node = self._nodes.get(name) if name else TopologyNode()
         if node is None:
             try:
-                node = decode(Node, await self._cluster.get(NODES, Key("", name)))
+                node = decode(TopologyNode, await self._cluster.get(NODES, Key("", name)))
             except Missing:
-                node = Node()
+                node = TopologyNode()
             except Denied as failure:
                 _log.warning("cannot check the topology spread", error=failure.explanation)
-                node = Node()
+                node = TopologyNode()
             self._nodes[name] = node
         return node
 
@@ -136,13 +138,13 @@ class Reader:
                 found = await self._cluster.get(REPLICA_SETS, Key(namespace, replica_set.name))
             except Missing:
                 return OwnerReference()
-            self._owners[replica_set.uid] = controller_of(decode(Owned, found).metadata)
+            self._owners[replica_set.uid] = controller_of(decode(PartialObject, found).metadata)
         return self._owners[replica_set.uid]
 
     async def _autoscaler(self, deployment: Key) -> Document | None:
         if self._has_autoscalers:
             async for page in self._cluster.pages(AUTOSCALERS, deployment.namespace):
                 for each in page.items:
-                    if decode(Autoscaler, each).scales(deployment.name):
+                    if decode(AutoscalerObject, each).scales(deployment.name):
                         return each
         return None

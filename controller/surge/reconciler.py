@@ -13,27 +13,34 @@ from typing import Any, Final, TypeAlias
 import structlog
 from prometheus_client import CollectorRegistry
 
+from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
-from cluster.controller_lease import Lead
+from cluster.controller_lease import LeaderRole
 from cluster.event import ObjectReference
 from cluster.failures import ClusterFailure, Conflict, Denied, Missing
 from cluster.key import Key
-from cluster.pauses import pause, waits
 from cluster.recorder import Record
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
 from controller.eviction.routing import SURGE, Item
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
-from controller.surge.deployments import Owned, controller_of
+from controller.surge.deployments import PartialObject, controller_of
 from controller.surge.events import given_up, replicas_taken, steps
-from controller.surge.memory import Memory
+from controller.surge.memory import SurgeStore
 from controller.surge.metrics import SurgeMetrics
-from controller.surge.model import Phase, RequestedPod, Save, Scale, Surge, Trouble
+from controller.surge.model import (
+    ReplacementPhase,
+    ReplacementProblem,
+    RequestedPod,
+    Save,
+    Scale,
+    Surge,
+)
 from controller.surge.ownership import replicas_applier
 from controller.surge.plan import plan
-from controller.surge.reader import Reader, Seen
+from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.registration import Registration
-from controller.surge.writer import Writer
+from controller.surge.writer import SurgeWriter
 from rules.decode import DecodeError, Encoded, decode
 
 LOOK: Final = timedelta(seconds=10)
@@ -47,7 +54,7 @@ _log = structlog.get_logger()
 
 
 @dataclass(frozen=True)
-class Surges:
+class SurgeSettings:
     """The surge responder's settings."""
 
     memory: Key
@@ -72,7 +79,7 @@ class _Waiter:
     """The pod's UID."""
     since: datetime
     tell: Tell
-    end: asyncio.Future[Trouble | None]
+    end: asyncio.Future[ReplacementProblem | None]
     item: Item | None = None
     """The Deployment's work queue item, once it is known."""
     last_message: str = ""
@@ -83,7 +90,7 @@ class _Waiter:
             self.last_message = message
             await self.tell(message)
 
-    def finish(self, trouble: Trouble | None = None) -> None:
+    def finish(self, trouble: ReplacementProblem | None = None) -> None:
         if not self.end.done():
             self.end.set_result(trouble)
 
@@ -93,9 +100,9 @@ class SurgeReconciler:
 
     def __init__(
         self,
-        settings: Surges,
+        settings: SurgeSettings,
         cluster: Cluster,
-        lead: Lead,
+        lead: LeaderRole,
         record: Record,
         registry: CollectorRegistry,
         add: Callable[[Item, float], None],
@@ -107,9 +114,9 @@ class SurgeReconciler:
         self._record = record
         self._metrics = SurgeMetrics(registry)
         self._add = add
-        self._memory = Memory(cluster, settings.memory)
+        self._memory = SurgeStore(cluster, settings.memory)
         self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers)
-        self._writer = Writer(cluster)
+        self._writer = SurgeWriter(cluster)
         self._registration = Registration(cluster, settings.memory.name, settings.pods)
         self._waiters: dict[str, _Waiter] = {}
         """By the UID of the pod."""
@@ -132,7 +139,7 @@ class SurgeReconciler:
 
     async def _retry(self, action: Callable[[], Awaitable[None]]) -> None:
         """Retry ``action`` until it succeeds."""
-        for wait in waits():
+        for wait in backoff_delays():
             try:
                 await action()
             except Denied as failure:
@@ -141,7 +148,7 @@ class SurgeReconciler:
                 _log.warning(failure.explanation)
                 await asyncio.sleep(PERMISSION_SECONDS)
             except ClusterFailure as failure:
-                await asyncio.sleep(pause(failure, wait))
+                await asyncio.sleep(retry_delay(failure, wait))
             else:
                 return
 
@@ -160,7 +167,7 @@ class SurgeReconciler:
         if not self._items:
             return
         try:
-            metadata = decode(Owned, document).metadata
+            metadata = decode(PartialObject, document).metadata
         except DecodeError:
             return  # the informer logs it
         # ReplicaSets are named after their Deployments. A wrong guess only delays the requeue.
@@ -175,7 +182,9 @@ class SurgeReconciler:
 
     # --- responder turns ------------------------------------------------------------------------
 
-    async def replace(self, pod: Key, uid: str, since: datetime, tell: Tell) -> Trouble | None:
+    async def replace(
+        self, pod: Key, uid: str, since: datetime, tell: Tell
+    ) -> ReplacementProblem | None:
         """Replace a pod whose turn began at ``since``. Return None, or the cause of failure.
 
         Failure and cancellation both undo the surge.
@@ -193,18 +202,20 @@ class SurgeReconciler:
             self._record(given_up(trouble), [_reference("v1", "Pod", pod, uid)])
         return trouble
 
-    async def _wait_for_replacement(self, pod: Key, uid: str, waiter: _Waiter) -> Trouble | None:
-        for wait in waits():
+    async def _wait_for_replacement(
+        self, pod: Key, uid: str, waiter: _Waiter
+    ) -> ReplacementProblem | None:
+        for wait in backoff_delays():
             try:
                 found = await self._reader.find(pod, uid)
             except Missing:
                 return None  # the pod or its Deployment was deleted
             except ClusterFailure as failure:
                 await waiter.report(_describe(failure))
-                await asyncio.sleep(pause(failure, wait))
+                await asyncio.sleep(retry_delay(failure, wait))
             else:
                 break
-        if isinstance(found, Trouble):
+        if isinstance(found, ReplacementProblem):
             return found
         waiter.item = Item(SURGE, Key(pod.namespace, found.name), found.uid)
         self._work_on(waiter.item)
@@ -258,7 +269,7 @@ class SurgeReconciler:
                 self._warn_of_apply_conflict(item, seen)
         return True
 
-    def _warn_of_apply_conflict(self, item: Item, seen: Seen) -> None:
+    def _warn_of_apply_conflict(self, item: Item, seen: ObservedDeployment) -> None:
         if seen.document and (manager := replicas_applier(seen.document)):
             deployment = _reference("apps/v1", "Deployment", item.key, item.target)
             self._record(replicas_taken(manager), [deployment])
@@ -294,7 +305,7 @@ class SurgeReconciler:
         for replacement, event in steps(before, after):
             pod = Key(item.key.namespace, replacement.name)
             self._record(event, [deployment, _reference("v1", "Pod", pod, replacement.pod)])
-            if replacement.phase is Phase.LEAVING:
+            if replacement.phase is ReplacementPhase.LEAVING:
                 took = self._cluster.time.now() - replacement.since
                 self._metrics.ready_seconds.observe(took.total_seconds())
 

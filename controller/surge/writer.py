@@ -11,7 +11,7 @@ from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
 from controller.surge.deployments import COST
 from controller.surge.model import Scale, SetCost, SetMinimum
 from controller.surge.ownership import released_metadata
-from controller.surge.reader import Seen
+from controller.surge.reader import ObservedDeployment
 
 _MANAGER: Final = "usher-surge"
 """The field manager of the deletion costs of pods."""
@@ -19,13 +19,15 @@ _MANAGER: Final = "usher-surge"
 _log = structlog.get_logger()
 
 
-class Writer:
+class SurgeWriter:
     """Changes Deployments, their pods and their autoscalers."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
 
-    async def write(self, key: Key, write: Scale | SetMinimum | SetCost, seen: Seen) -> None:
+    async def write(
+        self, key: Key, write: Scale | SetMinimum | SetCost, seen: ObservedDeployment
+    ) -> None:
         """Apply a write that was planned from ``seen``.
 
         Raises ClusterFailure, including Conflict if the object has changed since.
@@ -41,7 +43,7 @@ class Writer:
             "applied a surge step", namespace=key.namespace, deployment=key.name, write=str(write)
         )
 
-    async def release_fields(self, key: Key, seen: Seen, *, replicas: bool) -> None:
+    async def release_fields(self, key: Key, seen: ObservedDeployment, *, replicas: bool) -> None:
         """Stop managing the autoscaler's ``minReplicas`` and, if asked, ``spec.replicas``.
 
         Raises ClusterFailure if a retry could help.

@@ -25,7 +25,7 @@ from msgspec import structs
 
 from rules.api import API_VERSION, GROUP, ApiType, Eviction, EvictionRequest
 from rules.crd.annotations import Schema, unwrap
-from rules.crd.cel import must_be_set, ruled
+from rules.crd.cel import must_be_set, with_cel_rules
 from rules.crd.columns import EVICTION_COLUMNS, POLICY_COLUMNS, REQUEST_COLUMNS
 from rules.crd.prose import DESCRIPTIONS
 from rules.crd.schema import object_schema
@@ -105,7 +105,7 @@ def _root_schema(model: type[ApiType]) -> Schema:
             "status": {**object_schema(_type_of(model, "status")), "default": {}},
         },
     }
-    return ruled(schema, [must_be_set("spec")])
+    return with_cel_rules(schema, [must_be_set("spec")])
 
 
 def _type_of(model: type[ApiType], attribute: str) -> type[ApiType]:

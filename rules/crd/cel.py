@@ -51,7 +51,7 @@ class CelRule:
         }
 
 
-def ruled(schema: Schema, rules: Sequence[CelRule]) -> Schema:
+def with_cel_rules(schema: Schema, rules: Sequence[CelRule]) -> Schema:
     """Return ``schema`` with ``rules`` prepended to its CEL rules."""
     if not rules:
         return schema

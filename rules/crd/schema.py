@@ -39,7 +39,7 @@ from rules.constraints import (
 )
 from rules.crd.annotations import Schema, unwrap
 from rules.crd.behaviours import BEHAVIOURS, LIST_BEHAVIOURS
-from rules.crd.cel import must_be_set, ruled, rules_of_field, rules_of_parent
+from rules.crd.cel import must_be_set, rules_of_field, rules_of_parent, with_cel_rules
 from rules.crd.prose import DESCRIPTIONS
 from rules.meta.conditions import MAX_MESSAGE_BYTES, MAX_REASON
 from rules.policies import LabelSelector
@@ -60,7 +60,7 @@ def object_schema(model: type[ApiType]) -> Schema:
     }
     if model in _ATOMIC:
         schema["x-kubernetes-map-type"] = "atomic"
-    return ruled(
+    return with_cel_rules(
         schema,
         [
             *(must_be_set(name) for name in required if name in separate),
@@ -88,7 +88,7 @@ def _field_schema(model: type[ApiType], name: str, info: FieldInfo) -> Schema:
         schema |= _list_map(_CONDITION_KEY)
     if schema["type"] == "array":
         schema.setdefault("x-kubernetes-list-type", "atomic")
-    return ruled(
+    return with_cel_rules(
         schema,
         [
             *(rule for limit in limits for rule in rules_of_field(limit)),

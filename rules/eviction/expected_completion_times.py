@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from rules import states
 from rules.api import Eviction
 from rules.field import FieldError, invalid
-from rules.reports import Report
+from rules.reports import ResponderReport
 from rules.rule import Context, Rule
 from rules.times import format_time
 
@@ -24,7 +24,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
             yield from _validate(report, context)
 
 
-def _validate(report: Report, context: Context) -> Iterator[FieldError]:
+def _validate(report: ResponderReport, context: Context) -> Iterator[FieldError]:
     field = report.path.child("expectedCompletionTime")
     value, start = report.new.expected_completion_time, report.new.start_time
     latest = context.now + states.MAX_EXPECTED_COMPLETION

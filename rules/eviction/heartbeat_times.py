@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from rules import states
 from rules.api import Eviction
 from rules.field import FieldError, invalid, required
-from rules.reports import Report
+from rules.reports import ResponderReport
 from rules.rule import Context, Rule
 
 
@@ -23,7 +23,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
             yield from _validate(report, context)
 
 
-def _validate(report: Report, context: Context) -> Iterator[FieldError]:
+def _validate(report: ResponderReport, context: Context) -> Iterator[FieldError]:
     field = report.path.child("heartbeatTime")
     value, stored = report.new.heartbeat_time, report.stored.heartbeat_time
     start = report.new.start_time
@@ -35,8 +35,8 @@ def _validate(report: Report, context: Context) -> Iterator[FieldError]:
         yield invalid(field, value, "may not be decreased")
     elif value < start:
         yield invalid(field, value, "may not be before startTime")
-    elif not states.is_present(value, context.now):
-        yield invalid(field, value, states.present_detail(context.now))
+    elif not states.is_near_now(value, context.now):
+        yield invalid(field, value, states.clock_skew_detail(context.now))
 
 
 RULE: Rule[Eviction] = Rule(

@@ -29,12 +29,12 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
             continue
         if report.start_time is None or report.completion_time is not None:
             continue
-        heard = states.heard_from(report)
-        if heard is not None and context.now < states.silent_until(heard):
+        heard = states.last_activity_time(report)
+        if heard is not None and context.now < states.heartbeat_deadline(heard):
             yield forbidden(
                 _FIELD.at(step.place).child("state"),
-                f"may not leave 'Active' before {format_time(states.silent_until(heard))} unless "
-                "its entry in status.responders reports a completionTime",
+                f"may not leave 'Active' before {format_time(states.heartbeat_deadline(heard))} "
+                "unless its entry in status.responders reports a completionTime",
             )
 
 

@@ -20,9 +20,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from rules.api import Eviction, EvictionRequest
-from rules.facts import WHO, Question
+from rules.facts import WHO, Lookup
 from rules.field import FieldError, Path, forbidden
-from rules.rule import Context, Outcome, Rule
+from rules.rule import Context, DenialReason, Rule
 
 _FIELDS: Final = (
     Path("status.conditions"),
@@ -35,7 +35,7 @@ _FIELDS: Final = (
 
 def _lookups(
     new: Eviction | EvictionRequest, *, old: Eviction | EvictionRequest, context: Context
-) -> Iterator[Question]:
+) -> Iterator[Lookup]:
     if not context.changed.isdisjoint(_FIELDS):
         yield WHO
 
@@ -62,5 +62,5 @@ RULE: Rule[Eviction | EvictionRequest] = Rule(
     update_status=_check,
     asks=_lookups,
     guard=True,
-    outcome=Outcome.FORBIDDEN,
+    outcome=DenialReason.FORBIDDEN,
 )

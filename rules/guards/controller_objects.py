@@ -27,11 +27,11 @@ Example:
 from collections.abc import Iterator
 
 from rules.api import Eviction
-from rules.facts import WHO, Question
+from rules.facts import WHO, Lookup
 from rules.field import FieldError, Path, forbidden
 from rules.ownership import changed_ownership
 from rules.request import Operation
-from rules.rule import Context, Outcome, Rule
+from rules.rule import Context, DenialReason, Rule
 
 _NAME = Path("metadata.name")
 _UPDATE_REMEDY = "if it should be, list it under 'controllers' in the configuration of usher serve"
@@ -41,7 +41,7 @@ _REMEDIES = {
 }
 
 
-def _lookups(new: Eviction, *, old: Eviction | None, context: Context) -> Iterator[Question]:
+def _lookups(new: Eviction, *, old: Eviction | None, context: Context) -> Iterator[Lookup]:
     if any(_protected_fields(new, old, context)):
         yield WHO
 
@@ -83,5 +83,5 @@ RULE: Rule[Eviction] = Rule(
     delete=_check,
     asks=_lookups,
     guard=True,
-    outcome=Outcome.FORBIDDEN,
+    outcome=DenialReason.FORBIDDEN,
 )

@@ -33,17 +33,17 @@ Example:
 from collections.abc import Iterator
 
 from rules.api import EvictionRequest, Intent
-from rules.facts import EvictionRight, Question, TargetLookup, may_evict
+from rules.facts import EvictionAccessLookup, Lookup, TargetLookup, may_evict
 from rules.field import FieldError, Path, forbidden
-from rules.requests import is_background, is_queued
-from rules.rule import Context, Outcome, Rule
+from rules.request_metadata import is_background, is_queued
+from rules.rule import Context, DenialReason, Rule
 
 _FIELD = Path("spec.target.pod")
 
 
 def _lookups(
     new: EvictionRequest, *, old: EvictionRequest | None, context: Context
-) -> Iterator[Question]:
+) -> Iterator[Lookup]:
     if (question := _permission_lookup(new, old, context)) is not None:
         yield question
 
@@ -66,14 +66,14 @@ def _check(
 
 def _permission_lookup(
     new: EvictionRequest, old: EvictionRequest | None, context: Context
-) -> EvictionRight | None:
+) -> EvictionAccessLookup | None:
     """The permission lookup that the write needs, if any."""
     pod = new.spec.target.pod
     if context.caller.is_superuser or pod is None:
         return None
     if old is not None and not _is_renewed(new, old):
         return None
-    return EvictionRight(TargetLookup(context.namespace, pod.name, pod.uid))
+    return EvictionAccessLookup(TargetLookup(context.namespace, pod.name, pod.uid))
 
 
 def _is_renewed(new: EvictionRequest, old: EvictionRequest) -> bool:
@@ -97,5 +97,5 @@ RULE: Rule[EvictionRequest] = Rule(
     update=_check,
     asks=_lookups,
     guard=True,
-    outcome=Outcome.FORBIDDEN,
+    outcome=DenialReason.FORBIDDEN,
 )

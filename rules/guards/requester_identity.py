@@ -36,12 +36,12 @@ Example:
 from collections.abc import Iterator
 
 from rules.api import EvictionRequest
-from rules.facts import Question, may_request
+from rules.facts import Lookup, may_request
 from rules.field import FieldError, Path, forbidden
 from rules.ownership import changed_ownership
 from rules.request import Operation
-from rules.requests import ANNOTATION_PREFIX
-from rules.rule import Context, Outcome, Rule
+from rules.request_metadata import ANNOTATION_PREFIX
+from rules.rule import Context, DenialReason, Rule
 
 _FIELD = Path("spec.requester")
 _VERBS = {
@@ -53,7 +53,7 @@ _VERBS = {
 
 def _lookups(
     new: EvictionRequest, *, old: EvictionRequest | None, context: Context
-) -> Iterator[Question]:
+) -> Iterator[Lookup]:
     if _needs_permission(new, old, context):
         yield may_request(new.spec.requester, context.namespace)
 
@@ -119,5 +119,5 @@ RULE: Rule[EvictionRequest] = Rule(
     delete=_check,
     asks=_lookups,
     guard=True,
-    outcome=Outcome.FORBIDDEN,
+    outcome=DenialReason.FORBIDDEN,
 )

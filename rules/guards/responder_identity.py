@@ -36,13 +36,13 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from rules.api import EVICTOR, Eviction
-from rules.facts import Question, may_respond
+from rules.facts import Lookup, may_respond
 from rules.field import FieldError, forbidden
-from rules.reports import Report
-from rules.rule import Context, Outcome, Rule
+from rules.reports import ResponderReport
+from rules.rule import Context, DenialReason, Rule
 
 
-def _lookups(new: Eviction, *, old: Eviction, context: Context) -> Iterator[Question]:
+def _lookups(new: Eviction, *, old: Eviction, context: Context) -> Iterator[Lookup]:
     for report in _reports_to_authorize(context):
         yield may_respond(report.new.name, context.namespace)
 
@@ -58,7 +58,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
             )
 
 
-def _reports_to_authorize(context: Context) -> Iterator[Report]:
+def _reports_to_authorize(context: Context) -> Iterator[ResponderReport]:
     """The changed entries for which the caller needs the ``respond`` permission."""
     if context.caller.is_superuser:
         return
@@ -72,7 +72,7 @@ def _reports_to_authorize(context: Context) -> Iterator[Report]:
             yield report
 
 
-def _only_sets_start_time(report: Report) -> bool:
+def _only_sets_start_time(report: ResponderReport) -> bool:
     """Whether nothing changes but the ``startTime``, or the entry is new and has nothing else."""
     new = report.new
     return replace(report.stored, name=new.name, start_time=new.start_time) == new
@@ -86,5 +86,5 @@ RULE: Rule[Eviction] = Rule(
     update_status=_check,
     asks=_lookups,
     guard=True,
-    outcome=Outcome.FORBIDDEN,
+    outcome=DenialReason.FORBIDDEN,
 )

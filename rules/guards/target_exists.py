@@ -26,20 +26,20 @@ Example:
 from collections.abc import Iterator
 
 from rules.api import EvictionRequest
-from rules.facts import LivePod, Question, lawful_target
+from rules.facts import LivePod, Lookup, target_lookup
 from rules.field import FieldError, Path, invalid
 from rules.rule import Context, Enforcement, Rule
 
 _NAME = Path("spec.target.pod.name")
 
 
-def _lookups(new: EvictionRequest, *, old: None, context: Context) -> Iterator[Question]:
-    if (lookup := lawful_target(new.spec.target.pod, context.namespace)) is not None:
+def _lookups(new: EvictionRequest, *, old: None, context: Context) -> Iterator[Lookup]:
+    if (lookup := target_lookup(new.spec.target.pod, context.namespace)) is not None:
         yield lookup
 
 
 def _check(new: EvictionRequest, *, old: None, context: Context) -> Iterator[FieldError]:
-    if (lookup := lawful_target(new.spec.target.pod, context.namespace)) is None:
+    if (lookup := target_lookup(new.spec.target.pod, context.namespace)) is None:
         return
     named, bearer = context.facts.target(lookup)
     if named is None and bearer is None:

@@ -27,20 +27,20 @@ Example:
 from collections.abc import Iterator
 
 from rules.api import Eviction, EvictionRequest
-from rules.facts import Question, lawful_target
+from rules.facts import Lookup, target_lookup
 from rules.field import FieldError, Path, invalid
 from rules.rule import Context, Rule
 
 _FIELD = Path("spec.target.pod")
 
 
-def _lookups(new: Eviction | EvictionRequest, *, old: None, context: Context) -> Iterator[Question]:
-    if (lookup := lawful_target(new.spec.target.pod, context.namespace)) is not None:
+def _lookups(new: Eviction | EvictionRequest, *, old: None, context: Context) -> Iterator[Lookup]:
+    if (lookup := target_lookup(new.spec.target.pod, context.namespace)) is not None:
         yield lookup
 
 
 def _check(new: Eviction | EvictionRequest, *, old: None, context: Context) -> Iterator[FieldError]:
-    if (lookup := lawful_target(new.spec.target.pod, context.namespace)) is None:
+    if (lookup := target_lookup(new.spec.target.pod, context.namespace)) is None:
         return
     named, bearer = context.facts.target(lookup)
     if bearer is None and _is_eviction_by_controller(new, context):

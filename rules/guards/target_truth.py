@@ -23,16 +23,16 @@ from collections.abc import Iterator
 
 from rules import states
 from rules.api import ConditionType, Eviction, EvictionRequest, PodReference
-from rules.facts import Question, TargetLookup
+from rules.facts import Lookup, TargetLookup
 from rules.field import FieldError, Path, forbidden
-from rules.rule import Context, Outcome, Rule
+from rules.rule import Context, DenialReason, Rule
 
 _FIELD = Path("status.conditions")
 
 
 def _lookups(
     new: Eviction | EvictionRequest, *, old: Eviction | EvictionRequest, context: Context
-) -> Iterator[Question]:
+) -> Iterator[Lookup]:
     if (pod := _newly_evicted_target(new, old)) is not None:
         yield TargetLookup(context.namespace, pod.name, pod.uid)
 
@@ -72,5 +72,5 @@ RULE: Rule[Eviction | EvictionRequest] = Rule(
     update_status=_check,
     asks=_lookups,
     guard=True,
-    outcome=Outcome.FORBIDDEN,
+    outcome=DenialReason.FORBIDDEN,
 )

@@ -11,7 +11,7 @@ from typing import Final
 
 from rules.api import EvictionRequest
 from rules.field import FieldError, Path, invalid
-from rules.requests import DEADLINE_ANNOTATION
+from rules.request_metadata import DEADLINE_ANNOTATION
 from rules.rule import Context, Rule
 from rules.times import parse_time
 

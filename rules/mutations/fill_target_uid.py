@@ -13,30 +13,30 @@ from typing import Final
 
 from rules import formats
 from rules.api import EvictionRequest
-from rules.facts import PodLookup, Question
-from rules.mutation import Change, Mutation, Setting
+from rules.facts import Lookup, PodLookup
+from rules.mutation import FieldChange, Mutation, MutationContext
 from rules.patch import Document
 from rules.request import Operation
 
 _PATH: Final = ("spec", "target", "pod", "uid")
 
 
-def _lookups(new: EvictionRequest, *, setting: Setting) -> Iterator[Question]:
+def _lookups(new: EvictionRequest, *, setting: MutationContext) -> Iterator[Lookup]:
     if (lookup := _lookup(new, setting)) is not None:
         yield lookup
 
 
 def _mutate(
-    new: EvictionRequest, document: Document, *, old: None, setting: Setting
-) -> Change | None:
+    new: EvictionRequest, document: Document, *, old: None, setting: MutationContext
+) -> FieldChange | None:
     lookup = _lookup(new, setting)
     live = setting.facts.pod(lookup) if lookup is not None else None
     if live is None:
         return None
-    return Change(_PATH, live.uid, f"{'.'.join(_PATH)}: {live.uid}")
+    return FieldChange(_PATH, live.uid, f"{'.'.join(_PATH)}: {live.uid}")
 
 
-def _lookup(new: EvictionRequest, setting: Setting) -> PodLookup | None:
+def _lookup(new: EvictionRequest, setting: MutationContext) -> PodLookup | None:
     """The lookup for the target pod; None if the UID is set or the name is invalid."""
     pod = new.spec.target.pod
     if pod is None or pod.uid or not formats.is_long_name(pod.name):

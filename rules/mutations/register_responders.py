@@ -16,9 +16,9 @@ from typing import Any, Final
 
 from rules.api import MAX_POD_RESPONDERS, MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Pod
 from rules.decode import load
-from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS, NamespaceLabels, Policies, Question
+from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS, Lookup, NamespaceLabels, Policies
 from rules.field import Path
-from rules.mutation import Change, Mode, Mutation, Setting
+from rules.mutation import FieldChange, Mode, Mutation, MutationContext
 from rules.patch import Document, as_text
 from rules.pod.declaration import declarations
 from rules.policies import applies_to, registered_responders
@@ -38,7 +38,7 @@ class _OwnResponders:
     in_field: bool
 
 
-def _lookups(new: Pod, *, setting: Setting) -> Iterator[Question]:
+def _lookups(new: Pod, *, setting: MutationContext) -> Iterator[Lookup]:
     if not _is_eligible(new):
         return
     yield Policies(setting.namespace)
@@ -48,7 +48,9 @@ def _lookups(new: Pod, *, setting: Setting) -> Iterator[Question]:
         yield NATIVE_RESPONDERS
 
 
-def _mutate(new: Pod, document: Document, *, old: None, setting: Setting) -> Change | None:
+def _mutate(
+    new: Pod, document: Document, *, old: None, setting: MutationContext
+) -> FieldChange | None:
     own = _own_responders(new, document) if _is_eligible(new) else None
     if own is None:
         return None
@@ -62,8 +64,8 @@ def _mutate(new: Pod, document: Document, *, old: None, setting: Setting) -> Cha
     if left_out:
         note += f"; no room for {', '.join(entry['name'] for _, entry in left_out)}"
     if own.in_field or _is_native(setting):
-        return Change(_FIELD, responders, f"{'.'.join(_FIELD)}: {note}")
-    return Change(_ANNOTATION, as_text(responders), f"{RESPONDERS_ANNOTATION}: {note}")
+        return FieldChange(_FIELD, responders, f"{'.'.join(_FIELD)}: {note}")
+    return FieldChange(_ANNOTATION, as_text(responders), f"{RESPONDERS_ANNOTATION}: {note}")
 
 
 def _is_eligible(pod: Pod) -> bool:
@@ -84,7 +86,7 @@ def _own_responders(pod: Pod, document: Document) -> _OwnResponders | None:
 
 
 def _policy_entries(
-    pod: Pod, own: _OwnResponders, setting: Setting
+    pod: Pod, own: _OwnResponders, setting: MutationContext
 ) -> Iterator[tuple[str, dict[str, Any]]]:
     """The entries to add, each with the policy that names it."""
     facts, taken = setting.facts, set(own.names)
@@ -100,7 +102,7 @@ def _policy_entries(
                 yield source, {"name": responder.name, "priority": responder.priority}
 
 
-def _is_native(setting: Setting) -> bool:
+def _is_native(setting: MutationContext) -> bool:
     if setting.mode == Mode.AUTO:
         return setting.facts.has(NATIVE_RESPONDERS)
     return setting.mode == Mode.NATIVE

@@ -11,14 +11,16 @@ After: 100 requesters, the later one of the 2 among them
 from typing import Final
 
 from rules.api import MAX_REQUESTERS, Eviction, Intent
-from rules.mutation import Change, Mutation, Setting
+from rules.mutation import FieldChange, Mutation, MutationContext
 from rules.patch import Document
 from rules.request import STATUS, Operation
 
 _PATH: Final = ("status", "requesters")
 
 
-def _mutate(new: Eviction, document: Document, *, old: Eviction, setting: Setting) -> Change | None:
+def _mutate(
+    new: Eviction, document: Document, *, old: Eviction, setting: MutationContext
+) -> FieldChange | None:
     requesters = new.status.requesters
     excess = len(requesters) - MAX_REQUESTERS
     if excess <= 0 or requesters == old.status.requesters:
@@ -34,7 +36,7 @@ def _mutate(new: Eviction, document: Document, *, old: Eviction, setting: Settin
     written = document["status"]["requesters"]
     kept = [entry for position, entry in enumerate(written) if position not in set(dropped)]
     names = ", ".join(requesters[position].name for position in dropped)
-    return Change(_PATH, kept, f"{'.'.join(_PATH)}: dropped {names}")
+    return FieldChange(_PATH, kept, f"{'.'.join(_PATH)}: dropped {names}")
 
 
 MUTATION: Mutation[Eviction] = Mutation(

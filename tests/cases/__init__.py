@@ -10,16 +10,16 @@ from typing import Any, Final
 import yaml
 
 from rules.facts import (
-    Answer,
-    EvictionRight,
+    EvictionAccess,
+    EvictionAccessLookup,
     LivePod,
+    Lookup,
+    LookupResult,
     NamedPod,
     Permission,
     PodLookup,
-    Question,
-    Right,
-    Target,
     TargetLookup,
+    TargetPods,
     may_evict,
 )
 from rules.request import User
@@ -89,7 +89,7 @@ class Case:
             return {}
         return {pod.get("name", ""): LivePod(pod.get("uid", ""))}
 
-    def fact(self, question: Question) -> Answer:
+    def fact(self, question: Lookup) -> LookupResult:
         """What a cluster answers to ``question``."""
         if isinstance(question, Permission):
             names = set(question.names)
@@ -100,17 +100,17 @@ class Case:
 
 
 def fact_about(
-    question: Question, pods: Mapping[str, LivePod], permits: Callable[[Permission], bool]
-) -> Target | Right:
+    question: Lookup, pods: Mapping[str, LivePod], permits: Callable[[Permission], bool]
+) -> TargetPods | EvictionAccess:
     """What a cluster that has ``pods``, by name, answers to a question about a target."""
-    if isinstance(question, EvictionRight):
+    if isinstance(question, EvictionAccessLookup):
         found = fact_about(question.target, pods, permits)
-        assert isinstance(found, Target)
+        assert isinstance(found, TargetPods)
         pod = found.bearer.name if found.bearer else question.target.name
-        return Right(pod, permits(may_evict(pod, question.target.namespace)))
+        return EvictionAccess(pod, permits(may_evict(pod, question.target.namespace)))
     assert isinstance(question, TargetLookup)
     bearers = (NamedPod(name, pod) for name, pod in pods.items() if pod.uid == question.uid)
-    return Target(pods.get(question.name), next(bearers, None))
+    return TargetPods(pods.get(question.name), next(bearers, None))
 
 
 def case_files() -> list[Path]:

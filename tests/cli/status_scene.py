@@ -4,11 +4,11 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from cli.status.leadership import leadership_of
-from cli.status.overview import Overview, PodSummary, StatusPod, place_of, pod_evictions
+from cli.status.overview import Overview, PodSummary, StatusPod, pod_evictions, summarize_pod
 from cluster.key import Key
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
-from rules.requests import CALL_TIME_ANNOTATION, CALLER_ANNOTATION, GATE_REQUESTER
+from rules.request_metadata import CALL_TIME_ANNOTATION, CALLER_ANNOTATION, GATE_REQUESTER
 from rules.times import format_time
 
 NOW: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
@@ -30,7 +30,7 @@ def uid(name: str) -> str:
 
 def pod(name: str, node: str = "node-1", **metadata: Any) -> PodSummary:
     document = {"metadata": {"uid": uid(name), **metadata}, "spec": {"nodeName": node}}
-    return place_of(decode_model(StatusPod, document))
+    return summarize_pod(decode_model(StatusPod, document))
 
 
 def request(

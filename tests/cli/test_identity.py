@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 import yaml
 
-from cli.judgement.unanswered import NEEDS
+from cli.judgement.skipped_guards import NEEDS
 from cli.reference import entries
 from rules.catalog import GUARDS
 from rules.decode import SHAPES, decode_object
-from rules.evaluate import Inquiry
-from rules.facts import Answer, Facts, LivePod, Question
+from rules.evaluate import Validation
+from rules.facts import Facts, LivePod, Lookup, LookupResult
 from rules.request import Operation, Request, User
 from rules.times import parse_time
 from tests.cases import fact_about
@@ -253,8 +253,8 @@ def _judged(new: str, old: str | None, **pods: LivePod) -> list[str]:
         namespace="db",
         user=User("root", ("system:masters",)),
     )
-    inquiry = Inquiry(request)
-    answers: dict[Question, Answer] = {
+    inquiry = Validation(request)
+    answers: dict[Lookup, LookupResult] = {
         question: fact_about(question, pods, lambda _: True) for question in inquiry.questions()
     }
     return [str(found.error) for found in inquiry.verdict(Facts(answers)).violations]

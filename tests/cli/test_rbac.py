@@ -18,7 +18,7 @@ from cli.rbac.shapes import (
     Role,
     RoleBinding,
 )
-from cli.rbac.soundness import flaws
+from cli.rbac.validation import validation_errors
 from rules.decode import decode_model
 from rules.facts import PodLookup, may_evict, may_request, may_respond
 from rules.request import User
@@ -382,7 +382,7 @@ def test_what_an_api_server_refuses(kind: str, document: dict[str, Any], paths: 
     if kind.endswith("Binding"):
         whole["roleRef"] = {"kind": "ClusterRole", "name": "x"}
     item = decode_model(KINDS[kind], whole | document)
-    assert [str(path) for path, _ in flaws(item)] == paths
+    assert [str(path) for path, _ in validation_errors(item)] == paths
 
 
 # --- laws ---------------------------------------------------------------------------------------

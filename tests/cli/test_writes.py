@@ -7,7 +7,7 @@ from textwrap import indent
 
 import pytest
 
-from cli.judgement.standing import judge_standing
+from cli.judgement.stored_status import validate_stored_status
 from rules.evaluate import evaluate
 from rules.request import STATUS, Operation
 from tests.cli.conftest import NOW, Run, Usher
@@ -35,7 +35,8 @@ def test_what_has_been_admitted_may_stand() -> None:
                 operation=Operation.CREATE, old_object=None, subresource="", now=write.now + later
             )
             wrong += [
-                (vector["id"], found.error) for found in judge_standing(stored, BUILT_IN_ONLY)
+                (vector["id"], found.error)
+                for found in validate_stored_status(stored, BUILT_IN_ONLY)
             ]
     assert wrong == []
 

@@ -16,7 +16,7 @@ import aiohttp
 import pytest
 from aiohttp import web
 
-from cluster.connections import Trust, context_of, make_connector
+from cluster.connections import TlsSettings, context_of, make_connector
 from tests.cluster.authority import HOST, Signed, server_context, serving
 from tests.controlplane.availability import skip_or_fail
 from tests.patience import PATIENCE
@@ -98,7 +98,7 @@ async def test_authorities_that_go_accepts(
     strict: None, tmp_path: Path, make: Callable[[], tuple[Chain, bytes]]
 ) -> None:
     chain, authorities = make()
-    trust = Trust(authorities.decode("ascii", "ignore"))
+    trust = TlsSettings(authorities.decode("ascii", "ignore"))
     assert await asked(tmp_path, chain, trust) == "ok"
 
 
@@ -133,11 +133,13 @@ async def test_certificates_that_nobody_accepts(
 ) -> None:
     chain, authorities = make()
     with pytest.raises(aiohttp.ClientConnectorCertificateError):
-        await asked(tmp_path, chain, Trust(authorities.decode()))
-    assert await asked(tmp_path, chain, Trust(authorities.decode(), is_verified=False)) == "ok"
+        await asked(tmp_path, chain, TlsSettings(authorities.decode()))
+    assert (
+        await asked(tmp_path, chain, TlsSettings(authorities.decode(), is_verified=False)) == "ok"
+    )
 
 
-async def asked(folder: Path, chain: Chain, trust: Trust | ssl.SSLContext) -> str:
+async def asked(folder: Path, chain: Chain, trust: TlsSettings | ssl.SSLContext) -> str:
     """What a server says that shows ``chain``."""
     application = web.Application()
 
@@ -145,7 +147,7 @@ async def asked(folder: Path, chain: Chain, trust: Trust | ssl.SSLContext) -> st
         return web.Response(text="ok")
 
     application.router.add_get("/", answer)
-    context = context_of(trust) if isinstance(trust, Trust) else trust
+    context = context_of(trust) if isinstance(trust, TlsSettings) else trust
     async with (
         serving(application, server_context(folder, *chain)) as port,
         aiohttp.ClientSession(connector=make_connector()) as session,
@@ -175,7 +177,7 @@ async def test_a_live_connection_is_probed(tmp_path: Path) -> None:
         serving(application, server_context(tmp_path, *chain)) as port,
         aiohttp.ClientSession(connector=make_connector()) as session,
         session.get(
-            f"https://{HOST}:{port}", ssl=context_of(Trust(authorities.decode()))
+            f"https://{HOST}:{port}", ssl=context_of(TlsSettings(authorities.decode()))
         ) as response,
     ):
         assert response.connection is not None

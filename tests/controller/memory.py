@@ -23,7 +23,7 @@ from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
 from cluster.server_time import ServerTime
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from controller.node_health.reconciler import NodeHealth
+from controller.node_health.reconciler import NodeHealthSettings
 from rules.api import API_VERSION, EVICTOR
 from tests.controller.objects import Document
 
@@ -161,7 +161,7 @@ class Cluster:
 
 async def _fill(pods: int, pairs: int, *, node_health: bool) -> dict[str, float]:
     cluster: Any = Cluster(pods, pairs)
-    health = NodeHealth() if node_health else None
+    health = NodeHealthSettings() if node_health else None
     settings = Settings(None, "me", Key("kube-system", "usher"), node_health=health)
     controller = Controller(cluster, settings, Metrics())
     measured = {"startMiB": _mib("VmRSS")}

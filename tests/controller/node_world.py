@@ -32,7 +32,7 @@ from controller.node_health import zone_budgets
 from controller.node_health.planning.plan import REQUESTER
 from controller.node_health.planning.pods import NodePod
 from controller.node_health.planning.zones import Health, Node, Zone
-from controller.node_health.reconciler import NodeHealth, NodeReconciler
+from controller.node_health.reconciler import NodeHealthSettings, NodeReconciler
 from rules.times import format_time
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, B
 from tests.controller.objects import Document, uid
@@ -193,7 +193,7 @@ class Leader:
     jumps = 0
     """Of the time: none of the kind that would be noticed."""
 
-    def __init__(self, world: World, settings: NodeHealth) -> None:
+    def __init__(self, world: World, settings: NodeHealthSettings) -> None:
         self.world = world
         self.metrics = Metrics()
         self.events: list[str] = []

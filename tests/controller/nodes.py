@@ -13,7 +13,7 @@ from controller.node_health.planning.plan import (
     NodeHealthSnapshot,
     request_key,
 )
-from controller.node_health.planning.pods import NodePod, OwnRequest, Pods
+from controller.node_health.planning.pods import NodePod, NodeRequest, Pods
 from controller.node_health.planning.zones import EVICTION_RATE, Health, Node, Zone
 from rules.api import Intent, PodReference
 
@@ -41,14 +41,14 @@ def pod(node: str, number: int = 0, grace: timedelta | None = AT_ONCE) -> NodePo
     return NodePod(Key("default", name), f"uid-of-{name}", node, grace, grace)
 
 
-def request(of: NodePod, **state: Any) -> OwnRequest:
-    return OwnRequest(Key("default", f"node-health-{of.uid}"), of.uid, of.key.name, **state)
+def request(of: NodePod, **state: Any) -> NodeRequest:
+    return NodeRequest(Key("default", f"node-health-{of.uid}"), of.uid, of.key.name, **state)
 
 
 def snapshot(
     nodes: Iterable[Node],
     pods: Iterable[NodePod] | None = None,
-    requests: Iterable[OwnRequest] = (),
+    requests: Iterable[NodeRequest] = (),
     budgets: Mapping[Zone, Budget] | None = None,
 ) -> NodeHealthSnapshot:
     """A pod on each node, and full budgets, unless told otherwise."""

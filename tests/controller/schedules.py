@@ -16,10 +16,10 @@ from typing import Any, Final
 import pytest
 from structlog.testing import capture_logs
 
-from cluster import pauses
+from cluster import backoff
 from cluster.event import Level
 from cluster.key import Key
-from cluster.leader_election import Terms
+from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
 from controller import app, policies
 from controller.app import Controller, Settings
@@ -40,7 +40,7 @@ REQUESTERS: Final = ("ops.acme.io/drain", "acme.io/x", "vpa.example.com/resize")
 JUMPS: Final = tuple(timedelta(minutes=minutes) for minutes in (-25, -5, 5, 25))
 STEPS: Final = 45
 _LEASE: Final = Key("usher-system", "usher-controller")
-_TERMS: Final = Terms(duration=18.0, renew=15.0, retry=8.0)
+_TERMS: Final = ElectionTimings(duration=18.0, renew=15.0, retry=8.0)
 """Long spans keep long schedules short; one who takes over does so within 30 s all the same."""
 _SETTLING_MINUTES: Final = 240
 _ABOUT_TIME: Final = (
@@ -542,7 +542,7 @@ def live_through(seed: int) -> Schedule:
         with pytest.MonkeyPatch.context() as patch, capture_logs():
             patch.setattr(app, "WorkQueue", partial(WorkQueue, loop.time))
             patch.setattr(policies, "COUNT_SECONDS", 86_400.0)  # there are none
-            patch.setattr(pauses, "uniform", random.Random(seed).uniform)
+            patch.setattr(backoff, "uniform", random.Random(seed).uniform)
             await schedule.run()
         return schedule
 

@@ -11,18 +11,18 @@ from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Wr
 from rules.api import Eviction, EvictionRequest, PodReference
 from rules.catalog import GUARDS
 from rules.decode import decode_model
-from rules.evaluate import Inquiry, Policy, Verdict
+from rules.evaluate import Policy, Validation, Verdict
 from rules.facts import (
-    Answer,
     Facts,
     LivePod,
+    Lookup,
+    LookupResult,
     Permission,
-    Question,
     TargetLookup,
     may_request,
 )
 from rules.request import STATUS, Operation, Request, User
-from rules.requests import DEADLINE_ANNOTATION, GATE_REQUESTER
+from rules.request_metadata import DEADLINE_ANNOTATION, GATE_REQUESTER
 from rules.rule import Enforcement
 from rules.times import format_time
 from tests.cases import fact_about
@@ -221,11 +221,11 @@ class Store:
             now=self.now,
             user=user,
         )
-        inquiry = Inquiry(request, POLICY if user else Policy())
+        inquiry = Validation(request, POLICY if user else Policy())
         known = {each: self._answer(each) for each in inquiry.questions()} if user else {}
         return inquiry.verdict(Facts(known))
 
-    def _answer(self, question: Question) -> Answer:
+    def _answer(self, question: Lookup) -> LookupResult:
         """The pod; nobody has a permission but for withdrawing the gate's requests."""
         if isinstance(question, Permission):
             return question == may_request(GATE_REQUESTER, question.namespace)

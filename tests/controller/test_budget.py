@@ -13,7 +13,7 @@ from controller.node_health.planning.budget import (
     CLOCK_ERROR,
     Budget,
     StoredBudgets,
-    Waiting,
+    WaitingNode,
     as_document,
     restored,
     stored,
@@ -153,12 +153,16 @@ def test_a_store_that_was_tampered_with_is_no_store(tokens: object) -> None:
 
 
 def test_who_has_waited_longest_comes_first() -> None:
-    waiting = [Waiting(START + SECOND, "a"), Waiting(START, "c"), Waiting(START, "b")]
+    waiting = [WaitingNode(START + SECOND, "a"), WaitingNode(START, "c"), WaitingNode(START, "b")]
     assert [item.node for item in Budget(START).queue(waiting)] == ["b", "c", "a"]
 
 
 def test_whoever_had_a_turn_in_vain_goes_to_the_end() -> None:
-    waiting = [Waiting(START, "a"), Waiting(START + SECOND, "b"), Waiting(START + 9 * SECOND, "c")]
+    waiting = [
+        WaitingNode(START, "a"),
+        WaitingNode(START + SECOND, "b"),
+        WaitingNode(START + 9 * SECOND, "c"),
+    ]
     budget = Budget(START + 5 * SECOND, CAPACITY, 0.1).spent("a")
     assert [item.node for item in budget.queue(waiting)] == ["b", "a", "c"]
     assert budget.remembering(waiting[1:]).turns == {}
@@ -166,13 +170,13 @@ def test_whoever_had_a_turn_in_vain_goes_to_the_end() -> None:
 
 
 def test_whoever_fails_anew_after_a_turn_has_the_place_of_then() -> None:
-    waiting = [Waiting(START + 9 * SECOND, "a"), Waiting(START + 7 * SECOND, "b")]
+    waiting = [WaitingNode(START + 9 * SECOND, "a"), WaitingNode(START + 7 * SECOND, "b")]
     budget = Budget(START + 5 * SECOND, CAPACITY, 0.1).spent("a")
     assert [item.node for item in budget.queue(waiting)] == ["b", "a"]
 
 
 def test_of_two_that_fail_anew_at_once_the_longer_turnless_comes_first() -> None:
-    waiting = [Waiting(START + 9 * SECOND, "a"), Waiting(START + 9 * SECOND, "b")]
+    waiting = [WaitingNode(START + 9 * SECOND, "a"), WaitingNode(START + 9 * SECOND, "b")]
     budget = Budget(START + 1 * SECOND, CAPACITY, 0.1).spent("b")
     budget = replace(budget, time=START + 9 * SECOND).spent("a")
     assert [item.node for item in budget.queue(waiting)] == ["b", "a"]

@@ -11,7 +11,7 @@ from cluster import clock
 from cluster import leader_election as lease_module
 from cluster.failures import Refused
 from cluster.key import Key
-from cluster.leader_election import Elector, Terms
+from cluster.leader_election import ElectionTimings, Elector
 from cluster.resources import Resource
 from cluster.server_time import ServerTime
 from cluster.work_queue import WorkQueue
@@ -19,7 +19,7 @@ from controller.eviction.loop import LONGEST_WAIT
 from controller.eviction.plan import Sync, plan
 from controller.eviction.planning.deferral import with_deferral
 from controller.eviction.routing import Item
-from controller.evictor.planning import FIRST_BACKOFF, Answer, Attempts
+from controller.evictor.planning import FIRST_BACKOFF, AttemptResult, Attempts
 from rules.api import EVICTOR
 from rules.times import format_time
 from tests.controller import objects
@@ -87,7 +87,9 @@ async def test_a_leader_leads_by_the_steady_clock(
     wall, steady = datetime(2026, 7, 1, tzinfo=UTC), 100.0
     monkeypatch.setattr(clock, "now", lambda: wall)
     monkeypatch.setattr(lease_module, "monotonic", lambda: steady)
-    elector = Elector(_Leases(), Key("kube-system", "usher"), "me", Terms(), lambda _: None)
+    elector = Elector(
+        _Leases(), Key("kube-system", "usher"), "me", ElectionTimings(), lambda _: None
+    )
     await elector.acquire()
     wall += jump
     steady += 9.9
@@ -117,11 +119,12 @@ async def test_queues_wait_by_the_steady_clock(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_an_attempt_that_lies_ahead_says_nothing() -> None:
-    made = Attempts(3, START + HOURS, Answer.REFUSED, "no")
+    made = Attempts(3, START + HOURS, AttemptResult.REFUSED, "no")
     assert made.left(START) == timedelta()
     # Clocks of two machines differ by a little.
     assert (
-        Attempts(1, START + timedelta(seconds=2), Answer.REFUSED, "no").left(START) > FIRST_BACKOFF
+        Attempts(1, START + timedelta(seconds=2), AttemptResult.REFUSED, "no").left(START)
+        > FIRST_BACKOFF
     )
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from rules.api import EVICTOR
-from rules.requests import DEADLINE_ANNOTATION
+from rules.request_metadata import DEADLINE_ANNOTATION
 from tests.controller.program import (
     NODE,
     Program,

@@ -5,7 +5,7 @@ from typing import Final
 import pytest
 
 from rules.api import PodReference
-from rules.requests import BACKGROUND_ANNOTATION, CALL_TIME_ANNOTATION
+from rules.request_metadata import BACKGROUND_ANNOTATION, CALL_TIME_ANNOTATION
 from tests.controller.program import Program, Users, cluster, controller, states, users
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import Object

@@ -6,7 +6,7 @@ from typing import Final
 
 import pytest
 
-from cluster.leader_election import Terms
+from cluster.leader_election import ElectionTimings
 from rules.api import EVICTOR
 from tests.controller.program import Program, Users, cluster, present, running, states
 from tests.e2e.cluster import Cluster
@@ -24,7 +24,7 @@ LONGEST_SECONDS: Final = 20
 
 
 def test_terms_allow_for_a_takeover_in_time() -> None:
-    terms = Terms()
+    terms = ElectionTimings()
     # The standby sees the last renewal one attempt late, and asks again one attempt too late.
     assert terms.duration + 2 * terms.retry <= LONGEST_SECONDS
 

@@ -11,11 +11,11 @@ from controller.evictor.planning import (
     LONGEST_BACKOFF,
     NOT_YET_PAUSE,
     SWIFT,
-    Answer,
+    AttemptResult,
     Attempts,
     EvictorPlan,
     plan_evictor,
-    remembered,
+    recover_attempts,
     report_request,
     report_write,
 )
@@ -23,7 +23,7 @@ from rules.api import EVICTOR, MAX_MESSAGE, Intent, ResponderStatus
 from rules.decode import decode_model
 from rules.evaluate import evaluate
 from rules.progress import AWAITING_RETRY_MESSAGE
-from rules.requests import BACKGROUND_ANNOTATION, GATE_REQUESTER
+from rules.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
 from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
@@ -107,13 +107,13 @@ def test_it_does_nothing_out_of_turn() -> None:
 
 def test_an_accepted_call_is_not_repeated_at_once() -> None:
     scene = Scene()
-    attempts = Attempts().after(START, Answer.ACCEPTED)
+    attempts = Attempts().after(START, AttemptResult.ACCEPTED)
     assert scene.plan(SECOND, attempts) == EvictorPlan(requeue_after=FIRST_BACKOFF - SECOND)
 
 
 def test_a_refusal_is_reported_and_tried_again_with_backoff() -> None:
     scene = Scene()
-    attempts = Attempts().after(START, Answer.REFUSED, REFUSAL)
+    attempts = Attempts().after(START, AttemptResult.REFUSED, REFUSAL)
     plan = scene.plan(timedelta(), attempts)
     assert plan.report is not None
     assert plan.report.message == f"Attempt 1 to evict the pod was refused: {REFUSAL}"
@@ -121,31 +121,31 @@ def test_a_refusal_is_reported_and_tried_again_with_backoff() -> None:
     assert plan.requeue_after == FIRST_BACKOFF
     scene.store(plan.report)
     assert scene.plan(FIRST_BACKOFF, attempts).calls is not None
-    attempts = attempts.after(START + FIRST_BACKOFF, Answer.REFUSED, REFUSAL)
+    attempts = attempts.after(START + FIRST_BACKOFF, AttemptResult.REFUSED, REFUSAL)
     # News, but the last report was a moment ago.
     plan = scene.plan(FIRST_BACKOFF, attempts)
     assert (plan.report, plan.requeue_after) == (None, 2 * FIRST_BACKOFF)
 
 
 def test_backoff_has_an_end_and_the_server_a_say() -> None:
-    many = Attempts(99, START, Answer.REFUSED, REFUSAL)
+    many = Attempts(99, START, AttemptResult.REFUSED, REFUSAL)
     assert many.left(START) == LONGEST_BACKOFF
-    asked = Attempts().after(START, Answer.REFUSED, REFUSAL, timedelta(hours=1))
+    asked = Attempts().after(START, AttemptResult.REFUSED, REFUSAL, timedelta(hours=1))
     assert asked.left(START) == timedelta(hours=1)
 
 
 def test_a_restart_goes_on_counting() -> None:
     scene = Scene()
-    attempts = Attempts(3, START, Answer.REFUSED, REFUSAL)
+    attempts = Attempts(3, START, AttemptResult.REFUSED, REFUSAL)
     scene.store(scene.plan(timedelta(), attempts).report)
-    found = remembered(scene.snapshot().evictions[0])
+    found = recover_attempts(scene.snapshot().evictions[0])
     assert found == attempts
     assert scene.plan(SECOND) == scene.plan(SECOND, attempts)
 
 
 def test_it_shows_life_while_nothing_changes() -> None:
     scene = Scene()
-    attempts = Attempts(20, START, Answer.REFUSED, REFUSAL)
+    attempts = Attempts(20, START, AttemptResult.REFUSED, REFUSAL)
     scene.store(scene.plan(timedelta(), attempts).report)
     plan = scene.plan(HEARTBEAT_INTERVAL - SECOND, attempts)
     assert (plan.report, plan.requeue_after) == (None, SECOND)
@@ -209,7 +209,7 @@ def test_a_clock_that_is_behind_does_no_harm() -> None:
 
 def test_a_long_refusal_is_cut() -> None:
     scene = Scene()
-    plan = scene.plan(timedelta(), Attempts(1, START, Answer.REFUSED, "x" * 2 * MAX_MESSAGE))
+    plan = scene.plan(timedelta(), Attempts(1, START, AttemptResult.REFUSED, "x" * 2 * MAX_MESSAGE))
     assert plan.report is not None
     assert len(plan.report.message or "") == MAX_MESSAGE
 
@@ -217,29 +217,31 @@ def test_a_long_refusal_is_cut() -> None:
 def test_what_has_begun_elsewhere_is_no_refusal_and_is_asked_for_steadily() -> None:
     scene = Scene()
     words = "Eviction triggered evacuation of VMI db/web"
-    attempts = Attempts(9, START, Answer.NOT_YET, words)
+    attempts = Attempts(9, START, AttemptResult.NOT_YET, words)
     plan = scene.plan(timedelta(), attempts)
     assert plan.report is not None
     assert plan.report.message == f"Not yet, after attempt 9 to evict the pod: {words}"
     assert plan.requeue_after == attempts.left(START) == NOT_YET_PAUSE
     scene.store(plan.report)
-    assert remembered(scene.snapshot().evictions[0]) == attempts
+    assert recover_attempts(scene.snapshot().evictions[0]) == attempts
 
 
 def test_a_server_that_has_too_much_to_do_gets_no_report() -> None:
     scene = Scene()
-    attempts = Attempts().after(START, Answer.NONE, "too many requests", timedelta(seconds=9))
+    attempts = Attempts().after(
+        START, AttemptResult.NONE, "too many requests", timedelta(seconds=9)
+    )
     assert attempts.count == 0
     assert scene.plan(SECOND, attempts) == EvictorPlan(requeue_after=timedelta(seconds=8))
     for _ in range(99):
-        attempts = attempts.after(START, Answer.NONE)
+        attempts = attempts.after(START, AttemptResult.NONE)
     assert attempts.left(START) == FIRST_BACKOFF
 
 
 def test_it_shows_life_although_nobody_answers() -> None:
     scene = Scene()
     now = START + HEARTBEAT_INTERVAL
-    plan = scene.plan(HEARTBEAT_INTERVAL, Attempts().after(now, Answer.NONE))
+    plan = scene.plan(HEARTBEAT_INTERVAL, Attempts().after(now, AttemptResult.NONE))
     assert plan.report is not None
     assert plan.report.heartbeat_time == now
     assert plan.report.message is None

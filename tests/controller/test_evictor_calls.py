@@ -30,7 +30,7 @@ from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Condition
-from rules.requests import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
+from rules.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
 from rules.times import format_time
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START

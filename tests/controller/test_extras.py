@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from controller.eviction.plan import Sync, plan
-from controller.eviction.planning.extras import Expiry, Extras, expiry, extended
+from controller.eviction.planning.extras import Expiry, Extras, expiry, with_extensions
 from controller.eviction.planning.snapshot import Snapshot
 from rules.decode import decode_model
 from rules.times import format_time
@@ -60,7 +60,7 @@ def test_a_new_eviction_waits_only_after_no_avail(
     seen, now = snapshot(reason), START + after
     extras = Extras(damping=damping)
     planned = plan(Sync.REQUEST, REQUEST, seen, now)
-    planned = extended(Sync.REQUEST, planned, REQUEST, seen, now, extras)
+    planned = with_extensions(Sync.REQUEST, planned, REQUEST, seen, now, extras)
     creates = any(write.resource == "evictions" for write in planned.writes)
     assert (creates, planned.requeue_after) == (wait is None, wait)
 
@@ -78,7 +78,7 @@ def test_nothing_is_old_by_a_clock_that_is_wrong() -> None:
     assert expiry(Sync.REQUEST, REQUEST, seen, now, extras) == Expiry(after=timedelta(minutes=5))
     assert expiry(Sync.METADATA, EVICTION, seen, now, extras) == Expiry()
     planned = plan(Sync.EVICTION, EVICTION, seen, now)
-    assert extended(Sync.EVICTION, planned, EVICTION, seen, now, extras) is planned
+    assert with_extensions(Sync.EVICTION, planned, EVICTION, seen, now, extras) is planned
 
 
 def test_a_request_that_may_go_on_does_not() -> None:

@@ -18,15 +18,15 @@ from controller.gate.planning import (
     NODE_CHECK_INTERVAL,
     PATIENCE,
     Cause,
-    Finding,
-    look_at,
+    GateRequestPlan,
+    plan_gate_request,
     withdrawn,
 )
 from controller.gate.reconciler import GateReconciler
 from controller.metrics import Metrics
 from rules.api import EvictionRequest, PodReference
 from rules.decode import decode_model
-from rules.requests import (
+from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
     CALL_TIME_ANNOTATION,
@@ -57,22 +57,22 @@ def called(silent: timedelta, *, cordoned: bool = False, **more: Any) -> Evictio
     return decode_model(EvictionRequest, called_document(silent, cordoned=cordoned) | more)
 
 
-def found(request: EvictionRequest) -> Finding:
-    return look_at(request, START, PATIENCE)
+def found(request: EvictionRequest) -> GateRequestPlan:
+    return plan_gate_request(request, START, PATIENCE)
 
 
 def test_silence_is_waited_for() -> None:
-    assert found(called(SECOND)) == Finding(requeue_after=PATIENCE - SECOND)
-    assert found(called(PATIENCE - SECOND)) == Finding(requeue_after=SECOND)
-    assert found(called(PATIENCE)) == Finding(Cause.SILENCE)
+    assert found(called(SECOND)) == GateRequestPlan(requeue_after=PATIENCE - SECOND)
+    assert found(called(PATIENCE - SECOND)) == GateRequestPlan(requeue_after=SECOND)
+    assert found(called(PATIENCE)) == GateRequestPlan(Cause.SILENCE)
 
 
 def test_cordoned_node_is_polled() -> None:
-    expected = Finding(requeue_after=NODE_CHECK_INTERVAL, node=NODE)
+    expected = GateRequestPlan(requeue_after=NODE_CHECK_INTERVAL, node=NODE)
     assert found(called(SECOND, cordoned=True)) == expected
     late = found(called(PATIENCE - SECOND, cordoned=True))
-    assert late == Finding(requeue_after=SECOND, node=NODE)
-    assert found(called(PATIENCE, cordoned=True)) == Finding(Cause.SILENCE)
+    assert late == GateRequestPlan(requeue_after=SECOND, node=NODE)
+    assert found(called(PATIENCE, cordoned=True)) == GateRequestPlan(Cause.SILENCE)
 
 
 def test_a_request_that_names_no_call_was_called_for_when_it_was_made() -> None:
@@ -80,7 +80,9 @@ def test_a_request_that_names_no_call_was_called_for_when_it_was_made() -> None:
     metadata = replace(
         request.metadata, annotations={CALL_TIME_ANNOTATION: "?"}, creation_timestamp=START - SECOND
     )
-    assert found(replace(request, metadata=metadata)) == Finding(requeue_after=PATIENCE - SECOND)
+    assert found(replace(request, metadata=metadata)) == GateRequestPlan(
+        requeue_after=PATIENCE - SECOND
+    )
 
 
 def other(**spec: str) -> EvictionRequest:
@@ -106,7 +108,7 @@ EVICTED: Final = {
     ids=["another requester", "withdrawn", "evicted"],
 )
 def test_others_are_left_alone(request_: EvictionRequest) -> None:
-    assert found(request_) == Finding()
+    assert found(request_) == GateRequestPlan()
 
 
 class Surroundings:
@@ -213,14 +215,14 @@ def test_an_event_says_why() -> None:
 def test_uncordon_by_cluster_autoscaler_withdraws_nothing() -> None:
     request = called(SECOND, cordoned=True)
     request.metadata.annotations[AUTOSCALER_ANNOTATION] = "true"
-    assert found(request) == Finding(requeue_after=PATIENCE - SECOND)
+    assert found(request) == GateRequestPlan(requeue_after=PATIENCE - SECOND)
 
 
 def test_background_request_and_zero_patience_never_expire() -> None:
     request = called(PATIENCE)
-    assert look_at(request, START, timedelta()) == Finding()
+    assert plan_gate_request(request, START, timedelta()) == GateRequestPlan()
     request.metadata.annotations[BACKGROUND_ANNOTATION] = "true"
-    assert found(request) == Finding()
+    assert found(request) == GateRequestPlan()
 
 
 async def test_resume_withdraws_an_uncordoned_drain_at_once() -> None:

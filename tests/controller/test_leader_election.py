@@ -13,15 +13,15 @@ from cluster.failures import ClusterFailure, Conflict, Missing, Unreachable
 from cluster.key import Key
 from cluster.leader_election import (
     PAUSED,
+    ElectionTimings,
     Elector,
+    LeaseObservation,
     Pause,
-    Sight,
-    Terms,
     annotated,
-    claimed,
+    claimed_lease,
     format_micro_time,
     may_take,
-    seen,
+    observe_lease,
 )
 from cluster.server_time import ServerTime
 from tests.patience import PATIENCE
@@ -38,18 +38,18 @@ def lease(holder: str, version: str = "1", duration: int = 15) -> dict[str, Any]
 
 
 def test_silence_counts_from_when_it_was_seen() -> None:
-    sight = seen(Sight(), lease("other"), 100)
+    sight = observe_lease(LeaseObservation(), lease("other"), 100)
     assert not may_take(sight, "me", 114.9)
     assert may_take(sight, "me", 115)
-    sight = seen(sight, lease("other"), 110)
+    sight = observe_lease(sight, lease("other"), 110)
     assert sight.since == 100
-    sight = seen(sight, lease("other", version="2"), 114)
+    sight = observe_lease(sight, lease("other", version="2"), 114)
     assert not may_take(sight, "me", 128)
 
 
 def test_a_free_lease_and_ones_own_may_be_taken() -> None:
-    assert may_take(seen(Sight(), lease(""), 0), "me", 0)
-    assert may_take(seen(Sight(), lease("me"), 0), "me", 0)
+    assert may_take(observe_lease(LeaseObservation(), lease(""), 0), "me", 0)
+    assert may_take(observe_lease(LeaseObservation(), lease("me"), 0), "me", 0)
 
 
 def test_times_are_utc_with_six_digits() -> None:
@@ -59,14 +59,14 @@ def test_times_are_utc_with_six_digits() -> None:
 
 
 def test_taking_over_counts_and_renewing_does_not() -> None:
-    taken = claimed(lease("other"), "me", Terms(), NOW)
+    taken = claimed_lease(lease("other"), "me", ElectionTimings(), NOW)
     assert taken["spec"]["leaseTransitions"] == 1
     assert taken["spec"]["acquireTime"] == taken["spec"]["renewTime"]
-    later = claimed(taken, "me", Terms(), NOW + timedelta(seconds=2))
+    later = claimed_lease(taken, "me", ElectionTimings(), NOW + timedelta(seconds=2))
     assert later["spec"]["leaseTransitions"] == 1
     assert later["spec"]["acquireTime"] == "2026-07-01T12:00:00.000000Z"
     assert later["spec"]["renewTime"] == "2026-07-01T12:00:02.000000Z"
-    released = claimed(later, "me", Terms(), NOW, released=True)
+    released = claimed_lease(later, "me", ElectionTimings(), NOW, released=True)
     assert (released["spec"]["holderIdentity"], released["spec"]["leaseDurationSeconds"]) == ("", 1)
 
 
@@ -138,7 +138,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 def elector(
     leases: Leases, name: str, told: list[bool], budgets: Callable[[], str | None] = lambda: None
 ) -> Elector:
-    return Elector(leases, KEY, name, Terms(), told.append, budgets)  # type: ignore[arg-type]
+    return Elector(leases, KEY, name, ElectionTimings(), told.append, budgets)  # type: ignore[arg-type]
 
 
 async def test_a_leader_that_can_not_renew_stops_before_others_may_start(clock: Clock) -> None:
@@ -150,13 +150,13 @@ async def test_a_leader_that_can_not_renew_stops_before_others_may_start(clock: 
     leases.failure = Unreachable("no answer")
     await first.hold()
     assert not first.leads()
-    assert won + Terms().renew <= clock.now < won + Terms().duration
+    assert won + ElectionTimings().renew <= clock.now < won + ElectionTimings().duration
     assert told == [True, False]
     leases.failure = None
     second = elector(leases, "second", told)
     began = clock.now
     await second.acquire()
-    assert clock.now - began >= Terms().duration
+    assert clock.now - began >= ElectionTimings().duration
 
 
 async def test_a_release_lets_others_in_at_once(clock: Clock) -> None:
@@ -176,9 +176,9 @@ async def test_a_conflict_with_another_holder_ends_the_lead(clock: Clock) -> Non
     first = elector(leases, "first", told)
     await first.acquire()
     assert leases.stored is not None
-    leases.put(claimed(leases.stored, "thief", Terms(), NOW))
+    leases.put(claimed_lease(leases.stored, "thief", ElectionTimings(), NOW))
     await first.hold()
-    assert clock.now - 1000 <= Terms().retry
+    assert clock.now - 1000 <= ElectionTimings().retry
     assert not first.leads()
 
 
@@ -191,7 +191,7 @@ async def test_a_conflict_with_a_labeller_does_not(clock: Clock) -> None:
     leases.last_replaced = 3
     await first.hold()
     # The second and third replacement were renewals, 2 s and 4 s after the start.
-    assert clock.now == 1000 + 2 * Terms().retry + Terms().renew
+    assert clock.now == 1000 + 2 * ElectionTimings().retry + ElectionTimings().renew
 
 
 async def test_a_person_can_pause_whoever_leads(clock: Clock) -> None:
@@ -262,7 +262,7 @@ async def test_who_can_not_keep_a_note_is_told(clock: Clock) -> None:
     assert first.leads()
     await first.keep()
     assert leases.stored is not None
-    leases.put(claimed(leases.stored, "thief", Terms(), NOW))
+    leases.put(claimed_lease(leases.stored, "thief", ElectionTimings(), NOW))
     with pytest.raises(ClusterFailure, match="cannot update the Lease"):
         await first.keep()
     assert not first.leads()
@@ -339,7 +339,7 @@ async def test_a_lease_that_tells_no_time_is_not_relied_on(clock: Clock, text: s
 
 
 async def test_a_renewal_that_hangs_does_not_cost_the_lead() -> None:
-    terms = Terms(duration=3.0, renew=2.0, retry=0.05)
+    terms = ElectionTimings(duration=3.0, renew=2.0, retry=0.05)
     leases = Leases()
     hangs = [asyncio.Event()]
     replace = leases.replace
@@ -368,5 +368,5 @@ async def test_a_renewal_that_hangs_does_not_cost_the_lead() -> None:
 @pytest.mark.parametrize(("duration", "written"), [(15.0, 15), (15.4, 16), (15.6, 16)])
 def test_others_wait_for_at_least_as_long_as_was_said(duration: float, written: int) -> None:
     lease: dict[str, Any] = {"metadata": {}}
-    found = claimed(lease, "me", Terms(duration=duration, renew=15.3), NOW)
+    found = claimed_lease(lease, "me", ElectionTimings(duration=duration, renew=15.3), NOW)
     assert found["spec"]["leaseDurationSeconds"] == written

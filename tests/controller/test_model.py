@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 
 from controller.eviction.plan import Sync
 from controller.eviction.planning.extras import Extras
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
 from rules.relevance import has_ended
-from rules.requests import earliest_deadline
+from rules.request_metadata import earliest_deadline
 from rules.states import PROCESSED
 from rules.times import format_time
 from tests.controller import objects
@@ -174,7 +174,7 @@ class Lifecycle:
             assert pod is not None
             assert created is not None
             # The last report of an eviction that has reached its aim is awaited for a moment more.
-            if has_ended(eviction) or Target.find(seen, NAMESPACE, pod).is_evicted:
+            if has_ended(eviction) or ResolvedTarget.find(seen, NAMESPACE, pod).is_evicted:
                 continue
             assert not self.deadline or self.store.now - created < self.deadline
             asked = earliest_deadline(seen.requests_of(NAMESPACE, pod))

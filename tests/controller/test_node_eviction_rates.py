@@ -9,7 +9,7 @@ import pytest
 from controller.eviction.planning.writes import EVICTION_REQUESTS
 from controller.node_health.planning.plan import plan_node_health
 from controller.node_health.planning.pods import NodePod, PodObject
-from controller.node_health.planning.simulation import Change, Course, simulate
+from controller.node_health.planning.simulation import NodeChange, SimulationResult, simulate
 from controller.node_health.planning.zones import (
     DEFAULTS,
     Health,
@@ -79,11 +79,13 @@ def standing(*zones: tuple[int, int]) -> tuple[ZoneState, float]:
     return status.state, status.rate
 
 
-def course(listed: Iterable[Node], *happenings: Change, until: timedelta = HOUR) -> Course:
+def course(
+    listed: Iterable[Node], *happenings: NodeChange, until: timedelta = HOUR
+) -> SimulationResult:
     return simulate(snapshot(listed), happenings, START, until)
 
 
-def seconds(found: Course, zone: Zone = A) -> list[float]:
+def seconds(found: SimulationResult, zone: Zone = A) -> list[float]:
     """When the nodes of ``zone`` have their turns, from the start on."""
     return [(turn.time - START) / SECOND for turn in found.departures if turn.zone == zone]
 
@@ -106,10 +108,12 @@ def test_pods_leave_not_more_than_one_node_in_ten_seconds() -> None:
 @sentence("unhealthy nodes of a zone change the rate")
 def test_the_rate_changes_when_nodes_of_a_zone_become_unhealthy() -> None:
     names = tuple(node.name for node in nodes(A, 60))
-    found = course(cluster((100, 0), (100, 0)), Change(START, names, Health.NOT_READY))
+    found = course(cluster((100, 0), (100, 0)), NodeChange(START, names, Health.NOT_READY))
     changes = [(change.status.state, change.status.rate) for change in found.zone_changes]
     assert changes == [(PARTIAL, 0.01), (NORMAL, 0.1)]
-    later = course(cluster((100, 1), (100, 0)), Change(START + SECOND, names[1:], Health.NOT_READY))
+    later = course(
+        cluster((100, 1), (100, 0)), NodeChange(START + SECOND, names[1:], Health.NOT_READY)
+    )
     first, second = [change.status for change in later.zone_changes if change.zone == A]
     assert (first.rate, second.rate) == (0.1, 0.01)
 
@@ -134,7 +138,7 @@ def test_the_fraction_is_of_the_nodes_of_the_zone_that_are_unhealthy_now() -> No
     status = assess(cluster((20, 5), (40, 1)))
     assert [zone.unhealthy_fraction for zone in status.zones.values()] == [0.25, 0.025]
     one_after_another = [
-        Change(START + 600 * number * SECOND, (f"a-{node:03}",), health)
+        NodeChange(START + 600 * number * SECOND, (f"a-{node:03}",), health)
         for number in range(20)
         for node, health in ((number, Health.NOT_READY), (number - 1, Health.READY))
         if node >= 0
@@ -283,7 +287,9 @@ def test_nothing_is_evicted_while_no_node_is_healthy() -> None:
 
 @sentence("then it is the connection, and nothing is evicted")
 def test_evictions_end_when_the_last_node_fails() -> None:
-    lost = Change(START + 25 * SECOND, tuple(node.name for node in nodes(B, 20)), Health.NOT_READY)
+    lost = NodeChange(
+        START + 25 * SECOND, tuple(node.name for node in nodes(B, 20)), Health.NOT_READY
+    )
     found = course(cluster((20, 20), (20, 0)), lost)
     assert seconds(found) == [0, 10, 20]
     assert [gone.node for gone in found.withdrawals] == ["a-000", "a-001", "a-002"]
@@ -291,7 +297,7 @@ def test_evictions_end_when_the_last_node_fails() -> None:
 
 @sentence("when some nodes reappear, those that have not are evicted")
 def test_when_some_nodes_reappear_the_others_are_evicted() -> None:
-    back = Change(START + 600 * SECOND, ("b-000", "b-001"), Health.READY)
+    back = NodeChange(START + 600 * SECOND, ("b-000", "b-001"), Health.READY)
     found = course(cluster((20, 20), (4, 4)), back)
     assert seconds(found) == [610.0 + 10 * turn for turn in range(20)]
     assert [turn.node for turn in found.departures if turn.zone == B] == ["b-002", "b-003"]

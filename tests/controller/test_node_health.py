@@ -9,9 +9,9 @@ import pytest
 from cluster.key import Key
 from controller.eviction.planning.admission import as_request
 from controller.eviction.planning.snapshot import Snapshot
-from controller.node_health.planning.budget import Budget, Waiting
+from controller.node_health.planning.budget import Budget, WaitingNode
 from controller.node_health.planning.plan import REQUESTER, NodeHealthPlan, plan_node_health
-from controller.node_health.planning.pods import NodePod, OwnRequest, PodObject
+from controller.node_health.planning.pods import NodePod, NodeRequest, PodObject
 from controller.node_health.planning.zones import Health, Node
 from rules.api import EvictionRequest
 from rules.decode import decode_model
@@ -45,7 +45,7 @@ def test_not_pods_from_more_than_one_node_in_10_seconds() -> None:
     seen = snapshot(nodes(A, 20, 3))
     first = plan_node_health(seen, START)
     assert asked(first) == ["a-000-pod-0"]
-    assert first.queues[A] == (Waiting(START, "a-001"), Waiting(START, "a-002"))
+    assert first.queues[A] == (WaitingNode(START, "a-001"), WaitingNode(START, "a-002"))
     assert first.requeue_after == 10 * SECOND
     seen = replace(
         seen, budgets=first.budgets, requests={"uid-of-a-000-pod-0": request(pod("a-000"))}
@@ -105,8 +105,8 @@ def test_a_node_waits_from_when_its_first_pod_is_due() -> None:
     ]
     plan = plan_node_health(snapshot(nodes(A, 9, 2), pods, budgets={}), START + MINUTE)
     assert plan.queues[A] == (
-        Waiting(START + 20 * SECOND, "a-000"),
-        Waiting(START + 40 * SECOND, "a-001"),
+        WaitingNode(START + 20 * SECOND, "a-000"),
+        WaitingNode(START + 40 * SECOND, "a-001"),
     )
 
 
@@ -249,8 +249,8 @@ def test_requests_as_the_api_serves_them(conditions: list[Any], wanted: dict[str
     target = {"pod": {"name": "p", "uid": objects.uid(1)}}
     document = objects.request("r", target, 2, "2026-07-01T12:00:00Z", REQUESTER, "Eviction")
     document["status"] = {"observedGeneration": 1, "conditions": conditions}
-    found = OwnRequest.of(decode_model(EvictionRequest, document))
-    assert found == OwnRequest(Key("default", "r"), objects.uid(1), "p", created=START, **wanted)
+    found = NodeRequest.of(decode_model(EvictionRequest, document))
+    assert found == NodeRequest(Key("default", "r"), objects.uid(1), "p", created=START, **wanted)
 
 
 def test_every_write_is_admitted_by_our_own_rules() -> None:
@@ -261,7 +261,7 @@ def test_every_write_is_admitted_by_our_own_rules() -> None:
         "node-health-" + objects.uid(2), target, 3, "2026-07-01T12:00:00Z", "a.io/b", "Eviction"
     )
     known = decode_model(Snapshot, {"evictionRequests": [stored]})
-    own = OwnRequest.of(known.eviction_requests[0])
+    own = NodeRequest.of(known.eviction_requests[0])
     plan = plan_node_health(snapshot(nodes(A, 9, 1), [new, old], [own]), START)
     withdrawal, creation = writes(plan, "a.io/b")
     for write in (withdrawal, creation):

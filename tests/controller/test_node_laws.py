@@ -16,7 +16,7 @@ from controller.node_health.planning.budget import (
     CLOCK_ERROR,
     Budget,
     StoredBudgets,
-    Waiting,
+    WaitingNode,
     as_document,
     restored,
     stored,
@@ -27,7 +27,7 @@ from controller.node_health.planning.plan import (
     NodeHealthSnapshot,
     plan_node_health,
 )
-from controller.node_health.planning.pods import OwnRequest, Pods
+from controller.node_health.planning.pods import NodeRequest, Pods
 from controller.node_health.planning.zones import Health, Limits, Node, Zone
 from rules.decode import decode_model
 from tests.controller.nodes import SECOND, START, A, B, C, nodes, pod, request
@@ -93,7 +93,7 @@ class World:
     plans: list[tuple[datetime, NodeHealthPlan]] = field(default_factory=list)
     turns: list[tuple[datetime, Zone]] = field(default_factory=list)
     """For which requests have been written."""
-    requests: dict[str, OwnRequest] = field(default_factory=dict)
+    requests: dict[str, NodeRequest] = field(default_factory=dict)
     budgets: dict[Zone, Budget] = field(default_factory=dict)
     outage: Outage | None = None
     last: datetime | None = None
@@ -173,7 +173,7 @@ class World:
                 return plan
         return self.tick()
 
-    def is_healthy(self, own: OwnRequest) -> bool:
+    def is_healthy(self, own: NodeRequest) -> bool:
         return self.nodes[self.pods.by_uid[own.pod_uid].node].is_healthy
 
     @property
@@ -361,7 +361,7 @@ def test_nobody_has_a_second_turn_while_another_waits_for_the_first(
     A node that moves to another zone and back may, and so may all when another leads.
     """
     world = World(limits)
-    overtaken: dict[tuple[Zone, Waiting], list[str]] = {}
+    overtaken: dict[tuple[Zone, WaitingNode], list[str]] = {}
     for step in steps:
         plan = world.follow(step._replace(leader="stays", zone=None))
         for turn in plan.turns:
@@ -392,7 +392,7 @@ def test_the_order_is_that_of_the_failures(order: list[int], late: int) -> None:
     others = {node.name: node for node in nodes(B, 60)}
     pods = Pods.of(pod(name) for name in listed)
     budgets: Any = {A: Budget(START, CAPACITY, 0.1)}
-    requests: dict[str, OwnRequest] = {}
+    requests: dict[str, NodeRequest] = {}
     turns = []
     for number in range(len(order)):
         failed = {

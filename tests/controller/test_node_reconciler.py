@@ -22,7 +22,7 @@ from cluster.failures import (
 )
 from controller.eviction.routing import NODE_REQUEST, PLANNING
 from controller.node_health.planning.zones import EVICTION_RATE, Health, Limits, assess
-from controller.node_health.reconciler import TICK, NodeHealth
+from controller.node_health.reconciler import TICK, NodeHealthSettings
 from controller.node_health.requests import REFUSED_SECONDS
 from tests.controller import objects
 from tests.controller.node_world import (
@@ -37,7 +37,7 @@ from tests.controller.node_world import (
 from tests.controller.nodes import AT_ONCE, A, B
 from tests.controller.objects import uid
 
-SETTINGS: Final = NodeHealth()
+SETTINGS: Final = NodeHealthSettings()
 FAILURES: Final[tuple[ClusterFailure, ...]] = (
     Conflict("changed"),
     Missing("gone"),
@@ -128,7 +128,7 @@ def test_a_dry_run_only_logs() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
-        leader = Leader(world, NodeHealth(dry_run=True))
+        leader = Leader(world, NodeHealthSettings(dry_run=True))
         asyncio.run(leader.run(60))
         world.turn(Health.READY, "n0")
         asyncio.run(leader.run(1))
@@ -226,7 +226,7 @@ def test_a_dry_run_looks_as_well() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
-        leader = Leader(world, NodeHealth(dry_run=True))
+        leader = Leader(world, NodeHealthSettings(dry_run=True))
         leader.is_watching = False
         world.turn(Health.READY, "n0")
         asyncio.run(leader.run(30))
@@ -406,7 +406,7 @@ def test_what_a_killed_leader_has_spent_is_spent() -> None:
     """It dies with the first answer; the next one does not begin with another node."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
-    slow = NodeHealth(Limits(RATES[1]))
+    slow = NodeHealthSettings(Limits(RATES[1]))
     with virtual(world):
         leader = Leader(world, slow)
         world.fate = lambda: Killed if world.arrivals else None
@@ -448,7 +448,7 @@ class Course:
     """Leaders one after the other, as the steps have it."""
 
     def __init__(
-        self, world: World, how: NodeHealth, fates: list[Any], latencies: list[float]
+        self, world: World, how: NodeHealthSettings, fates: list[Any], latencies: list[float]
     ) -> None:
         self.world = world
         self._settings = how
@@ -506,7 +506,7 @@ def test_laws(
     world = World()
     world.turn(Health.UNREACHABLE, *failed)
     with virtual(world):
-        course = Course(world, NodeHealth(Limits(rate)), fates, latencies)
+        course = Course(world, NodeHealthSettings(Limits(rate)), fates, latencies)
         for step in steps:
             course.go(step)
             event(f"{len(world.arrivals) // 10 * 10}+ requests")

@@ -11,9 +11,9 @@ from cluster.failures import Busy
 from cluster.key import Key
 from controller.node_health.planning.plan import NodeHealthPlan, plan_node_health
 from controller.node_health.planning.pods import NodePod, PodObject, Tolerance
-from controller.node_health.planning.simulation import Change, simulate
+from controller.node_health.planning.simulation import NodeChange, simulate
 from controller.node_health.planning.zones import Health, Node, OtherTaint
-from controller.node_health.reconciler import NodeHealth
+from controller.node_health.reconciler import NodeHealthSettings
 from rules.decode import decode_model
 from tests.controller.node_world import NODES, PODS_OF_A_NODE, Leader, World, virtual
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
@@ -171,7 +171,7 @@ def test_what_is_leaving_for_a_taint_goes_on_leaving() -> None:
 
 def test_the_simulation_has_them() -> None:
     listed = [tainted(TAINT, of=node) if node.name == "a-003" else node for node in nodes(A, 9)]
-    failure = Change(START + 5 * SECOND, ("a-001",), Health.UNREACHABLE)
+    failure = NodeChange(START + 5 * SECOND, ("a-001",), Health.UNREACHABLE)
     found = simulate(snapshot(listed, budgets={}), [failure], START, timedelta(hours=1))
     assert [each.node for each in found.departures] == ["a-003", "a-001"]
 
@@ -185,7 +185,7 @@ def test_all_tainted_nodes_at_once_and_no_budget_is_touched() -> None:
         world.nodes[name] = tainted(TAINT, of=world.nodes[name])
     world.turn(Health.UNREACHABLE, "n6")
     with virtual(world):
-        leader = Leader(world, NodeHealth())
+        leader = Leader(world, NodeHealthSettings())
         asyncio.run(leader.run(5))
         assert world.wanted() == {"n0", "n2", "n4"}
         asyncio.run(leader.run(6))
@@ -199,7 +199,7 @@ def test_what_could_not_be_sent_is_told_once_and_tried_again() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
     with virtual(world):
-        leader = Leader(world, NodeHealth())
+        leader = Leader(world, NodeHealthSettings())
         apply, left = leader.apply, 5
 
         async def busy(*args: Any, **more: Any) -> Any:
@@ -219,7 +219,7 @@ def test_taints_that_go_take_their_requests_back() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
     with virtual(world):
-        leader = Leader(world, NodeHealth())
+        leader = Leader(world, NodeHealthSettings())
         asyncio.run(leader.run(2))
         world.nodes["n0"] = tainted(of=world.nodes["n0"])
         asyncio.run(leader.run(2))
@@ -232,7 +232,7 @@ def test_no_request_for_a_taint_that_is_gone_unseen() -> None:
     healthy = world.nodes["n0"]
     world.nodes["n0"] = tainted(TAINT, of=healthy)
     with virtual(world):
-        leader = Leader(world, NodeHealth())
+        leader = Leader(world, NodeHealthSettings())
         leader.is_watching = False
         world.nodes["n0"] = healthy
         asyncio.run(leader.run(10))
@@ -243,7 +243,7 @@ def test_a_dry_run_tells_of_them_once() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
     with virtual(world):
-        leader = Leader(world, NodeHealth(dry_run=True))
+        leader = Leader(world, NodeHealthSettings(dry_run=True))
         asyncio.run(leader.run(60))
     assert leader.reconciler.counters.asked.labels(*NODES["n0"])._value.get() == PODS_OF_A_NODE
     assert world.requests == {}

@@ -9,9 +9,9 @@ import pytest
 
 from cluster.failures import Denied, Unreachable
 from controller.node_health.planning.plan import NodeHealthPlan, Timing, plan_node_health
-from controller.node_health.planning.pods import NodePod, OwnRequest, PodObject
+from controller.node_health.planning.pods import NodePod, NodeRequest, PodObject
 from controller.node_health.planning.zones import Health, Node, OtherTaint
-from controller.node_health.reconciler import NodeHealth
+from controller.node_health.reconciler import NodeHealthSettings
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
 from rules.mutation import Mode
@@ -99,11 +99,11 @@ def test_responders_count_where_they_are_listed(
 POD: Final = pod(NAME, 0)
 
 
-def asked(**state: Any) -> OwnRequest:
+def asked(**state: Any) -> NodeRequest:
     return request(POD, created=START, **state)
 
 
-def overdue(own: OwnRequest, after: timedelta = HOUR, only: NodePod = POD, **more: Any) -> bool:
+def overdue(own: NodeRequest, after: timedelta = HOUR, only: NodePod = POD, **more: Any) -> bool:
     return bool(plan([only], after, DEADLINE, requests=[own], **more).overdue)
 
 
@@ -123,7 +123,7 @@ def test_without_a_deadline_nothing_is_overdue() -> None:
     "own",
     [asked(wants_eviction=False), asked(is_deleted=True), asked(is_evicted=True, is_done=True)],
 )
-def test_nobody_asks_for_it_any_more(own: OwnRequest) -> None:
+def test_nobody_asks_for_it_any_more(own: NodeRequest) -> None:
     assert not overdue(own)
 
 
@@ -157,7 +157,7 @@ def test_the_oldest_counts_whose_pod_is_there() -> None:
 
 # --- carried out --------------------------------------------------------------------------------
 
-SETTINGS: Final = NodeHealth(timing=Timing(deadline=60 * SECOND))
+SETTINGS: Final = NodeHealthSettings(timing=Timing(deadline=60 * SECOND))
 
 
 def names(node: str) -> list[str]:

@@ -9,7 +9,7 @@ from prometheus_client import CollectorRegistry, Counter
 from cluster import recorder as recorder_module
 from cluster.event import Event, Level
 from cluster.failures import ClusterFailure, Denied, Unreachable
-from cluster.recorder import MAX_MESSAGE, MAX_WAITING, REPEAT_SECONDS, Recorder
+from cluster.recorder import MAX_MESSAGE, MAX_WAITING, REPEAT_SECONDS, EventRecorder
 from cluster.resources import EVENTS, Resource
 from controller.eviction.planning.events import references
 from rules.api import Eviction
@@ -50,7 +50,7 @@ class Bench:
         self.cluster = Cluster(failure)
         self.counter = Counter("events", "", ("result",), registry=CollectorRegistry())
         cluster: Any = self.cluster
-        self.recorder = Recorder(cluster, level, self.counter, "usher-controller")
+        self.recorder = EventRecorder(cluster, level, self.counter, "usher-controller")
         self.seconds = 1000.0
 
     async def send(self) -> list[Document]:

@@ -8,8 +8,8 @@ import pytest
 from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
 from controller.node_health.planning.pods import Pods
 from controller.node_health.planning.simulation import (
-    Change,
-    Course,
+    NodeChange,
+    SimulationResult,
     Timeline,
     TimelineError,
     changes,
@@ -26,12 +26,14 @@ LARGE_NODES: Final = 5000
 PODS_PER_NODE: Final = 30
 
 
-def course(*events: dict[str, Any], of: list[Node] = CLUSTER, until: float = 3600) -> Course:
+def course(
+    *events: dict[str, Any], of: list[Node] = CLUSTER, until: float = 3600
+) -> SimulationResult:
     timeline = decode_model(Timeline, {"events": list(events)})
     return simulate(snapshot(of), changes(timeline, of, START), START, timedelta(seconds=until))
 
 
-def minutes(found: Course) -> list[float]:
+def minutes(found: SimulationResult) -> list[float]:
     return [(item.time - START).total_seconds() / 60 for item in found.departures]
 
 
@@ -75,7 +77,7 @@ def test_who_waits_at_the_end() -> None:
 
 def test_a_failure_that_goes_on_does_not_begin_again() -> None:
     patient = [pod("a-000", 0, 90 * SECOND)]
-    events = [Change(START + n * SECOND, ("a-000",), Health.UNREACHABLE) for n in (0, 60)]
+    events = [NodeChange(START + n * SECOND, ("a-000",), Health.UNREACHABLE) for n in (0, 60)]
     found = simulate(snapshot(CLUSTER, patient), events, START, HOUR)
     assert [item.time for item in found.departures] == [START + 90 * SECOND]
 
@@ -107,7 +109,7 @@ def test_events_come_in_order_of_time() -> None:
     events = [{"afterSeconds": after, "state": "ready", "nodes": ["a-000"]} for after in (9.5, 1)]
     timeline = decode_model(Timeline, {"events": events})
     assert changes(timeline, CLUSTER, START) == [
-        Change(START + after * SECOND, ("a-000",), Health.READY) for after in (1, 9.5)
+        NodeChange(START + after * SECOND, ("a-000",), Health.READY) for after in (1, 9.5)
     ]
 
 

@@ -8,7 +8,7 @@ from controller.gate.planning import PATIENCE
 from controller.gate.slot_planning import HeldPod, SlotState, plan_slots
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.node_drain import NodeDrain
-from rules.requests import GATE_REQUESTER
+from rules.request_metadata import GATE_REQUESTER
 from rules.times import format_time
 from tests.controller.store import START
 from tests.rules.test_slots import pod

@@ -10,7 +10,7 @@ from cluster.failures import Missing
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, PODS
 from cluster.store import entry_of
-from controller.eviction.planning.claims import RequestIsVoid
+from controller.eviction.planning.claims import RequestIsInactive
 from controller.eviction.verification import LateViewError, Verifier
 from controller.eviction.view import View, keep_request
 from rules.api import PodReference
@@ -48,8 +48,8 @@ def one(name: str, number: int, version: int, intent: str = "Eviction") -> Objec
     return document
 
 
-def void(document: Object) -> RequestIsVoid:
-    return RequestIsVoid(document["metadata"]["name"], document["metadata"]["uid"], POD)
+def void(document: Object) -> RequestIsInactive:
+    return RequestIsInactive(document["metadata"]["name"], document["metadata"]["uid"], POD)
 
 
 class Scene:
@@ -68,7 +68,7 @@ class Scene:
     def told(self, document: Object) -> None:
         self.view.requests.put(entry_of(document, keep_request(document)))
 
-    async def proves(self, claim: RequestIsVoid) -> bool:
+    async def proves(self, claim: RequestIsInactive) -> bool:
         try:
             await self._verifier.prove(NAMESPACE, [claim])
         except LateViewError:

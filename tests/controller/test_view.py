@@ -11,7 +11,7 @@ from cluster.key import Key
 from cluster.store import Change, Entry, entry_of
 from controller.eviction.plan import EVICTOR, Sync, plan
 from controller.eviction.planning.deferral import INTERIM_DELAY, with_deferral
-from controller.eviction.planning.snapshot import Pod, Snapshot
+from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.routing import Item, Router
 from controller.eviction.view import View, pod_of, read_eviction, read_pod, read_request
 from rules.api import EVICTOR as EVICTOR_NAME
@@ -111,8 +111,8 @@ def test_a_pod_means_the_same_before_and_after_it_is_cut_down() -> None:
     ]
     for document in documents:
         cut = pod_of(read_pod(document).kept)
-        assert cut == replace(decode_model(Pod, document), status=cut.status)
-    assert pod_of(read_pod(documents[-1]).kept) == decode_model(Pod, documents[-1])
+        assert cut == replace(decode_model(TargetPod, document), status=cut.status)
+    assert pod_of(read_pod(documents[-1]).kept) == decode_model(TargetPod, documents[-1])
 
 
 @pytest.mark.parametrize(

@@ -60,9 +60,9 @@ def test_delays_are_kept_and_the_earlier_one_wins() -> None:
     assert schedule.next_due() == 10
     schedule.add(A, 0, delay=5)
     assert schedule.next_due() == 5
-    assert not schedule.ripen(4.9)
+    assert not schedule.promote_due(4.9)
     assert schedule.take(4.9, "") is None
-    assert schedule.ripen(7)
+    assert schedule.promote_due(7)
     assert schedule.take(7, "") == (A, 2)
     schedule.done(A)
     assert (schedule.next_due(), schedule.take(30, "")) == (None, None)

@@ -7,7 +7,7 @@ from typing import Final
 
 from controller.eviction.planning import conditions, request, target
 from controller.eviction.planning.conditions import Outcome
-from controller.eviction.planning.metadata import Role
+from controller.eviction.planning.metadata import ParticipantRole
 from rules.api import ConditionStatus
 from tests.examples.shell import page
 
@@ -43,4 +43,4 @@ def test_every_refusal_is_explained() -> None:
 
 
 def test_roles_of_labels() -> None:
-    assert re.findall(r"^\| `([a-z-]+)` \|", PAGE, re.MULTILINE) == list(Role)
+    assert re.findall(r"^\| `([a-z-]+)` \|", PAGE, re.MULTILINE) == list(ParticipantRole)

@@ -8,7 +8,7 @@ from pathlib import Path
 from cluster.facts import FactFinder
 from cluster.failures import Conflict
 from cluster.key import Key
-from cluster.questions import ClusterFacts
+from cluster.lookups import ClusterFacts
 from cluster.resources import EVENTS, LEASES
 from rules.evaluate import Policy
 from rules.facts import NO_FACTS
@@ -20,9 +20,9 @@ from tests.webhook.gate.world import FAILOVER, merged
 from tests.webhook.reviews import review
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import Gate
-from webhook.metrics import Metrics
+from webhook.metrics import WebhookMetrics
 from webhook.review import decode
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 
 BUDGETS = "poddisruptionbudgets"
 LEASE = Key("usher-system", "usher-controller")
@@ -143,9 +143,11 @@ class Replica:
     """One webhook replica, without HTTP."""
 
     def __init__(self, world):
-        self._link, metrics = GateLink(world, 0.0), Metrics()
+        self._link, metrics = GateLink(world, 0.0), WebhookMetrics()
         self._finder = FactFinder(ClusterFacts(self._link), metrics)
-        settings = Settings(certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,))
+        settings = WebhookSettings(
+            certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,)
+        )
         self.gate = Gate(settings, Policy(), self._link, self._finder, metrics)
 
     async def admit(self, user: str, pod: str, uid: str) -> int:

@@ -12,7 +12,7 @@ import pytest
 
 from rules.api import EVICTOR
 from rules.progress import AWAITING_RETRY_MESSAGE
-from rules.requests import AUTOSCALER_ANNOTATION
+from rules.request_metadata import AUTOSCALER_ANNOTATION
 from tests.controller.program import present, reasons
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually, repeatedly

@@ -17,7 +17,7 @@ from cluster.event import Level
 from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
-from rules.requests import QUEUED_ANNOTATION
+from rules.request_metadata import QUEUED_ANNOTATION
 from rules.times import format_time
 from tests.controller import virtual_time
 from tests.controller.program import states

@@ -10,7 +10,7 @@ from typing import Any, Final
 import pytest
 
 from tests.image.dockerfile import ROOT, read
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 
 BUILD, FINAL = read()
 PROJECT: Final[dict[str, Any]] = tomllib.loads((ROOT / "pyproject.toml").read_text())
@@ -51,7 +51,7 @@ def test_there_is_no_healthcheck() -> None:
 
 def test_ports_are_those_of_the_programs() -> None:
     exposed = {int(port) for port in FINAL.one("EXPOSE").words}
-    assert {Settings.port, Settings.health_port} < exposed
+    assert {WebhookSettings.port, WebhookSettings.health_port} < exposed
 
 
 def test_labels_and_version() -> None:

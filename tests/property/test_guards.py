@@ -12,20 +12,20 @@ from hypothesis import strategies as st
 from rules.callers import COLLECTORS, CONTROLLERS, EVICTORS, SUPERUSERS
 from rules.catalog import GUARDS
 from rules.decode import SHAPES, decode_object, load
-from rules.evaluate import Inquiry, Policy, Violation
+from rules.evaluate import Policy, Validation, Violation
 from rules.facts import (
-    Answer,
-    EvictionRight,
+    EvictionAccess,
+    EvictionAccessLookup,
     Facts,
     LivePod,
+    Lookup,
+    LookupResult,
     NamedPod,
     Permission,
-    Question,
-    Right,
-    Target,
     TargetLookup,
+    TargetPods,
 )
-from rules.request import Judged, Operation, Request, User
+from rules.request import Operation, Request, User, ValidatedObject
 from rules.rule import Enforcement
 from rules.times import parse_time
 from tests.differential.generator import UIDS, Case, Generator
@@ -63,10 +63,10 @@ STRICT: Final = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=froz
 PODS: Final = st.none() | st.builds(LivePod, st.sampled_from(UIDS[:2]), st.booleans())
 
 
-def inquiries(chance: random.Random, user: User, policy: Policy) -> Iterator[Inquiry]:
+def inquiries(chance: random.Random, user: User, policy: Policy) -> Iterator[Validation]:
     """Random writes and deletions of ``user``."""
     for case in Generator(chance).cases(_WRITES):
-        yield Inquiry(_request(case, chance, user), policy)
+        yield Validation(_request(case, chance, user), policy)
 
 
 def _request(case: Case, chance: random.Random, user: User) -> Request:
@@ -84,32 +84,32 @@ def _request(case: Case, chance: random.Random, user: User) -> Request:
     )
 
 
-def _shape(case: Case, name: str) -> Judged | None:
+def _shape(case: Case, name: str) -> ValidatedObject | None:
     document = case.get(name)
     group, _, version = case["object"]["apiVersion"].rpartition("/")
     return decode_object(SHAPES[group, version, case["kind"]], document) if document else None
 
 
-def answered(questions: Iterable[Question], chance: random.Random, pod: LivePod | None) -> Facts:
+def answered(questions: Iterable[Lookup], chance: random.Random, pod: LivePod | None) -> Facts:
     """Some permissions are there, others are not; every name is that of ``pod``."""
     return Facts({question: _answer(question, chance, pod) for question in questions})
 
 
-def _answer(question: Question, chance: random.Random, pod: LivePod | None) -> Answer:
+def _answer(question: Lookup, chance: random.Random, pod: LivePod | None) -> LookupResult:
     is_granted = chance.random() < 0.5
-    if isinstance(question, EvictionRight):
-        return Right(question.target.name, is_granted)
+    if isinstance(question, EvictionAccessLookup):
+        return EvictionAccess(question.target.name, is_granted)
     if isinstance(question, TargetLookup):
         name = question.name if chance.random() < 0.5 else "another"
         has_uid = pod is not None and pod.uid == question.uid
-        return Target(pod, NamedPod(name, pod) if pod is not None and has_uid else None)
+        return TargetPods(pod, NamedPod(name, pod) if pod is not None and has_uid else None)
     return is_granted if isinstance(question, Permission) else pod
 
 
-def _granted(question: Question) -> Answer:
+def _granted(question: Lookup) -> LookupResult:
     """The answer to a question about a permission that grants it; None to any other question."""
-    if isinstance(question, EvictionRight):
-        return Right(question.target.name, is_granted=True)
+    if isinstance(question, EvictionAccessLookup):
+        return EvictionAccess(question.target.name, is_granted=True)
     return True if isinstance(question, Permission) else None
 
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cli.judgement.judging import Terms, judge
+from cli.judgement.judging import ValidationSettings, judge
 from cli.manifests.objects import Manifest, read_manifests
 from rules.decode import SHAPES
 from rules.request import Operation
@@ -75,7 +75,7 @@ _NAMES: Final = st.sampled_from(
     + [("argoproj.io/v1alpha1", "Rollout"), ("v1", "List"), ("v1", "Service"), ("x", "Eviction")]
 )
 _TERMS: Final = st.builds(
-    Terms,
+    ValidationSettings,
     now=st.just(NOW),
     mode=st.sampled_from(["auto", "crd", "native"]),
     strict=st.booleans(),
@@ -87,7 +87,9 @@ _TERMS: Final = st.builds(
 
 @settings(max_examples=1000)
 @given(_NAMES, _CONTENT, _TERMS)
-def test_every_object_has_a_report(name: tuple[str, str], content: Any, terms: Terms) -> None:
+def test_every_object_has_a_report(
+    name: tuple[str, str], content: Any, terms: ValidationSettings
+) -> None:
     api_version, kind = name
     text = json.dumps({"apiVersion": api_version, "kind": kind, **content})
     for part in read_manifests("file.yaml", text.encode()):

@@ -10,15 +10,15 @@ from rules.facts import (
     CLUSTER_POLICIES,
     NATIVE_RESPONDERS,
     NO_FACTS,
-    Answer,
     Facts,
     LivePod,
+    Lookup,
+    LookupResult,
     NamespaceLabels,
     PodLookup,
     Policies,
-    Question,
 )
-from rules.mutate import Draft, MutationPolicy, Revision
+from rules.mutate import MutationPolicy, MutationResult, MutationRun
 from rules.mutation import Mode
 from rules.patch import render
 from rules.policies import (
@@ -95,7 +95,7 @@ def facts(
     """Return what a cluster with these policies and pods answers."""
     own = [each for each in policies if each["kind"] == "ResponderPolicy"]
     wide = [each for each in policies if each["kind"] == "ClusterResponderPolicy"]
-    answers: dict[Question, Answer] = {
+    answers: dict[Lookup, LookupResult] = {
         Policies(NAMESPACE): read_policies(ResponderPolicy, own),
         CLUSTER_POLICIES: read_policies(ClusterResponderPolicy, wide),
         NamespaceLabels(NAMESPACE): dict(labels),
@@ -110,9 +110,9 @@ def revise(
     document: Json,
     known: Facts = NO_FACTS,
     how: MutationPolicy = MutationPolicy(),
-) -> Revision:
+) -> MutationResult:
     """Return the revision by ``known``, in which nothing that is asked may be missing."""
-    draft = Draft(asked, document, how)
+    draft = MutationRun(asked, document, how)
     lookups = (question for question in draft.questions() if isinstance(question, PodLookup))
     absent = {lookup: None for lookup in lookups if lookup not in known.answers}
     revision = draft.revision(Facts({**known.answers, **absent}))

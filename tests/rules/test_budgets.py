@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules.budgets import MOST_DISRUPTED, DisruptionBudget, GuardedPod, guards_of, refusal_of
+from rules.budgets import MOST_DISRUPTED, DisruptionBudget, GuardedPod, budgets_for_pod, refusal_of
 from rules.decode import decode_model
 
 POD: Final = GuardedPod("db", {"app": "db"}, "Running", is_ready=True)
@@ -30,7 +30,7 @@ def budget(name: str = "db", policy: str = "", **status: Any) -> DisruptionBudge
 
 
 def reason(pod: GuardedPod, *budgets: DisruptionBudget) -> str | None:
-    refusal = refusal_of(pod, guards_of(pod, budgets))
+    refusal = refusal_of(pod, budgets_for_pod(pod, budgets))
     return refusal.reason if refusal else None
 
 
@@ -46,14 +46,14 @@ def reason(pod: GuardedPod, *budgets: DisruptionBudget) -> str | None:
     ],
 )
 def test_pods_that_no_budget_guards(pod: GuardedPod) -> None:
-    assert guards_of(pod, [budget()]) == ()
+    assert budgets_for_pod(pod, [budget()]) == ()
 
 
 def test_a_budget_without_a_selector_guards_nobody_and_an_empty_one_everybody() -> None:
     metadata = {"name": "all", "namespace": "db"}
     nobody = decode_model(DisruptionBudget, {"metadata": metadata})
     everybody = decode_model(DisruptionBudget, {"metadata": metadata, "spec": {"selector": {}}})
-    assert guards_of(POD, [nobody, everybody]) == (everybody,)
+    assert budgets_for_pod(POD, [nobody, everybody]) == (everybody,)
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,7 @@ def test_what_a_budget_says_to_a_pod_that_is_not_ready(
 
 def test_two_budgets_refuse_whatever_they_allow() -> None:
     generous = (budget("b", disruptionsAllowed=5), budget("a", "AlwaysAllow"))
-    refusal = refusal_of(POD, guards_of(POD, generous))
+    refusal = refusal_of(POD, budgets_for_pod(POD, generous))
     assert refusal is not None
     assert [each.metadata.name for each in refusal.budgets] == ["a", "b"]
     assert refusal.reason == "a pod with more than one budget is never evicted"

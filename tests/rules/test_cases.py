@@ -4,7 +4,7 @@ import pytest
 
 from rules.catalog import RULES
 from rules.decode import SHAPES, decode_object
-from rules.evaluate import Inquiry
+from rules.evaluate import Validation
 from rules.facts import Facts
 from rules.field import Path
 from rules.request import Operation, Request
@@ -30,14 +30,14 @@ def as_request(case: Case) -> Request:
     )
 
 
-def facts_for(case: Case, inquiry: Inquiry) -> Facts:
+def facts_for(case: Case, inquiry: Validation) -> Facts:
     """What a cluster would answer."""
     return Facts({question: case.fact(question) for question in inquiry.questions()})
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
 def test_case(case: Case) -> None:
-    inquiry = Inquiry(as_request(case))
+    inquiry = Validation(as_request(case))
     verdict = inquiry.verdict(facts_for(case, inquiry))
     found = {
         Wanted(v.error.type.value, str(v.error.field), v.rule, v.enforcement.value)

@@ -5,9 +5,9 @@ from msgspec.structs import replace
 
 from rules.api import Condition, Eviction, EvictionRequest, Pod
 from rules.catalog import GUARDS
-from rules.evaluate import MAX_VIOLATIONS, Inquiry, Policy, evaluate, judges_deletion
+from rules.evaluate import MAX_VIOLATIONS, Policy, Validation, evaluate, judges_deletion
 from rules.request import Operation
-from rules.rule import Enforcement, Outcome
+from rules.rule import DenialReason, Enforcement
 from tests.cases import Case, load_cases
 from tests.rules.test_cases import as_request
 
@@ -36,8 +36,8 @@ def test_a_guard_that_is_off_is_silent() -> None:
 
 def test_a_guard_that_is_off_asks_nothing() -> None:
     request = as_request(BY_ID["target-exists: no such pod"])
-    assert Inquiry(request, Policy()).questions()
-    assert not Inquiry(request, Policy(dict.fromkeys(GUARDS, Enforcement.OFF))).questions()
+    assert Validation(request, Policy()).questions()
+    assert not Validation(request, Policy(dict.fromkeys(GUARDS, Enforcement.OFF))).questions()
 
 
 def test_the_api_s_own_rules_are_not_configurable() -> None:
@@ -56,7 +56,7 @@ def test_audit_only_admits_everything_and_forgets_nothing() -> None:
 
 def test_denials_say_which_kind_they_are() -> None:
     (violation,) = evaluate(as_request(TARGET)).denied
-    assert violation.outcome == Outcome.INVALID
+    assert violation.outcome == DenialReason.INVALID
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from rules.facts import WHO, Question
+from rules.facts import WHO, Lookup
 from rules.field import Path
 from rules.guards.controller_fields import _lookups
 
@@ -14,7 +14,7 @@ from rules.guards.controller_fields import _lookups
     ("field", "questions"), [("status.responders", []), ("status.conditions", [WHO])]
 )
 def test_who_writes_matters_for_the_fields_of_controllers(
-    field: str, questions: list[Question]
+    field: str, questions: list[Lookup]
 ) -> None:
     context: Any = SimpleNamespace(changed={Path(field)})
     nothing: Any = None

@@ -14,14 +14,14 @@ from rules.facts import (
     NATIVE_RESPONDERS,
     Facts,
     LivePod,
+    Lookup,
     NamespaceLabels,
     PodLookup,
     Policies,
-    Question,
 )
-from rules.mutate import MUTATIONS, Draft, MutationPolicy
+from rules.mutate import MUTATIONS, MutationPolicy, MutationRun
 from rules.mutation import Mode, Mutation
-from rules.patch import Step
+from rules.patch import PatchOperation
 from tests.cases import change, load_cases
 from tests.rules.revising import (
     ANNOTATION,
@@ -70,9 +70,9 @@ def test_every_module_is_listed_under_its_own_name(name: str) -> None:
 def test_each_can_be_turned_off(name: str) -> None:
     off = MutationPolicy(on=frozenset(MUTATIONS) - {name})
     asked, document = due(name)
-    assert Draft(asked, document).questions() or Draft(asked, document).revision().steps
-    assert Draft(asked, document, off).questions() == {}
-    assert Draft(asked, document, off).revision().steps == ()
+    assert MutationRun(asked, document).questions() or MutationRun(asked, document).revision().steps
+    assert MutationRun(asked, document, off).questions() == {}
+    assert MutationRun(asked, document, off).revision().steps == ()
 
 
 def due(name: str) -> tuple[Any, Json]:
@@ -90,7 +90,7 @@ def due(name: str) -> tuple[Any, Json]:
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_what_no_namespace_can_hold_is_left_alone(name: str, namespace: str) -> None:
     asked, document = due(name)
-    draft = Draft(asked._replace(namespace=namespace), document)
+    draft = MutationRun(asked._replace(namespace=namespace), document)
     assert (draft.questions(), draft.revision().steps) == ({}, ())
 
 
@@ -106,7 +106,7 @@ def test_a_missing_uid_is_that_of_the_pod_that_lives() -> None:
     revision = revise(
         request("EvictionRequest", document), document, facts(pods={"web-0": LivePod(UID)})
     )
-    assert revision.steps == (Step("/spec/target/pod/uid", UID),)
+    assert revision.steps == (PatchOperation("/spec/target/pod/uid", UID),)
     assert [made.mutation for made in revision.made] == ["fill-target-uid"]
     assert UID in revision.made[0].note
 
@@ -134,21 +134,21 @@ def test_where_there_is_no_such_pod_nothing_is_filled_in() -> None:
     ],
 )
 def test_nothing_is_asked_where_no_uid_is_to_be_filled_in(document: Json) -> None:
-    draft = Draft(request("EvictionRequest", document), document)
+    draft = MutationRun(request("EvictionRequest", document), document)
     assert draft.questions() == {}
     assert draft.revision().steps == ()
 
 
 def test_the_uid_of_a_stored_request_stays_as_it_is() -> None:
     document = nameless()
-    draft = Draft(request("EvictionRequest", document, REQUEST), document)
+    draft = MutationRun(request("EvictionRequest", document, REQUEST), document)
     assert draft.questions() == {}
     assert draft.revision().steps == ()
 
 
 def test_the_pod_must_be_looked_up() -> None:
     document = nameless()
-    draft = Draft(request("EvictionRequest", document), document)
+    draft = MutationRun(request("EvictionRequest", document), document)
     assert draft.questions() == {PodLookup(NAMESPACE, "web-0"): True}
     assert draft.revision().unanswered == ("fill-target-uid",)
 
@@ -201,7 +201,7 @@ def test_a_list_that_does_not_change_stays() -> None:
 
 def test_writes_of_the_main_resource_keep_their_status() -> None:
     document = crowded(*[WITHDRAWN] * 101)
-    assert Draft(request("Eviction", document, EVICTION), document).revision().steps == ()
+    assert MutationRun(request("Eviction", document, EVICTION), document).revision().steps == ()
 
 
 def test_the_dropped_ones_are_named() -> None:
@@ -324,7 +324,7 @@ def test_policies_apply_where_they_say(spec: Json, *, applies: bool) -> None:
 )
 def test_pods_that_cannot_be_evicted_are_left_alone(changes: Json) -> None:
     pod = change(POD, changes)
-    draft = Draft(request("Pod", pod), pod)
+    draft = MutationRun(request("Pod", pod), pod)
     assert draft.questions() == {}
     assert draft.revision(facts(policy("a", FAILOVER))).steps == ()
 
@@ -357,7 +357,7 @@ def test_the_policies_are_named() -> None:
     )
 
 
-ASKED: dict[Question, bool] = {
+ASKED: dict[Lookup, bool] = {
     Policies(NAMESPACE): True,
     CLUSTER_POLICIES: True,
     NamespaceLabels(NAMESPACE): True,
@@ -365,14 +365,14 @@ ASKED: dict[Question, bool] = {
 
 
 def test_all_that_is_asked_must_be_had() -> None:
-    assert Draft(request("Pod", POD), POD, CRD).questions() == ASKED
-    assert Draft(request("Pod", POD), POD).questions() == {**ASKED, NATIVE_RESPONDERS: True}
+    assert MutationRun(request("Pod", POD), POD, CRD).questions() == ASKED
+    assert MutationRun(request("Pod", POD), POD).questions() == {**ASKED, NATIVE_RESPONDERS: True}
     own = change(POD, {"spec.evictionResponders": [DRAIN_ENTRY]})
-    assert Draft(request("Pod", own), own).questions() == ASKED
+    assert MutationRun(request("Pod", own), own).questions() == ASKED
     whole = facts(policy("a", FAILOVER))
     for missing in (*ASKED, NATIVE_RESPONDERS):
         known = Facts({key: answer for key, answer in whole.answers.items() if key != missing})
-        revision = Draft(request("Pod", POD), POD).revision(known)
+        revision = MutationRun(request("Pod", POD), POD).revision(known)
         assert (revision.steps, revision.unanswered) == ((), ("register-responders",))
 
 
@@ -385,7 +385,7 @@ def test_all_that_is_asked_must_be_had() -> None:
     ],
 )
 def test_only_new_pods_are_registered(kind: str, document: Json, old: Json | None) -> None:
-    draft = Draft(request(kind, document, old), read(document), MutationPolicy(mode=Mode.CRD))
+    draft = MutationRun(request(kind, document, old), read(document), MutationPolicy(mode=Mode.CRD))
     assert draft.questions() == {}
     assert draft.revision(facts(policy("a", FAILOVER))).steps == ()
 

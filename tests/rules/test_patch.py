@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules.patch import Step, assign, render
+from rules.patch import PatchOperation, assign, render
 from tests.rules.json_patch import PatchError, apply_patch
 
 NAMES = st.text(st.sampled_from("a/~01-"), max_size=4)
@@ -20,19 +20,19 @@ DOCUMENTS = st.recursive(
 @pytest.mark.parametrize(
     ("document", "way", "step"),
     [
-        ({}, ["a"], Step("/a", 7)),
-        ({"a": 1}, ["a"], Step("/a", 7)),
-        ({"a": {}}, ["a", "b"], Step("/a/b", 7)),
-        ({}, ["a", "b", "c"], Step("/a", {"b": {"c": 7}})),
-        ({"a": {"x": 1}}, ["a", "b", "c"], Step("/a/b", {"c": 7})),
-        ({"a": {}}, ["a", "b.io/c"], Step("/a/b.io~1c", 7)),
-        ({}, ["~/"], Step("/~0~1", 7)),
-        ({}, ["~1"], Step("/~01", 7)),
-        ({"": {}}, ["", ""], Step("//", 7)),
+        ({}, ["a"], PatchOperation("/a", 7)),
+        ({"a": 1}, ["a"], PatchOperation("/a", 7)),
+        ({"a": {}}, ["a", "b"], PatchOperation("/a/b", 7)),
+        ({}, ["a", "b", "c"], PatchOperation("/a", {"b": {"c": 7}})),
+        ({"a": {"x": 1}}, ["a", "b", "c"], PatchOperation("/a/b", {"c": 7})),
+        ({"a": {}}, ["a", "b.io/c"], PatchOperation("/a/b.io~1c", 7)),
+        ({}, ["~/"], PatchOperation("/~0~1", 7)),
+        ({}, ["~1"], PatchOperation("/~01", 7)),
+        ({"": {}}, ["", ""], PatchOperation("//", 7)),
     ],
 )
 def test_a_step_names_the_highest_parent_that_is_missing(
-    document: dict[str, object], way: list[str], step: Step
+    document: dict[str, object], way: list[str], step: PatchOperation
 ) -> None:
     assert assign(document, way, 7)[1] == step
 

@@ -16,9 +16,17 @@ from rules.api import ApiType
 from rules.changes import PARTS, changed_fields
 from rules.declared import Field, fields_of
 from rules.decode import load
-from rules.evaluate import Inquiry
-from rules.facts import EvictionRight, Facts, Permission, Question, Right, Target, TargetLookup
-from rules.request import Judged, Operation, Request
+from rules.evaluate import Validation
+from rules.facts import (
+    EvictionAccess,
+    EvictionAccessLookup,
+    Facts,
+    Lookup,
+    Permission,
+    TargetLookup,
+    TargetPods,
+)
+from rules.request import Operation, Request, ValidatedObject
 from rules.rule import Rule
 from tests.cases import load_cases
 from tests.differential.generator import Generator
@@ -36,17 +44,17 @@ _SLOTS: Final = {
 }
 
 
-class Answers(dict[Question, Any]):
+class Answers(dict[Lookup, Any]):
     """Denies everything, and knows no pod: for rules that get answers which they may not need."""
 
-    def __missing__(self, question: Question) -> Any:
+    def __missing__(self, question: Lookup) -> Any:
         match question:
             case Permission():
                 return False
             case TargetLookup():
-                return Target()
-            case EvictionRight(target):
-                return Right(target.name, is_granted=False)
+                return TargetPods()
+            case EvictionAccessLookup(target):
+                return EvictionAccess(target.name, is_granted=False)
         return None
 
 
@@ -58,12 +66,12 @@ class Look:
     slot: str
 
     @property
-    def kind(self) -> type[Judged]:
+    def kind(self) -> type[ValidatedObject]:
         return type(self.request.object)  # type: ignore[return-value]
 
     def found(self, rule: Rule[Any]) -> list[str]:
         """What the rule asks, and what it says with every answer against the caller."""
-        context = Inquiry(self.request)._context
+        context = Validation(self.request)._context
         context.facts = Facts(Answers())
         new, old = self.request.object, self.request.old_object
         asked = rule.asks(new, old=old, context=context) if rule.asks is not None else ()

@@ -1,11 +1,11 @@
 """What is remembered is right, and bounded."""
 
-from rules.recall import recalled
+from rules.memoize import memoized
 
 calls: list[str] = []
 
 
-@recalled
+@memoized
 def shouted(text: str) -> str:
     calls.append(text)
     return text.upper()

@@ -2,7 +2,7 @@
 
 from rules.api import EvictionRequest, EvictionRequestSpec, Intent, ObjectMeta
 from rules.formats import is_label_value, is_long_name
-from rules.requests import (
+from rules.request_metadata import (
     CALL_TIME_ANNOTATION,
     DEADLINE_ANNOTATION,
     call_time_of,

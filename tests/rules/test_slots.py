@@ -8,7 +8,13 @@ from rules.decode import decode_model
 from rules.delete_options import DeleteOptions, encode_options, requested_options
 from rules.node_drain import NodeDrain, drain_of
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from rules.requests import GATE_REQUESTER, blocker_of, is_queued, wants_evictor, withdrawal_patch
+from rules.request_metadata import (
+    GATE_REQUESTER,
+    blocker_of,
+    is_queued,
+    wants_evictor,
+    withdrawal_patch,
+)
 from rules.slots import SlotPod, find_blocker, workload_of
 
 DB = "db.acme.io/failover"

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from cluster.failures import Denied, Unreachable
-from controller.surge.model import Reason
+from controller.surge.model import FailureReason
 from tests.surge.world import CrashError, Leader, World
 
 WRITES = 7
@@ -78,7 +78,7 @@ async def test_given_up_all_is_as_before_and_the_reason_is_told() -> None:
     await leader.lead(["web-rs-1"])
     trouble = leader.turns["web-rs-1"].result()
     assert trouble is not None
-    assert trouble.reason is Reason.NOT_READY
+    assert trouble.reason is FailureReason.NOT_READY
     assert world.left() == []
     assert world.replicas("web") == 1
     given_up = leader.registry.get_sample_value(

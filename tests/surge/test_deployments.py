@@ -7,14 +7,14 @@ import pytest
 
 from controller.surge.deployments import (
     COST,
-    Deployment,
-    Pod,
+    DeploymentObject,
+    ReplicaObject,
     not_replaceable,
     obstacle,
     planned_deployment,
     query,
 )
-from controller.surge.model import Reason
+from controller.surge.model import FailureReason
 from rules.api import OwnerReference
 from rules.decode import decode_model
 from rules.policies import LabelSelector
@@ -24,19 +24,21 @@ CREATED = datetime(2026, 7, 1, 11, tzinfo=UTC)
 READY = {"type": "Ready", "status": "True", "lastTransitionTime": "2026-07-01T11:59:30Z"}
 
 
-def deployment(status: dict[str, Any] | None = None, **spec: Any) -> Deployment:
+def deployment(status: dict[str, Any] | None = None, **spec: Any) -> DeploymentObject:
     document = {
         "metadata": {"name": "web", "generation": 2},
         "spec": spec,
         "status": {"observedGeneration": 2, "replicas": 3, "updatedReplicas": 3} | (status or {}),
     }
-    return decode_model(Deployment, document)
+    return decode_model(DeploymentObject, document)
 
 
-def pod(*conditions: dict[str, Any], **status: Any) -> Pod:
+def pod(*conditions: dict[str, Any], **status: Any) -> ReplicaObject:
     metadata = {"name": "web-1", "uid": "1", "annotations": {COST: "7"}}
     metadata["creationTimestamp"] = CREATED.isoformat()
-    return decode_model(Pod, {"metadata": metadata, "status": {"conditions": conditions} | status})
+    return decode_model(
+        ReplicaObject, {"metadata": metadata, "status": {"conditions": conditions} | status}
+    )
 
 
 @pytest.mark.parametrize(("seconds", "is_available"), [(0, True), (30, True), (31, False)])
@@ -50,7 +52,7 @@ def test_available_is_ready_for_long_enough(seconds: int, *, is_available: bool)
     [
         (
             pod({"type": "PodScheduled", "status": "False", "message": "0/2 nodes are available"}),
-            Reason.UNSCHEDULABLE,
+            FailureReason.UNSCHEDULABLE,
             "0/2 nodes are available",
         ),
         (
@@ -61,18 +63,20 @@ def test_available_is_ready_for_long_enough(seconds: int, *, is_available: bool)
                     {"state": {"waiting": {"reason": "ErrImagePull", "message": "no such image"}}},
                 ],
             ),
-            Reason.NOT_READY,
+            FailureReason.NOT_READY,
             "ErrImagePull: no such image",
         ),
         (
             pod(containerStatuses=[{"state": {"waiting": {"reason": "ContainerCreating"}}}]),
-            Reason.NOT_READY,
+            FailureReason.NOT_READY,
             "it is not ready",
         ),
     ],
     ids=["unschedulable", "image", "starting"],
 )
-def test_people_are_told_what_is_missing(found: Pod, reason: Reason, words: str) -> None:
+def test_people_are_told_what_is_missing(
+    found: ReplicaObject, reason: FailureReason, words: str
+) -> None:
     trouble = planned_deployment(deployment(), [found], None, NOW).pods[0].trouble
     assert trouble is not None
     assert (trouble.reason, trouble.message) == (reason, words)
@@ -82,7 +86,7 @@ def test_a_quota_shows_in_the_deployment() -> None:
     failure = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota: pods"}
     trouble = planned_deployment(deployment({"conditions": [failure]}), [], None, NOW).trouble
     assert trouble is not None
-    assert (trouble.reason, trouble.message) == (Reason.NOT_CREATED, "exceeded quota: pods")
+    assert (trouble.reason, trouble.message) == (FailureReason.NOT_CREATED, "exceeded quota: pods")
 
 
 @pytest.mark.parametrize(
@@ -113,7 +117,9 @@ STUCK = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineEx
         (deployment({"observedGeneration": 1, "conditions": [STUCK]}), None),
     ],
 )
-def test_what_keeps_a_replacement_from_being_made(found: Deployment, words: str | None) -> None:
+def test_what_keeps_a_replacement_from_being_made(
+    found: DeploymentObject, words: str | None
+) -> None:
     trouble = obstacle(found)
     assert (words or "") in (trouble.message if trouble else "")
     assert (trouble is None) == (words is None)
@@ -128,12 +134,17 @@ def test_only_pods_of_deployments_are_replaced() -> None:
 @pytest.mark.parametrize(
     ("pod", "is_active"),
     [
-        (Pod(), True),
+        (ReplicaObject(), True),
         (pod(phase="Failed"), False),
-        (decode_model(Pod, {"metadata": {"deletionTimestamp": "2026-07-01T12:00:00Z"}}), False),
+        (
+            decode_model(
+                ReplicaObject, {"metadata": {"deletionTimestamp": "2026-07-01T12:00:00Z"}}
+            ),
+            False,
+        ),
     ],
 )
-def test_pods_that_have_ended_or_go_do_not_count(pod: Pod, *, is_active: bool) -> None:
+def test_pods_that_have_ended_or_go_do_not_count(pod: ReplicaObject, *, is_active: bool) -> None:
     assert pod.is_active is is_active
 
 

@@ -11,7 +11,7 @@ from typing import Final
 import pytest
 from prometheus_client import CollectorRegistry
 
-from cli.conformance.running import play
+from cli.conformance.running import run_scenarios
 from cli.conformance.trial import Subject
 from cluster import client
 from cluster.informer import Informer
@@ -25,8 +25,8 @@ from controller.eviction.loop import Loop
 from controller.eviction.routing import Item
 from controller.metrics import Metrics
 from controller.surge import responder
-from controller.surge.deployments import Owned
-from controller.surge.reconciler import SurgeReconciler, Surges
+from controller.surge.deployments import PartialObject
+from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.surge.registration import NAME
 from rules.api import EVICTOR
 from rules.decode import decode
@@ -133,14 +133,14 @@ async def responding(cluster: client.Cluster) -> AsyncIterator[None]:
     """The responder without the rest of the controller, which would care for the Evictions, too."""
     queue, metrics = WorkQueue[Item](), Metrics()
     surges = SurgeReconciler(
-        Surges(Key("default", "surge"), responder.run),
+        SurgeSettings(Key("default", "surge"), responder.run),
         cluster,
         Alone(),
         lambda *_: None,
         CollectorRegistry(),
         queue.add,
     )
-    read, bad = partial(decode, Owned), metrics.reading_failures
+    read, bad = partial(decode, PartialObject), metrics.reading_failures
     pods = Informer(cluster, PODS, read, Store(), lambda _: None, bad, surges.saw_pod)
     work = asyncio.gather(
         pods.run(), surges.work(), Loop(queue, surges.handlers, metrics).run(workers=2)
@@ -162,6 +162,6 @@ async def test_it_keeps_to_the_protocol(shop: Shop) -> None:
     subject = Subject(NAME, shop.namespace, "app=web", settle=timedelta(seconds=2), **limits)
     kubeconfig = find_kubeconfig(shop.cluster.plane.kubeconfig(), "", {})
     async with client.Cluster(kubeconfig, "usher-test") as cluster, responding(cluster):
-        results = await play(cluster, subject, [], lambda _: None)
+        results = await run_scenarios(cluster, subject, [], lambda _: None)
     assert {result.name: result.faults for result in results if result.faults} == {}
     assert [result.name for result in results if result.skipped] == ["restarted"]

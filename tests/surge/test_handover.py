@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from controller.surge.memory import Remembered
-from controller.surge.model import Reason, Spread, Trouble
+from controller.surge.memory import StoredSurge
+from controller.surge.model import FailureReason, ReplacementProblem, Spread
 from rules.decode import read
 from tests.surge.test_plan import UNREADY, World
 
@@ -90,7 +90,7 @@ def test_sibling_that_fails_during_a_surge_survives(replacement_is_ready, is_evi
 def test_only_the_unschedulable_replacement_is_given_up():
     world = surging(2, "web-1", "web-2", max_surge=2)
     message = "1 node(s) didn't match pod anti-affinity rules"
-    break_pod(world, "web-3", Trouble(Reason.UNSCHEDULABLE, message))
+    break_pod(world, "web-3", ReplacementProblem(FailureReason.UNSCHEDULABLE, message))
     given_up = converge(world).given_up
     assert list(given_up) == ["web-2"]
     assert message in given_up["web-2"].message
@@ -100,7 +100,7 @@ def test_only_the_unschedulable_replacement_is_given_up():
 
 def test_missing_capacity_is_reported_and_waited_out():
     world = surging(1, "web-1")
-    break_pod(world, "web-2", Trouble(Reason.UNSCHEDULABLE, "Insufficient cpu"))
+    break_pod(world, "web-2", ReplacementProblem(FailureReason.UNSCHEDULABLE, "Insufficient cpu"))
     planned = converge(world)
     assert planned.progress == {"web-1": "waiting for web-2 to be scheduled: Insufficient cpu"}
     assert not planned.given_up
@@ -109,7 +109,7 @@ def test_missing_capacity_is_reported_and_waited_out():
 def test_quota_for_one_of_two_replacements():
     world = surging(2, "web-1", "web-2", max_surge=2)
     del world.pods["web-4"]
-    world.trouble = Trouble(Reason.NOT_CREATED, "exceeded quota")
+    world.trouble = ReplacementProblem(FailureReason.NOT_CREATED, "exceeded quota")
     assert not converge(world, ready=True).given_up
     world.now += timedelta(minutes=1)
     assert converge(world).given_up == {"web-2": world.trouble}
@@ -136,7 +136,7 @@ def test_surge_stored_without_a_baseline_resumes(is_requested):
         b'"replacements":[{"pod":"web-1","name":"web-1","since":"2026-07-01T12:00:00Z"}]}}'
     )
     world = surging(1, "web-1")
-    world.surge = read(Remembered, stored).surge
+    world.surge = read(StoredSurge, stored).surge
     if not is_requested:
         world.turns.clear()
     converge(world, ready=True)

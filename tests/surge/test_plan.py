@@ -11,23 +11,23 @@ from controller.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
     Deployment,
-    Phase,
-    Plan,
-    Pod,
-    Reason,
+    FailureReason,
+    ReplacementPhase,
+    ReplacementProblem,
+    Replica,
     RequestedPod,
     Save,
     Scale,
     SetCost,
     SetMinimum,
     Surge,
-    Trouble,
+    SurgePlan,
 )
 from controller.surge.plan import plan
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 PATIENCE: Final = timedelta(minutes=10)
-UNREADY: Final = Trouble(reason=Reason.NOT_READY, message="it is not ready")
+UNREADY: Final = ReplacementProblem(reason=FailureReason.NOT_READY, message="it is not ready")
 
 
 @dataclass
@@ -39,12 +39,12 @@ class World:
     autoscaler: Autoscaler | None = None
     surge: Surge | None = None
     turns: dict[str, datetime] = field(default_factory=dict)
-    pods: dict[str, Pod] = field(default_factory=dict)
+    pods: dict[str, Replica] = field(default_factory=dict)
     now: datetime = START
     made: int = 0
     rollout: str = ""
-    obstacle: Trouble | None = None
-    trouble: Trouble | None = None
+    obstacle: ReplacementProblem | None = None
+    trouble: ReplacementProblem | None = None
     spreads: tuple = ()
     least_available: int = 0
     """How many pods were available, at the least, when the ReplicaSet deleted one."""
@@ -67,7 +67,7 @@ class World:
             self.made += 1
             name = f"web-{self.made}"
             created = START + timedelta(seconds=self.made)
-            self.pods[name] = Pod(name, name, created, is_available=False, trouble=UNREADY)
+            self.pods[name] = Replica(name, name, created, is_available=False, trouble=UNREADY)
         while len(self.pods) > self.replicas:
             first = min(self.pods.values(), key=lambda p: (p.is_available, int(p.cost or 0)))
             del self.pods[first.uid]
@@ -79,7 +79,7 @@ class World:
             name: pod._replace(is_available=True, trouble=None) for name, pod in self.pods.items()
         }
 
-    def look(self) -> Plan:
+    def look(self) -> SurgePlan:
         deployment = Deployment(
             replicas=self.replicas,
             max_surge=self.max_surge,
@@ -93,7 +93,7 @@ class World:
         turns = [RequestedPod(name, since) for name, since in self.turns.items()]
         return plan(self.surge, deployment, turns, self.now, PATIENCE)
 
-    def step(self) -> Plan:
+    def step(self) -> SurgePlan:
         """Plan, and carry the next write out."""
         planned = self.look()
         match planned.write:
@@ -109,7 +109,7 @@ class World:
                 self.pods[pod] = self.pods[pod]._replace(cost=cost)
         return planned
 
-    def settle(self) -> Plan:
+    def settle(self) -> SurgePlan:
         """Plan until there is nothing to write."""
         for _ in range(50):
             planned = self.step()
@@ -164,7 +164,9 @@ def test_who_scales_meanwhile_has_the_last_word(number: int) -> None:
 def test_no_replacement_in_time_is_told_with_the_reason_and_undone() -> None:
     world = World(replicas=1)
     world.ask("web-1")
-    world.trouble = Trouble(reason=Reason.NOT_CREATED, message="exceeded quota: pods")
+    world.trouble = ReplacementProblem(
+        reason=FailureReason.NOT_CREATED, message="exceeded quota: pods"
+    )
     world.settle()
     world.now += PATIENCE
     planned = world.settle()
@@ -225,7 +227,9 @@ def test_a_rollout_is_waited_for() -> None:
 
 def test_nothing_is_begun_where_a_rollout_is_stuck() -> None:
     world = World(replicas=1, rollout="0 of 1 pods are new")
-    world.obstacle = Trouble(reason=Reason.ROLLOUT, message="its rollout is stuck")
+    world.obstacle = ReplacementProblem(
+        reason=FailureReason.ROLLOUT, message="its rollout is stuck"
+    )
     world.ask("web-1")
     assert world.settle().given_up == {"web-1": world.obstacle}
     assert world.replicas == 1
@@ -335,4 +339,4 @@ def test_whom_nobody_wants_gone_any_more_stays(seed: int) -> None:
 
 
 def test_phases_are_words_of_the_cluster() -> None:
-    assert [str(phase) for phase in Phase] == ["Adding", "Leaving", "GivenUp", "Surplus"]
+    assert [str(phase) for phase in ReplacementPhase] == ["Adding", "Leaving", "GivenUp", "Surplus"]

@@ -23,8 +23,8 @@ from cluster.resources import (
 )
 from controller.eviction.routing import Item
 from controller.surge.deployments import COST
-from controller.surge.model import Trouble
-from controller.surge.reconciler import SurgeReconciler, Surges
+from controller.surge.model import ReplacementProblem
+from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 
 NAMESPACE: Final = "shop"
 MEMORY: Final = Key("usher-system", "usher-controller-surge")
@@ -205,11 +205,11 @@ class Leader:
         self.world = world
         self.items = set[Item]()
         self.told: dict[str, list[str]] = {}
-        self.turns = dict[str, asyncio.Task[Trouble | None]]()
+        self.turns = dict[str, asyncio.Task[ReplacementProblem | None]]()
         self.registry = CollectorRegistry()
         self._wanted: tuple[str, ...] = ()
         self.reconciler = SurgeReconciler(
-            Surges(MEMORY, self._respond, patience),
+            SurgeSettings(MEMORY, self._respond, patience),
             world,  # type: ignore[arg-type]
             Alone(),
             lambda *_: None,

@@ -8,15 +8,15 @@ import pytest
 from aiohttp import web
 
 from cli import logs
-from cluster.facts import Offline
+from cluster.facts import OfflineFinder
 from rules.evaluate import Policy
 from tests.webhook.reviews import NOW, encoded
 from tests.webhook.running import JSON, Answer, Running, running
-from webhook.bounds import Bounds
+from webhook.bounds import ConnectionLimiter
 from webhook.gate.endpoint import gate_for
-from webhook.handler import Reviews
-from webhook.metrics import Metrics
-from webhook.settings import Settings
+from webhook.handler import ReviewHandlers
+from webhook.metrics import WebhookMetrics
+from webhook.settings import WebhookSettings
 
 
 @pytest.fixture
@@ -28,10 +28,12 @@ async def client(aiohttp_client):
         await request.content.wait_eof()  # Bounds waits only on connections that it accepted.
         return await handler(request)
 
-    settings = Settings(certificate=Path(), key=Path())
-    policy, metrics, finder = Policy(), Metrics(), Offline()
+    settings = WebhookSettings(certificate=Path(), key=Path())
+    policy, metrics, finder = Policy(), WebhookMetrics(), OfflineFinder()
     gate = gate_for(settings, policy, None, finder, metrics)
-    reviews = Reviews(settings, policy, metrics, lambda: NOW, finder, Bounds(settings), gate)
+    reviews = ReviewHandlers(
+        settings, policy, metrics, lambda: NOW, finder, ConnectionLimiter(settings), gate
+    )
     app = reviews.application()
     app.middlewares.append(whole_body)
     return await aiohttp_client(app)

@@ -20,12 +20,12 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from certs.issue import Authority, Pair, issue_authority, issue_serving
 from cluster.listening import listen
-from cluster.questions import ClusterFacts
+from cluster.lookups import ClusterFacts
 from rules.evaluate import Policy
 from tests.patience import PATIENCE
 from tests.webhook.reviews import NOW, encoded
 from webhook.app import Server, Shutdown, serve_health
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 from webhook.tls import ServingCertificate
 
 HOST: Final = "127.0.0.1"
@@ -194,7 +194,7 @@ def running(
     if not (folder / "tls.crt").exists():
         write_pair(folder, issue_serving(authority, NAMES, today()))
     settings = replace(
-        Settings(
+        WebhookSettings(
             certificate=folder / "tls.crt",
             key=folder / "tls.key",
             bind=(HOST,),

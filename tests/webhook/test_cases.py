@@ -9,7 +9,7 @@ import pytest
 from rules.catalog import RULES
 from rules.facts import LivePod, Permission, PodLookup
 from rules.request import User
-from rules.rule import Outcome
+from rules.rule import DenialReason
 from tests.cases import Case, load_cases
 from tests.webhook.reviews import UID
 from tests.webhook.running import Running, Timely, running
@@ -87,7 +87,7 @@ def test_case(site: Running, cluster: CaseCluster, case: Case) -> None:
     assert {warning.split(":")[0] for warning in response.get("warnings", [])} == warned
     if case.denied:
         built_in = {RULES[w.rule].outcome for w in case.wanted if w.enforcement == "deny"}
-        is_invalid = Outcome.INVALID in built_in
+        is_invalid = DenialReason.INVALID in built_in
         wanted = (422, "Invalid") if is_invalid else (403, "Forbidden")
         assert (status["code"], status["reason"]) == wanted
     audited = json.loads(response["auditAnnotations"].get("violations", "[]"))

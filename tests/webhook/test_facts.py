@@ -7,27 +7,27 @@ from typing import Any
 
 import pytest
 
+from cluster.backoff import retry_delay
 from cluster.facts import MAX_REMEMBERED, FactFinder, SilentClusterError
 from cluster.failures import Busy, ClusterFailure, Denied, ServerFailure, Unreachable
-from cluster.pauses import pause
-from cluster.questions import ClusterFacts
+from cluster.lookups import ClusterFacts
 from rules.facts import (
-    Answer,
-    EvictionRight,
+    EvictionAccess,
+    EvictionAccessLookup,
     LivePod,
+    Lookup,
+    LookupResult,
     NamedPod,
     Permission,
     PodLookup,
     Policies,
-    Question,
-    Right,
-    Target,
     TargetLookup,
+    TargetPods,
     may_respond,
 )
 from rules.request import User
 from tests.webhook.reviews import POD_UID
-from webhook.metrics import Metrics
+from webhook.metrics import WebhookMetrics
 
 RESPOND = may_respond("db.acme.io/failover", "db")
 GHOST = TargetLookup("db", "ghost", POD_UID)
@@ -69,10 +69,10 @@ class Cluster:
 
 
 def finder(cluster: Cluster) -> FactFinder:
-    return FactFinder(cluster, Metrics())  # type: ignore[arg-type]
+    return FactFinder(cluster, WebhookMetrics())  # type: ignore[arg-type]
 
 
-async def found(cluster: Cluster, question: Question, seconds: float = 4.5) -> Answer:
+async def found(cluster: Cluster, question: Lookup, seconds: float = 4.5) -> LookupResult:
     return (await finder(cluster).find(JANE, {question: True}, seconds)).answers[question]
 
 
@@ -81,7 +81,7 @@ async def found(cluster: Cluster, question: Question, seconds: float = 4.5) -> A
 
 async def test_a_pod_is_found_by_its_name_if_that_is_its_own() -> None:
     cluster = Cluster(ghost=POD_UID)
-    assert await found(cluster, GHOST) == Target(
+    assert await found(cluster, GHOST) == TargetPods(
         LivePod(POD_UID), NamedPod("ghost", LivePod(POD_UID))
     )
     assert cluster.asked == ["ghost"]
@@ -89,30 +89,34 @@ async def test_a_pod_is_found_by_its_name_if_that_is_its_own() -> None:
 
 async def test_a_pod_is_found_by_its_uid_under_any_name() -> None:
     cluster = Cluster(db_0=POD_UID)
-    assert await found(cluster, GHOST) == Target(None, NamedPod("db-0", LivePod(POD_UID)))
+    assert await found(cluster, GHOST) == TargetPods(None, NamedPod("db-0", LivePod(POD_UID)))
     assert cluster.asked == ["ghost", "list db", "db-0"]
 
 
 async def test_both_pods_are_found_where_there_are_two() -> None:
     cluster = Cluster(ghost="another", db_0=POD_UID)
-    pair = Target(LivePod("another"), NamedPod("db-0", LivePod(POD_UID)))
+    pair = TargetPods(LivePod("another"), NamedPod("db-0", LivePod(POD_UID)))
     assert await found(cluster, GHOST) == pair
 
 
 async def test_what_no_pod_can_have_is_not_looked_for() -> None:
     cluster = Cluster()
     for lookup in (TargetLookup("db", "..", "x"), TargetLookup("../..", "x", POD_UID)):
-        assert await found(cluster, lookup) == Target()
+        assert await found(cluster, lookup) == TargetPods()
     assert await found(cluster, Policies("../..")) == ()
     assert cluster.asked == []
 
 
 async def test_the_right_is_asked_for_the_pod_that_has_the_uid() -> None:
     cluster = Cluster(db_0=POD_UID)
-    assert await found(cluster, EvictionRight(GHOST)) == Right("db-0", is_granted=True)
+    assert await found(cluster, EvictionAccessLookup(GHOST)) == EvictionAccess(
+        "db-0", is_granted=True
+    )
     assert cluster.asked[-1] == "db-0"
     gone = Cluster()
-    assert await found(gone, EvictionRight(GHOST)) == Right("ghost", is_granted=True)
+    assert await found(gone, EvictionAccessLookup(GHOST)) == EvictionAccess(
+        "ghost", is_granted=True
+    )
 
 
 async def test_one_list_at_a_time_that_began_after_the_question() -> None:
@@ -128,7 +132,7 @@ async def test_one_list_at_a_time_that_began_after_the_question() -> None:
     await first
     for each in rest:
         target = (await each).answers[GHOST]
-        assert target == Target(None, NamedPod("db-0", LivePod(POD_UID)))
+        assert target == TargetPods(None, NamedPod("db-0", LivePod(POD_UID)))
     assert cluster.asked.count("list db") == 2
 
 
@@ -153,7 +157,7 @@ def pauses(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     told: list[float] = []
 
     def skip(failure: ClusterFailure, wait: float) -> float:
-        told.append(pause(failure, wait))
+        told.append(retry_delay(failure, wait))
         return 0
 
     monkeypatch.setattr("cluster.facts.pause", skip)

@@ -28,8 +28,8 @@ from tests.webhook.running import (
     today,
     write_pair,
 )
-from webhook.health import Health, SelfCheck, Status
-from webhook.settings import Settings
+from webhook.health import ReadinessChecks, SelfCheck, Status
+from webhook.settings import WebhookSettings
 from webhook.tls import ServingCertificate
 
 REQUESTS = "usher_webhook_requests_total"
@@ -190,10 +190,10 @@ async def test_a_server_that_is_not_ready_says_why(
 ) -> None:
     write_pair(tmp_path, issue_serving(issue_authority(today()), NAMES, today()))
     certificate = ServingCertificate(
-        Settings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
+        WebhookSettings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
     )
     check = SelfCheck(certificate, (HOST, 1))
-    health = Health(status, certificate, today, check)
+    health = ReadinessChecks(status, certificate, today, check)
     assert await health.not_ready() == [reason]
 
 

@@ -18,7 +18,7 @@ from tests.webhook.reviews import NOW, creation, encoded, pod, review
 from tests.webhook.running import eventually, running
 from tests.webhook.test_cases import CaseCluster
 from tests.webhook.test_cases import review as review_of
-from webhook.metrics import Metrics
+from webhook.metrics import WebhookMetrics
 from webhook.recording.entry import Exchange, encode_entry
 from webhook.recording.recorder import Recorder, append
 
@@ -94,7 +94,7 @@ def test_a_full_disk_is_counted_and_told_once(tmp_path: Path, log: Any) -> None:
 
 
 async def test_what_waits_is_bounded(tmp_path: Path) -> None:
-    metrics, path = Metrics(), tmp_path / "recording.jsonl"
+    metrics, path = WebhookMetrics(), tmp_path / "recording.jsonl"
     recorder = Recorder(path, 2**30, metrics)
     exchange = Exchange(encoded(creation()) + b" " * 2**20, NOW, NO_FACTS, ANSWER)
     for _ in range(20):

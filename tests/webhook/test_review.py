@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Verdict, Violation
 from rules.field import FieldError, Path, forbidden, invalid, required
-from rules.rule import Enforcement, Outcome
+from rules.rule import DenialReason, Enforcement
 from rules.texts import printable
 from tests.webhook.reviews import NOW, creation, encoded, review
 from webhook.response import MAX_ANNOTATION, encode, respond, warnings
@@ -24,7 +24,7 @@ def read(document: Any) -> Review:
 def broken(
     *errors: FieldError,
     enforcement: Enforcement = Enforcement.DENY,
-    outcome: Outcome = Outcome.INVALID,
+    outcome: DenialReason = DenialReason.INVALID,
 ) -> Verdict:
     return Verdict(tuple(Violation("some-rule", error, enforcement, outcome) for error in errors))
 
@@ -43,7 +43,7 @@ def test_the_path_of_what_is_wrong_is_named() -> None:
 
 
 def test_a_forbidden_write_is_worded_as_one() -> None:
-    verdict = broken(forbidden(Path("status"), "may not"), outcome=Outcome.FORBIDDEN)
+    verdict = broken(forbidden(Path("status"), "may not"), outcome=DenialReason.FORBIDDEN)
     status = respond(read(creation()), verdict)["response"]["status"]
     assert status["code"] == 403
     assert status["reason"] == "Forbidden"
@@ -57,7 +57,7 @@ def test_a_forbidden_write_is_worded_as_one() -> None:
 
 def test_what_is_both_invalid_and_forbidden_is_invalid() -> None:
     violations = (
-        *broken(forbidden(Path("a"), "x"), outcome=Outcome.FORBIDDEN).violations,
+        *broken(forbidden(Path("a"), "x"), outcome=DenialReason.FORBIDDEN).violations,
         *broken(required(Path("b"))).violations,
     )
     status = respond(read(creation()), Verdict(violations))["response"]["status"]

@@ -7,7 +7,7 @@ import pytest
 
 from tests.webhook.reviews import UID, creation, encoded, refused_creation
 from tests.webhook.running import JSON
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 
 GZIP = {**JSON, "Content-Encoding": "GZip"}
 BODY = encoded(refused_creation())
@@ -60,7 +60,7 @@ async def test_bad_gzip_is_rejected(post, data):
 
 @pytest.mark.parametrize(("excess", "status"), [(0, 200), (1, 413)])
 async def test_size_limit_applies_after_decompression(post, excess, status):
-    padding = gzip.compress(b" " * (Settings.max_body - len(BODY) + excess))
+    padding = gzip.compress(b" " * (WebhookSettings.max_body - len(BODY) + excess))
     assert (await post(data=PACKED + padding, headers=GZIP)).status == status
 
 

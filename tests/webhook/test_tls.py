@@ -27,7 +27,7 @@ from tests.webhook.running import (
     trusting,
     write_pair,
 )
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 from webhook.tls import CertificateError, ServingCertificate
 
 
@@ -325,6 +325,6 @@ def test_what_is_wrong_is_said(
 ) -> None:
     write_pair(tmp_path, issued(authority))
     break_it(tmp_path)
-    settings = Settings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
+    settings = WebhookSettings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
     with pytest.raises(CertificateError, match=text):
         ServingCertificate(settings)

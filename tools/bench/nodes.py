@@ -23,7 +23,7 @@ from rich.table import Table
 
 from cli.progress import track
 from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
-from controller.node_health.planning.pods import NodePod, OwnRequest, PodObject, Pods
+from controller.node_health.planning.pods import NodePod, NodeRequest, PodObject, Pods
 from controller.node_health.planning.simulation import with_full_budgets
 from controller.node_health.planning.zones import (
     DEFAULTS,
@@ -115,7 +115,7 @@ def measure(scenario: Scenario, nodes: dict[str, Node], pods: Pods, ticks: int) 
         if not states[name].is_healthy
         for pod in pods.by_node[name]
     ]
-    requests: dict[str, OwnRequest] = {own.pod_uid: own for own in asked}
+    requests: dict[str, NodeRequest] = {own.pod_uid: own for own in asked}
     seen = with_full_budgets(NodeHealthSnapshot(states, pods, requests), now, DEFAULTS)
     planning, processor, writes = [], [], 0
     for _ in range(ticks):

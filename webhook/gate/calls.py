@@ -10,7 +10,7 @@ from zlib import crc32
 
 from rules.api import API_VERSION, Intent, PodReference
 from rules.delete_options import DeleteOptions, encode_options
-from rules.requests import (
+from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
     BLOCKER_ANNOTATION,
@@ -27,7 +27,7 @@ from rules.requests import (
 )
 from rules.texts import cut
 from rules.times import format_time
-from webhook.gate.progress import OwnRequest, caller_annotation
+from webhook.gate.progress import GateRequest, caller_annotation
 
 _RECORD_INTERVAL: Final = timedelta(seconds=30)
 _RECORD_JITTER: Final = timedelta(seconds=15)
@@ -80,7 +80,7 @@ def record_call(
     namespace: str,
     pod: PodReference,
     call: HeldCall,
-    own: OwnRequest | None,
+    own: GateRequest | None,
     *,
     cordoned_node: str = "",
     use_slots: bool = True,
@@ -104,7 +104,7 @@ def record_call(
     return document, patch
 
 
-def _annotation_changes(call: HeldCall, own: OwnRequest | None) -> dict[str, str | None]:
+def _annotation_changes(call: HeldCall, own: GateRequest | None) -> dict[str, str | None]:
     time = format_time(call.time)
     changes: dict[str, str | None] = {
         name: None
@@ -125,28 +125,30 @@ def _annotation_changes(call: HeldCall, own: OwnRequest | None) -> dict[str, str
     return changes
 
 
-def needs_recording(call: HeldCall, own: OwnRequest) -> bool:
+def needs_recording(call: HeldCall, own: GateRequest) -> bool:
     """Whether a call changes what an active or queued request says. Most retries do not."""
     if own.has_offer or (call.background is not None and not own.is_background):
         return True
     if own.blocker and own.call_time == own.queued_time:
         return not _is_within(_FIRST_RETRY, own.call_time_of(call.user), call.time)
-    return not (is_noted(own, call.time) and is_noted(own, call.time, call.user))
+    return not (
+        is_recently_recorded(own, call.time) and is_recently_recorded(own, call.time, call.user)
+    )
 
 
-def is_noted(own: OwnRequest, now: datetime, user: str | None = None) -> bool:
+def is_recently_recorded(own: GateRequest, now: datetime, user: str | None = None) -> bool:
     """Whether a call by ``user``, or by anyone, was recorded too recently to record another."""
     share = crc32(own.pod.uid.encode()) / 2**32
     return _is_within(_RECORD_INTERVAL + share * _RECORD_JITTER, own.call_time_of(user), now)
 
 
-def is_believed(own: OwnRequest, now: datetime, user: str | None = None) -> bool:
+def can_skip_pod_check(own: GateRequest, now: datetime, user: str | None = None) -> bool:
     """Whether a retry by name can be held without checking that it is still the same pod."""
     return _is_within(_NAME_TRUSTED, own.call_time_of(user), now)
 
 
 def was_held_for_predecessor(
-    call: HeldCall, requests: Iterable[OwnRequest], current_uid: str
+    call: HeldCall, requests: Iterable[GateRequest], current_uid: str
 ) -> bool:
     """Whether the caller was just held for an earlier pod of this name."""
     return any(

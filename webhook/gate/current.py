@@ -8,7 +8,7 @@ from cluster.client import Cluster
 from cluster.controller_lease import pause_of
 from cluster.failures import Denied, Missing
 from cluster.key import Key
-from cluster.questions import ClusterFacts
+from cluster.lookups import ClusterFacts
 from cluster.resources import LEASES, NODES
 from rules.facts import Evictee, EvicteeLookup
 from rules.node_drain import NodeDrain, drain_of

@@ -29,7 +29,7 @@ class GateMode(StrEnum):
     """Admit them without any lookup."""
 
 
-class Caller(StrEnum):
+class CallerKind(StrEnum):
     """The kind of user that calls ``pods/eviction``."""
 
     ANYBODY = "anybody"
@@ -130,30 +130,30 @@ _BY_EVICTION: Final[Mapping[EvictionState, Answer]] = {
 }
 
 
-def decide(pod: PodState, eviction: EvictionState, caller: Caller, mode: GateMode) -> Decision:
+def decide(pod: PodState, eviction: EvictionState, caller: CallerKind, mode: GateMode) -> Decision:
     """Look up the answer. ``eviction`` matters only if the pod has responders."""
     if mode is GateMode.OFF:
         return Decision(Answer.ADMIT, mode)
-    if caller is Caller.EVICTOR:
+    if caller is CallerKind.EVICTOR:
         return Decision(Answer.ADMIT, caller)
     is_guarded = pod is PodState.GUARDED
     answer = _BY_EVICTION[eviction] if is_guarded else _BY_POD[pod]
     is_denied = answer in (Answer.HOLD, Answer.NOT_FOUND)
-    if is_denied and caller is Caller.BREAK_GLASS:
+    if is_denied and caller is CallerKind.BREAK_GLASS:
         return Decision(Answer.ADMIT, caller)
     if is_denied and mode is GateMode.WARN:
         answer = Answer.WARN
     return Decision(answer, eviction if is_guarded else pod)
 
 
-def caller_of(user: User, policy: Policy) -> Caller:
+def caller_of(user: User, policy: Policy) -> CallerKind:
     if identify(user, policy.controllers).is_evictor:
-        return Caller.EVICTOR
+        return CallerKind.EVICTOR
     is_exempt = not policy.break_glass.isdisjoint(user.groups)
-    return Caller.BREAK_GLASS if is_exempt else Caller.ANYBODY
+    return CallerKind.BREAK_GLASS if is_exempt else CallerKind.ANYBODY
 
 
-class Found(NamedTuple):
+class ClassifiedPod(NamedTuple):
     """The result of looking up a call's pod."""
 
     state: PodState
@@ -162,24 +162,24 @@ class Found(NamedTuple):
     """Why its responders are invalid, or why the gate cannot proceed."""
 
 
-def look_at(evictee: Evictee | None, uid: str, mode: Mode, now: datetime) -> Found:
+def classify_pod(evictee: Evictee | None, uid: str, mode: Mode, now: datetime) -> ClassifiedPod:
     """Classify a pod. ``uid`` is the call's precondition, or "".
 
     ``mode`` says where pods declare their responders.
     """
     if evictee is None or uid not in ("", evictee.pod.uid):
-        return Found(PodState.GONE)
+        return ClassifiedPod(PodState.GONE)
     pod = evictee.pod
     if pod.is_terminal or evictee.is_terminating or pod.is_mirror:
         states = {pod.is_terminal: PodState.TERMINAL, pod.is_mirror: PodState.MIRROR}
-        return Found(states.get(True, PodState.TERMINATING))
+        return ClassifiedPod(states.get(True, PodState.TERMINATING))
     declaration = declaration_of(evictee.declared, mode)
     problem = broken_declaration(declaration, now)
     responders = responders_of(declaration)
     if responders and pod.is_grouped:
         problem = "it belongs to a PodGroup, whose pods have none"
     if problem is not None:
-        return Found(PodState.UNREADABLE, problem=problem)
+        return ClassifiedPod(PodState.UNREADABLE, problem=problem)
     if not responders:
-        return Found(PodState.PLAIN)
-    return Found(PodState.PENDING if evictee.is_pending else PodState.GUARDED, responders)
+        return ClassifiedPod(PodState.PLAIN)
+    return ClassifiedPod(PodState.PENDING if evictee.is_pending else PodState.GUARDED, responders)

@@ -17,20 +17,20 @@ from cluster.client import Cluster
 from cluster.event import Event, Level, pod_reference
 from cluster.facts import Finder, SilentClusterError
 from cluster.failures import ClusterFailure
-from cluster.questions import ClusterFacts
-from cluster.recorder import Recorder
+from cluster.lookups import ClusterFacts
+from cluster.recorder import EventRecorder
 from rules.api import ApiType, ObjectMeta, PodReference
 from rules.decode import read
 from rules.delete_options import DeleteOptions
 from rules.evaluate import Policy
 from rules.facts import NO_FACTS, Cordoned, Evictee, EvicteeLookup, Facts
 from webhook.bounds import OverloadedError
-from webhook.endpoints import Pending, Work, about
-from webhook.gate import words
+from webhook.endpoints import PendingReview, Work, review_log_fields
+from webhook.gate import messages
 from webhook.gate.answer import encode
 from webhook.gate.calls import (
     HeldCall,
-    is_believed,
+    can_skip_pod_check,
     needs_recording,
     record_call,
     was_held_for_predecessor,
@@ -38,24 +38,24 @@ from webhook.gate.calls import (
 from webhook.gate.current import CurrentState
 from webhook.gate.decision import (
     Answer,
-    Caller,
+    CallerKind,
+    ClassifiedPod,
     Decision,
     EvictionState,
-    Found,
     GateMode,
     PodState,
     caller_of,
+    classify_pod,
     decide,
-    look_at,
 )
 from webhook.gate.holds import Holds
 from webhook.gate.metrics import GateMetrics
-from webhook.gate.progress import Progress
+from webhook.gate.progress import GateProgress
 from webhook.gate.requests import PATIENCE_SECONDS, WriteError, Writes, write
-from webhook.gate.view import View
-from webhook.metrics import GATE, Metrics
+from webhook.gate.view import GateView
+from webhook.metrics import GATE, WebhookMetrics
 from webhook.review import Review
-from webhook.settings import Settings
+from webhook.settings import WebhookSettings
 
 _log = structlog.get_logger()
 
@@ -63,8 +63,8 @@ _COMPONENT: Final = "usher-webhook"
 _RESTART_SECONDS: Final = 10.0
 _DESCHEDULER: Final = ("requested-by", "sigs.k8s.io/descheduler")
 """The annotation on the descheduler's calls (pkg/descheduler/evictions/evictions.go, 0.36.0)."""
-_UNKNOWN: Final = Found(PodState.UNKNOWN, problem=words.UNKNOWN)
-_UNASKED: Final = Progress(EvictionState.UNASKED)
+_UNKNOWN: Final = ClassifiedPod(PodState.UNKNOWN, problem=messages.UNKNOWN)
+_UNASKED: Final = GateProgress(EvictionState.UNASKED)
 _DECISION_LABELS: Final = {
     Answer.ADMIT: "allow",
     Answer.WARN: "warn",
@@ -84,7 +84,7 @@ class _Eviction(ApiType):
 class OpenGate:
     """A disabled gate: it admits every call."""
 
-    def __init__(self, metrics: Metrics) -> None:
+    def __init__(self, metrics: WebhookMetrics) -> None:
         self._metrics = metrics
 
     async def run(self) -> None:
@@ -93,16 +93,16 @@ class OpenGate:
     def trouble(self) -> None:
         """Return None: a disabled gate is always ready."""
 
-    def take(self, review: Review, began: float) -> Pending:
+    def take(self, review: Review, began: float) -> PendingReview:
         """Admit the call, whose HTTP header was complete at ``began`` (``perf_counter``)."""
-        decision = decide(PodState.PLAIN, EvictionState.UNASKED, Caller.ANYBODY, GateMode.OFF)
+        decision = decide(PodState.PLAIN, EvictionState.UNASKED, CallerKind.ANYBODY, GateMode.OFF)
 
         def answer(_: Facts) -> bytes:
             label = _DECISION_LABELS[decision.answer]
             self._metrics.answered(GATE, review, label, perf_counter() - began)
             return encode(review, decision, "")
 
-        return Pending({}, answer)
+        return PendingReview({}, answer)
 
 
 @dataclass(slots=True)
@@ -112,11 +112,11 @@ class _Call:
     review: Review
     began: float
     now: datetime
-    caller: Caller
+    caller: CallerKind
     body: _Eviction
     evictee: Evictee | None = None
-    found: Found = _UNKNOWN
-    progress: Progress = _UNASKED
+    found: ClassifiedPod = _UNKNOWN
+    progress: GateProgress = _UNASKED
 
     @property
     def uid(self) -> str:
@@ -152,11 +152,11 @@ class Gate:
 
     def __init__(
         self,
-        settings: Settings,
+        settings: WebhookSettings,
         policy: Policy,
         cluster: Cluster,
         finder: Finder,
-        metrics: Metrics,
+        metrics: WebhookMetrics,
     ) -> None:
         self._settings = settings
         self._policy = policy
@@ -165,10 +165,10 @@ class Gate:
         self._metrics = metrics
         self._now = now = cluster.time.now
         self._counts = GateMetrics(metrics.registry)
-        self._recorder = Recorder(cluster, Level.NOTABLE, self._counts.events, _COMPONENT)
+        self._recorder = EventRecorder(cluster, Level.NOTABLE, self._counts.events, _COMPONENT)
         self._current = CurrentState(cluster, settings.leases)
         self._writes = Writes()
-        self._view = View(cluster, self._counts.reading_failures, self._progress_changed)
+        self._view = GateView(cluster, self._counts.reading_failures, self._progress_changed)
         self._holds = Holds(self._view.progress, self._counts, self._recorder.record, now)
 
     async def run(self) -> None:
@@ -189,15 +189,15 @@ class Gate:
     def _progress_changed(self, namespace: str, pod: PodReference) -> None:
         self._holds.changed(namespace, pod)
 
-    def take(self, review: Review, began: float) -> Pending:
+    def take(self, review: Review, began: float) -> PendingReview:
         """Start on a review whose HTTP header was complete at ``began`` (``perf_counter``)."""
         caller = caller_of(review.user, self._policy)
         call = _Call(review, began, self._now(), caller, read(_Eviction, review.raw))
         answer = partial(self._answer, call)
-        if caller is Caller.EVICTOR or self._hold_from_cache(call):
-            return Pending({}, answer)
+        if caller is CallerKind.EVICTOR or self._hold_from_cache(call):
+            return PendingReview({}, answer)
         prepare, hold = partial(self._prepare, call), partial(self._hold_on_failure, call)
-        return Pending({call.lookup: True}, answer, prepare, answers_anyway=hold)
+        return PendingReview({call.lookup: True}, answer, prepare, answers_anyway=hold)
 
     def _hold_from_cache(self, call: _Call) -> bool:
         """Hold a retry without looking up the pod, if possible.
@@ -211,8 +211,8 @@ class Gate:
         decision = decide(PodState.GUARDED, known.progress.state, call.caller, self._settings.gate)
         if decision.answer is not Answer.HOLD or known.own.has_offer:
             return False
-        call.found, call.progress = Found(PodState.GUARDED), known.progress
-        if not is_believed(known.own, call.now, review.user.name):
+        call.found, call.progress = ClassifiedPod(PodState.GUARDED), known.progress
+        if not can_skip_pod_check(known.own, call.now, review.user.name):
             return False
         if self._must_record(call):
             pod = known.own.pod
@@ -230,7 +230,7 @@ class Gate:
 
     def _classify(self, call: _Call, evictee: Evictee | None) -> None:
         call.evictee, call.progress = evictee, _UNASKED
-        call.found = look_at(evictee, call.uid, self._settings.mode, call.now)
+        call.found = classify_pod(evictee, call.uid, self._settings.mode, call.now)
         if call.found.state is PodState.GUARDED:
             if trouble := self._view.trouble():
                 raise SilentClusterError(trouble)
@@ -239,7 +239,7 @@ class Gate:
             self._holds.changed(call.review.namespace, call.pod)
 
     def _applies_to(self, call: _Call) -> bool:
-        return self._settings.gate is GateMode.HOLD and call.caller is Caller.ANYBODY
+        return self._settings.gate is GateMode.HOLD and call.caller is CallerKind.ANYBODY
 
     def _must_confirm(self, call: _Call) -> bool:
         """Whether an answer from a stale cache could cost a pod its responders' turns."""
@@ -265,13 +265,13 @@ class Gate:
             if self._is_retry_for_predecessor(call) and not (
                 node and await self._current.is_draining(node)
             ):
-                call.found = Found(PodState.REPLACED)
+                call.found = ClassifiedPod(PodState.REPLACED)
         except ClusterFailure as failure:
             raise SilentClusterError(str(failure)) from failure
         if self._must_record(call):
             await self._record(call)
         if pause is not None and call.found.state is PodState.GUARDED:
-            call.found = Found(PodState.PAUSED, problem=words.paused(pause))
+            call.found = ClassifiedPod(PodState.PAUSED, problem=messages.paused(pause))
 
     def _must_record(self, call: _Call) -> bool:
         if (
@@ -318,19 +318,21 @@ class Gate:
         await write(self._cluster, document, self._view.learn, places, patch, exists=bool(own))
         if is_first:
             names = [responder.name for responder in call.found.responders]
-            self._holds.begin(review.namespace, call.pod, words.held(names))
-            _log.info("held", responders=names, **about(review))
+            self._holds.begin(review.namespace, call.pod, messages.held(names))
+            _log.info("held", responders=names, **review_log_fields(review))
 
     def _hold_on_failure(self, call: _Call, failure: Exception) -> bool:
         """Answer 429 with the cause. Under ``failurePolicy: Ignore``, an HTTP error would admit."""
         if call.evictee is None and call.found.state is PodState.GUARDED:
             return True  # the caches say what the pod waits for
         if isinstance(failure, OverloadedError):
-            call.found = Found(PodState.OVERLOADED, problem=words.OVERLOADED)
+            call.found = ClassifiedPod(PodState.OVERLOADED, problem=messages.OVERLOADED)
         elif isinstance(failure, WriteError):
-            call.found = Found(PodState.UNRECORDED, problem=str(failure))
+            call.found = ClassifiedPod(PodState.UNRECORDED, problem=str(failure))
         elif isinstance(failure, SilentClusterError):
-            call.found = Found(PodState.UNKNOWN, problem=words.lookup_failed(str(failure)))
+            call.found = ClassifiedPod(
+                PodState.UNKNOWN, problem=messages.lookup_failed(str(failure))
+            )
         else:
             call.found = _UNKNOWN
         if self._applies_to(call):
@@ -350,15 +352,19 @@ class Gate:
         decision, review, turn = self._decide(call), call.review, call.progress.turn
         text, responder = "", ""
         if decision.answer is Answer.HOLD:
-            text = words.hold_message(call.found, call.progress, call.now)
+            text = messages.hold_message(call.found, call.progress, call.now)
             responder = turn.responder if turn is not None and not turn.is_evictors else ""
         elif decision.answer is Answer.NOT_FOUND:
-            text = words.replaced(review.name)
+            text = messages.replaced(review.name)
         elif decision.answer is Answer.WARN:
-            text = words.unheeded(review.name, call.found, call.progress, call.now)
-            _log.warning("admitted without its responders", reason=text, **about(review))
-        elif decision.reason == Caller.BREAK_GLASS:
-            _log.warning("admitted for a break-glass group", **about(review))
+            text = messages.skipped_responders_warning(
+                review.name, call.found, call.progress, call.now
+            )
+            _log.warning(
+                "admitted without its responders", reason=text, **review_log_fields(review)
+            )
+        elif decision.reason == CallerKind.BREAK_GLASS:
+            _log.warning("admitted for a break-glass group", **review_log_fields(review))
         self._counts.calls.labels(str(decision.answer), decision.reason).inc()
         label = _DECISION_LABELS[decision.answer]
         self._metrics.answered(GATE, review, label, perf_counter() - call.began)
@@ -371,11 +377,11 @@ def _write_key(call: _Call, pod: PodReference) -> str:
 
 
 def gate_for(
-    settings: Settings,
+    settings: WebhookSettings,
     policy: Policy,
     facts: ClusterFacts | None,
     finder: Finder,
-    metrics: Metrics,
+    metrics: WebhookMetrics,
 ) -> Gate | OpenGate:
     """Return the gate that ``settings`` ask for. Without a cluster it is disabled."""
     if facts is None or settings.gate is GateMode.OFF:

@@ -11,9 +11,9 @@ from rules.api import PodReference
 from rules.times import format_duration
 from webhook.gate.decision import EvictionState
 from webhook.gate.metrics import GateMetrics
-from webhook.gate.progress import Progress
+from webhook.gate.progress import GateProgress
 
-Look: TypeAlias = Callable[[str, PodReference], Progress]
+Look: TypeAlias = Callable[[str, PodReference], GateProgress]
 
 _HELD: Final = frozenset({EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING})
 

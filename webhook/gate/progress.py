@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from rules.api import ConditionType, Eviction, EvictionRequest, PodReference
 from rules.progress import Stage, classify
-from rules.requests import (
+from rules.request_metadata import (
     CALLER_ANNOTATION,
     OFFER_ANNOTATION,
     QUEUED_ANNOTATION,
@@ -31,7 +31,7 @@ def caller_annotation(user: str) -> str:
     return _CALLER_PREFIX + sha256(user.encode()).hexdigest()[:16]
 
 
-class OwnRequest(NamedTuple):
+class GateRequest(NamedTuple):
     """The cached fields of a gate request."""
 
     pod: PodReference
@@ -61,9 +61,9 @@ class OwnRequest(NamedTuple):
         return self.call_time if user is None else self.callers.get(caller_annotation(user))
 
 
-def own_request(request: EvictionRequest) -> OwnRequest:
+def own_request(request: EvictionRequest) -> GateRequest:
     conditions = request.status.conditions
-    own = OwnRequest(
+    own = GateRequest(
         request.spec.target.pod or PodReference(),
         wants_eviction(request),
         call_time_of(request),
@@ -94,12 +94,12 @@ def _callers(request: EvictionRequest) -> dict[str, datetime | None]:
     return {name: annotated_time(request, name) for name in names} | last
 
 
-class Progress(NamedTuple):
+class GateProgress(NamedTuple):
     """The state of a pod's eviction."""
 
     state: EvictionState
     turn: ActiveResponder | None = None
-    own: OwnRequest | None = None
+    own: GateRequest | None = None
 
     @property
     def is_requested(self) -> bool:
@@ -118,8 +118,8 @@ _UNFINISHED: Final = ("", CANCELED)
 
 
 def progress_of(
-    eviction: Eviction | None, own: OwnRequest | None, *, is_complete: bool = True
-) -> Progress:
+    eviction: Eviction | None, own: GateRequest | None, *, is_complete: bool = True
+) -> GateProgress:
     """Return the state, given the pod's unfinished Eviction, if any.
 
     ``is_complete`` says that the Eviction cache is at least as new as ``own``. Otherwise a failure
@@ -127,15 +127,19 @@ def progress_of(
     """
     if eviction is not None:
         progress = classify(eviction)
-        return Progress(_STATES.get(progress.stage, EvictionState.REQUESTED), progress.turn, own)
+        return GateProgress(
+            _STATES.get(progress.stage, EvictionState.REQUESTED), progress.turn, own
+        )
     if own is not None and own.queued_time is not None:
         is_blocked = own.blocker and not own.has_offer
-        return Progress(EvictionState.QUEUED if is_blocked else EvictionState.REQUESTED, None, own)
+        return GateProgress(
+            EvictionState.QUEUED if is_blocked else EvictionState.REQUESTED, None, own
+        )
     if own is None or not own.stands:
-        return Progress(EvictionState.UNASKED, None, own)
+        return GateProgress(EvictionState.UNASKED, None, own)
     if not is_complete or (not own.is_successful and own.failure in _UNFINISHED):
-        return Progress(EvictionState.REQUESTED, None, own)
-    return Progress(_END.get(own.failure, EvictionState.FAILED), None, own)
+        return GateProgress(EvictionState.REQUESTED, None, own)
+    return GateProgress(_END.get(own.failure, EvictionState.FAILED), None, own)
 
 
 _END: Final = {"": EvictionState.SUCCEEDED, EVICTION_INVALID: EvictionState.INVALID}

@@ -8,11 +8,11 @@ from math import inf
 from time import monotonic
 from typing import Any, Final
 
+from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.facts import SilentClusterError
 from cluster.failures import ClusterFailure, Conflict, Denied
 from cluster.key import Key
-from cluster.pauses import TRANSIENT, pause, waits
 from cluster.resources import EVICTION_REQUESTS
 from rules.decode import Encoded
 
@@ -51,13 +51,13 @@ async def write(
         return await cluster.merge(EVICTION_REQUESTS, key, patch or document)
 
     began = inf
-    for wait in waits():
+    for wait in backoff_delays():
         try:
             async with places:
                 began = min(began, monotonic())
                 learn(await send())
         except ClusterFailure as failure:
-            seconds = pause(failure, wait)
+            seconds = retry_delay(failure, wait)
             if isinstance(failure, TRANSIENT) and monotonic() + seconds < began + PATIENCE_SECONDS:
                 await asyncio.sleep(seconds)
                 continue

@@ -14,24 +14,24 @@ from cluster.store import Change, Entry, Index, Store
 from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
 from rules.decode import Encoded, decode
 from rules.relevance import has_ended, relevant_eviction
-from rules.requests import GATE_LABEL
+from rules.request_metadata import GATE_LABEL
 from webhook.gate.decision import EvictionState
-from webhook.gate.progress import OwnRequest, Progress, own_request, progress_of
+from webhook.gate.progress import GateProgress, GateRequest, own_request, progress_of
 
-_UNSERVED: Final = Progress(EvictionState.UNSERVED)
+_UNSERVED: Final = GateProgress(EvictionState.UNSERVED)
 
 Changed: TypeAlias = Callable[[str, PodReference], None]
 """Called with the namespace and the pod whose eviction has changed."""
 
 
-class Known(NamedTuple):
+class CachedRequest(NamedTuple):
     """A cached gate request and the progress of its eviction."""
 
-    own: OwnRequest
-    progress: Progress
+    own: GateRequest
+    progress: GateProgress
 
 
-class View:
+class GateView:
     """Watches Evictions and gate requests. Only the names of finished Evictions are kept."""
 
     def __init__(self, cluster: Cluster, failures: Counter, changed: Changed) -> None:
@@ -45,7 +45,7 @@ class View:
             self._eviction_changed,
             failures,
         )
-        self._requests: Informer[OwnRequest] = Informer(
+        self._requests: Informer[GateRequest] = Informer(
             cluster,
             EVICTION_REQUESTS,
             _read_request,
@@ -78,7 +78,7 @@ class View:
         """Whether the cluster serves the API. Once it has, a 404 counts as a passing outage."""
         return all(each.is_served or each.synced.is_set() for each in self._informers)
 
-    def under_way(self, namespace: str, name: str, uid: str) -> Known | None:
+    def under_way(self, namespace: str, name: str, uid: str) -> CachedRequest | None:
         """Return the started or blocked eviction of the pod with this name, if any.
 
         If ``uid`` is "", the pod with the most recent call is taken.
@@ -87,14 +87,14 @@ class View:
             if own.is_open and uid in ("", own.pod.uid):
                 eviction = self._eviction(namespace, own.pod.uid)
                 if eviction is not None or own.blocker:
-                    return Known(own, progress_of(eviction, own))
+                    return CachedRequest(own, progress_of(eviction, own))
         return None
 
-    def requests(self, namespace: str, name: str) -> list[OwnRequest]:
+    def requests(self, namespace: str, name: str) -> list[GateRequest]:
         """Return the gate's requests for all pods that have had this name."""
         return [entry.value for entry in self._requests.store.find("name", (namespace, name))]
 
-    def progress(self, namespace: str, pod: PodReference) -> Progress:
+    def progress(self, namespace: str, pod: PodReference) -> GateProgress:
         if not self._is_served:
             return _UNSERVED
         entry = self._request(namespace, pod)
@@ -108,7 +108,7 @@ class View:
         found = self._evictions.store.find("target", (namespace, uid))
         return relevant_eviction(filter(None, (entry.value for entry in found)))
 
-    def _request(self, namespace: str, pod: PodReference) -> Entry[OwnRequest] | None:
+    def _request(self, namespace: str, pod: PodReference) -> Entry[GateRequest] | None:
         found = self._requests.store.find("name", (namespace, pod.name))
         return next((entry for entry in found if entry.value.pod.uid == pod.uid), None)
 
@@ -118,13 +118,13 @@ class View:
                 self._changed(namespace, eviction.spec.target.pod)
                 return
 
-    def _request_changed(self, change: Change[OwnRequest]) -> None:
+    def _request_changed(self, change: Change[GateRequest]) -> None:
         for namespace, own in _values(change):
             self._changed(namespace, own.pod)
             return
 
 
-def _last_call(own: OwnRequest) -> float:
+def _last_call(own: GateRequest) -> float:
     return own.call_time.timestamp() if own.call_time is not None else 0.0
 
 
@@ -155,5 +155,5 @@ def _read_eviction(document: Encoded) -> Eviction | None:
     )
 
 
-def _read_request(document: Encoded) -> OwnRequest:
+def _read_request(document: Encoded) -> GateRequest:
     return own_request(decode(EvictionRequest, document))

@@ -15,14 +15,14 @@ from msgspec.structs import replace
 from rules.api import UNREAD_METADATA, Pod
 from rules.decode import SHAPES, Shape, decode_model, read_object
 from rules.facts import (
-    Answer,
-    EvictionRight,
+    EvictionAccess,
+    EvictionAccessLookup,
     Facts,
+    Lookup,
+    LookupResult,
     Permission,
-    Question,
-    Right,
-    Target,
     TargetLookup,
+    TargetPods,
 )
 from rules.policies import POLICY_GROUP
 
@@ -47,8 +47,8 @@ class _StoredFacts(Struct, frozen=True):
     """Lookup results, grouped by type because JSON cannot tell the types apart."""
 
     permissions: tuple[tuple[Permission, bool], ...] = ()
-    targets: tuple[tuple[TargetLookup, Target], ...] = ()
-    rights: tuple[tuple[EvictionRight, Right], ...] = ()
+    targets: tuple[tuple[TargetLookup, TargetPods], ...] = ()
+    rights: tuple[tuple[EvictionAccessLookup, EvictionAccess], ...] = ()
 
 
 class _ReviewResponse(Struct):
@@ -89,10 +89,10 @@ def _redacted(shape: Shape, document: dict[str, Any]) -> Any:
     return reduced
 
 
-def _stored_facts(facts: Facts) -> dict[str, list[tuple[Question, Answer]]]:
+def _stored_facts(facts: Facts) -> dict[str, list[tuple[Lookup, LookupResult]]]:
     """Arrange ``facts`` in the layout of :class:`_StoredFacts`."""
     answers = facts.answers.items()
-    types = {"permissions": Permission, "targets": TargetLookup, "rights": EvictionRight}
+    types = {"permissions": Permission, "targets": TargetLookup, "rights": EvictionAccessLookup}
     return {
         name: [pair for pair in answers if type(pair[0]) is type_] for name, type_ in types.items()
     }
@@ -101,7 +101,7 @@ def _stored_facts(facts: Facts) -> dict[str, list[tuple[Question, Answer]]]:
 def read_facts(value: Any) -> Facts:
     """Decode an entry's ``facts``. Raises DecodeError."""
     known = decode_model(_StoredFacts, value)
-    answers: dict[Question, Answer] = {}
+    answers: dict[Lookup, LookupResult] = {}
     answers.update(known.permissions)
     answers.update(known.targets)
     answers.update(known.rights)

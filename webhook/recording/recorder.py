@@ -11,7 +11,7 @@ from typing import Final
 import structlog
 from aiohttp import web
 
-from webhook.metrics import Metrics
+from webhook.metrics import WebhookMetrics
 from webhook.recording.entry import Exchange, encode_entry
 from webhook.settings import MIB
 
@@ -34,7 +34,7 @@ class RecordingError(Exception):
 class Recorder:
     """Queues exchanges, writes them in batches and counts the dropped ones."""
 
-    def __init__(self, path: Path, most: int, metrics: Metrics) -> None:
+    def __init__(self, path: Path, most: int, metrics: WebhookMetrics) -> None:
         """``most`` is the size limit of :func:`append`. Raises RecordingError if unwritable."""
         try:
             append(path, b"", most)

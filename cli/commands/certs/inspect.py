@@ -11,7 +11,7 @@ from certs.handshake import Address, fetch_certificate
 from certs.holdings import StoreContents, bundle, bundle_certificates, decode
 from certs.inspection import InspectionReport
 from cli.certs.options import ADDRESS, NameOptions
-from cli.certs.place import Place, StorageOptions
+from cli.certs.place import StorageOptions, StoreLocation
 from cli.certs.running import run
 from cli.exits import VIOLATIONS, ClusterError, InputError
 from cli.settings.model import Option, typed_command
@@ -64,7 +64,7 @@ def command(options: InspectOptions) -> int:
 
 
 async def _inspection(
-    place: Place, names: tuple[str, ...], address: Address | None, ca: Path | None
+    place: StoreLocation, names: tuple[str, ...], address: Address | None, ca: Path | None
 ) -> InspectionReport:
     has_store = place.secret is not None or place.directory is not None
     holdings: StoreContents | None = None

@@ -7,10 +7,10 @@ Refused: a pod created by kubectl run, without --force
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     if pod.controller is not None:
         return None
     if surroundings.permits.force:

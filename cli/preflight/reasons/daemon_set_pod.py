@@ -10,10 +10,10 @@ Refused: a pod of a DaemonSet, without --ignore-daemonsets
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     owner = pod.controller
     if owner is None or (owner.kind, owner.api_version) != ("DaemonSet", "apps/v1"):
         return None

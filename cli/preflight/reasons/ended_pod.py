@@ -11,10 +11,10 @@ Refused: {status: {phase: Succeeded}}, which is skipped
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 
 
-def _check(pod: DrainedPod, _: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, _: PreflightContext) -> Remark | None:
     return Remark(Effect.LEAVE, "has ended") if pod.has_ended else None
 
 

@@ -10,10 +10,10 @@ Refused: {schedulingGroup: {podGroupName: training}}
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 
 
-def _check(pod: DrainedPod, _: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, _: PreflightContext) -> Remark | None:
     if pod.spec.scheduling_group is None:
         return None
     return Remark(

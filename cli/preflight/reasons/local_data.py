@@ -7,10 +7,10 @@ Refused: {volumes: [{name: data, emptyDir: {}}]}, without --delete-emptydir-data
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     if all(volume.empty_dir is None for volume in pod.spec.volumes):
         return None
     if surroundings.permits.delete_emptydir_data:

@@ -7,11 +7,11 @@ Refused: a pod with the annotation kubernetes.io/config.mirror, which is skipped
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 from rules.api import MIRROR_ANNOTATION
 
 
-def _check(pod: DrainedPod, _: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, _: PreflightContext) -> Remark | None:
     if MIRROR_ANNOTATION not in pod.metadata.annotations:
         return None
     return Remark(Effect.LEAVE, "is a static pod")

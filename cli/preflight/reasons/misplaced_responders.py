@@ -11,7 +11,7 @@ Refused: only the annotation in native mode
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 from rules.api import RESPONDERS_ANNOTATION
 from rules.mutation import Mode
 from rules.responders import declaration_of, responders_of
@@ -24,7 +24,7 @@ _PLACES = {
 """The right and the wrong place for each API mode."""
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     mode = surroundings.mode
     if mode is Mode.AUTO or responders_of(declaration_of(pod, mode)):
         return None

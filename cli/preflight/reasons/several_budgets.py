@@ -7,12 +7,12 @@ Refused: one for {app: db} and one for {tier: data}, and a pod with both labels
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
-from rules.budgets import guards_of
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from rules.budgets import budgets_for_pod
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
-    guards = guards_of(pod.guarded, surroundings.budgets)
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
+    guards = budgets_for_pod(pod.guarded, surroundings.budgets)
     if len(guards) < 2:  # noqa: PLR2004 - "several"
         return None
     names = " and ".join(budget.metadata.name for budget in guards)

@@ -11,14 +11,14 @@ Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
-from rules.budgets import DisruptionBudget, guards_of, refusal_of
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from rules.budgets import DisruptionBudget, budgets_for_pod, refusal_of
 from rules.policies import SURGE_RESPONDER
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     guarded = pod.guarded
-    guards = guards_of(guarded, surroundings.budgets)
+    guards = budgets_for_pod(guarded, surroundings.budgets)
     if len(guards) != 1 or (refusal := refusal_of(guarded, guards)) is None:
         return None
     (budget,) = guards

@@ -10,13 +10,13 @@ Refused: a responder whose name is misspelled
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.states import HEARTBEAT_DEADLINE
 from rules.times import format_duration
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     if surroundings.heard is None:
         return None
     known = surroundings.heard | {SURGE_RESPONDER, WAIT_RESPONDER}

@@ -9,11 +9,11 @@ Refused: [{name: failover}]
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Reason, Remark, Surroundings
+from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
 from rules.responders import broken_declaration, declaration_of
 
 
-def _check(pod: DrainedPod, surroundings: Surroundings) -> Remark | None:
+def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     problem = broken_declaration(declaration_of(pod), surroundings.now)
     if problem is None:
         return None

@@ -10,7 +10,7 @@ from typing import Final, TypeAlias
 
 from controller.eviction.planning import conditions
 from controller.eviction.planning.snapshot import Snapshot
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTION_REQUEST_KIND, Write
 from rules.api import ConditionStatus, Eviction, EvictionRequest, Intent, PodReference
 from rules.states import EVICTION_INVALID
@@ -24,7 +24,7 @@ class PodIsGone:
 
 
 @dataclass(frozen=True, slots=True)
-class RequestIsVoid:
+class RequestIsInactive:
     """This request is gone, withdrawn or being deleted, and no other was active by then."""
 
     name: str
@@ -33,13 +33,13 @@ class RequestIsVoid:
 
 
 @dataclass(frozen=True, slots=True)
-class NobodyAsks:
+class NoActiveRequest:
     """The pod has no active EvictionRequest."""
 
     pod: PodReference
 
 
-Claim: TypeAlias = PodIsGone | RequestIsVoid | NobodyAsks
+Claim: TypeAlias = PodIsGone | RequestIsInactive | NoActiveRequest
 
 _GONE: Final = (conditions.POD_DELETED.target_evicted.reason, EVICTION_INVALID)
 _CANCELED: Final = conditions.CANCELED.failed.reason
@@ -53,7 +53,7 @@ def claims_of(
     reason = _end(write)
     if pod is None or reason is None:
         return ()
-    target = Target.find(snapshot, write.key.namespace, pod)
+    target = ResolvedTarget.find(snapshot, write.key.namespace, pod)
     if reason in _GONE and target.pod is None and target.mismatch is None:
         return (PodIsGone(pod),)
     if reason == _CANCELED and isinstance(about, Eviction):
@@ -86,5 +86,5 @@ def _void(
         for requester in eviction.status.requesters
     )
     if silent or not known:
-        return (NobodyAsks(pod),)
-    return tuple(RequestIsVoid(name, uid, pod) for uid, name in sorted(known.items()))
+        return (NoActiveRequest(pod),)
+    return tuple(RequestIsInactive(name, uid, pod) for uid, name in sorted(known.items()))

@@ -18,7 +18,7 @@ DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
 """The reason of Failed after a deadline. The upstream controller has no deadlines."""
 
 
-class Finding(NamedTuple):
+class ConditionValue(NamedTuple):
     """A condition without its type and its time."""
 
     status: str
@@ -29,29 +29,29 @@ class Finding(NamedTuple):
 class Outcome(NamedTuple):
     """The TargetEvicted and Failed conditions."""
 
-    target_evicted: Finding
-    failed: Finding
+    target_evicted: ConditionValue
+    failed: ConditionValue
 
 
 def awaiting(target_evicted: str = "", failed: str = "") -> Outcome:
     """The eviction is under way; the arguments are messages."""
     return Outcome(
-        Finding(ConditionStatus.FALSE, "AwaitingEviction", target_evicted),
-        Finding(ConditionStatus.FALSE, "AwaitingEviction", failed),
+        ConditionValue(ConditionStatus.FALSE, "AwaitingEviction", target_evicted),
+        ConditionValue(ConditionStatus.FALSE, "AwaitingEviction", failed),
     )
 
 
 def _succeeded(reason: str, message: str) -> Outcome:
     return Outcome(
-        Finding(ConditionStatus.TRUE, reason, message),
-        Finding(ConditionStatus.FALSE, "Succeeded"),
+        ConditionValue(ConditionStatus.TRUE, reason, message),
+        ConditionValue(ConditionStatus.FALSE, "Succeeded"),
     )
 
 
 def _failed(reason: str, message: str) -> Outcome:
     return Outcome(
-        Finding(ConditionStatus.FALSE, "EvictionFailed"),
-        Finding(ConditionStatus.TRUE, reason, message),
+        ConditionValue(ConditionStatus.FALSE, "EvictionFailed"),
+        ConditionValue(ConditionStatus.TRUE, reason, message),
     )
 
 
@@ -101,7 +101,7 @@ AWAITING_TARGET: Final = awaiting(*["Waiting for the target to appear."] * 2)
 AWAITING_EVICTION: Final = awaiting(*["waiting for an Eviction to report on progress"] * 2)
 
 
-def copied(conditions: Iterable[Condition]) -> Outcome:
+def outcome_for_requests(conditions: Iterable[Condition]) -> Outcome:
     """Return an Eviction's outcome for its requests. Missing conditions are AwaitingEviction."""
     conditions = tuple(conditions)
     return Outcome(
@@ -110,14 +110,14 @@ def copied(conditions: Iterable[Condition]) -> Outcome:
     )
 
 
-def _finding(conditions: Iterable[Condition], type_: ConditionType) -> Finding | None:
+def _finding(conditions: Iterable[Condition], type_: ConditionType) -> ConditionValue | None:
     condition = condition_of(conditions, type_)
     if condition is None:
         return None
-    return Finding(condition.status, condition.reason, condition.message)
+    return ConditionValue(condition.status, condition.reason, condition.message)
 
 
-def settled(
+def build_conditions(
     outcome: Outcome, stored: Iterable[Condition], now: datetime
 ) -> tuple[Condition, Condition]:
     """Build the conditions. A transition time changes only with its condition's status."""
@@ -129,7 +129,7 @@ def settled(
 
 
 def _settle(
-    type_: ConditionType, finding: Finding, stored: Iterable[Condition], now: datetime
+    type_: ConditionType, finding: ConditionValue, stored: Iterable[Condition], now: datetime
 ) -> Condition:
     time: datetime | None = now
     before = condition_of(stored, type_)

@@ -11,14 +11,14 @@ from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning.conditions import Outcome
 from controller.eviction.planning.eviction import next_status, ordered_responders
-from controller.eviction.planning.progression import UNCOUNTED_PAUSE, called_off
+from controller.eviction.planning.progression import UNCOUNTED_PAUSE, end_active_turn
 from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan, Write, eviction_status_write
 from rules.api import Condition, ConditionType, Eviction, EvictionRequest, ResponderState
 from rules.relevance import has_ended, relevant_eviction
-from rules.requests import earliest_deadline, wants_eviction
+from rules.request_metadata import earliest_deadline, wants_eviction
 from rules.states import condition_of
 from rules.times import ZERO
 
@@ -44,7 +44,7 @@ def ended_in_time(
     asked = earliest_deadline(snapshot.requests_of(key.namespace, pod))
     if asked is None and not longest:
         return plan
-    target = Target.find(snapshot, key.namespace, pod)
+    target = ResolvedTarget.find(snapshot, key.namespace, pod)
     if target.is_evicted or any(write.ends for write in plan.writes):
         return plan
     latest = (eviction.metadata.creation_timestamp or now) + longest if longest else None
@@ -63,14 +63,14 @@ def ended_in_time(
 def _end(
     key: Key,
     eviction: Eviction,
-    target: Target,
+    target: ResolvedTarget,
     snapshot: Snapshot,
     now: datetime,
     outcome: Outcome,
 ) -> Write:
     stored = eviction.status
     requests = snapshot.requests_of(key.namespace, target.reference)
-    responders = called_off(
+    responders = end_active_turn(
         ordered_responders(eviction, target), stored.responders, ResponderState.INTERRUPTED
     )
     requesters = planned_requesters(stored.requesters, requests)
@@ -91,7 +91,7 @@ def without_repetition(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
     failed = condition_of(overdue.status.conditions, ConditionType.FAILED) if overdue else None
     if overdue is None or failed is None or failed.reason != conditions.DEADLINE_EXCEEDED:
         return plan
-    if Target.find(snapshot, key.namespace, pod).is_evicted:
+    if ResolvedTarget.find(snapshot, key.namespace, pod).is_evicted:
         return plan
     requests = snapshot.requests_of(key.namespace, pod)
     if any(_is_renewed(other, overdue) for other in requests) or _has_more_time(requests, failed):

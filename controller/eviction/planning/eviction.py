@@ -10,10 +10,15 @@ from typing import Final, NamedTuple
 from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning.conditions import Outcome
-from controller.eviction.planning.progression import Progression, Situation, called_off, progressed
+from controller.eviction.planning.progression import (
+    Progression,
+    Situation,
+    end_active_turn,
+    progressed,
+)
 from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
-from controller.eviction.planning.target import POD_GROUP, UNSUPPORTED, Target
+from controller.eviction.planning.target import POD_GROUP, UNSUPPORTED, ResolvedTarget
 from controller.eviction.planning.writes import Plan, eviction_status_write
 from rules.api import (
     Eviction,
@@ -25,7 +30,7 @@ from rules.api import (
     TargetResponder,
 )
 from rules.relevance import has_ended, relevant_eviction
-from rules.requests import wants_eviction
+from rules.request_metadata import wants_eviction
 from rules.states import processing_order
 
 
@@ -39,7 +44,7 @@ def plan_eviction(
     reference = eviction.spec.target.pod
     if reference is None:
         return _refuse(key, eviction, UNSUPPORTED, now)
-    target = Target.find(snapshot, key.namespace, reference)
+    target = ResolvedTarget.find(snapshot, key.namespace, reference)
     requests = snapshot.requests_of(key.namespace, reference)
     inputs = _Inputs(key, eviction, target, requests, now, counts_silence)
     relevant = relevant_eviction(snapshot.evictions_of(key.namespace, reference))
@@ -60,7 +65,7 @@ class _Inputs(NamedTuple):
 
     key: Key
     eviction: Eviction
-    target: Target
+    target: ResolvedTarget
     requests: Sequence[EvictionRequest]
     now: datetime
     counts_silence: bool
@@ -87,7 +92,7 @@ def _refusal(inputs: _Inputs, relevant: Eviction | None) -> str | None:
 def _refuse(key: Key, eviction: Eviction, message: str, now: datetime) -> Plan:
     """Fail an invalid Eviction, keeping the rest of its status."""
     stored = eviction.status
-    responders = called_off(
+    responders = end_active_turn(
         processing_order(stored.target_responders), stored.responders, ResponderState.CANCELED
     )
     outcome = conditions.invalid(message)
@@ -116,7 +121,7 @@ def _proceed(inputs: _Inputs, remembered: datetime | None) -> Plan:
     return Plan(writes, progression.requeue_after, None if ends else terminal_time)
 
 
-def _situation(target: Target, requests: Sequence[EvictionRequest]) -> Situation:
+def _situation(target: ResolvedTarget, requests: Sequence[EvictionRequest]) -> Situation:
     if target.pod is None:
         return Situation.GONE
     if target.is_terminal:
@@ -127,7 +132,7 @@ def _situation(target: Target, requests: Sequence[EvictionRequest]) -> Situation
 
 
 def _terminal_time(
-    target: Target, situation: Situation, remembered: datetime | None, now: datetime
+    target: ResolvedTarget, situation: Situation, remembered: datetime | None, now: datetime
 ) -> datetime | None:
     """Return when the pod stopped, or is due to stop.
 
@@ -141,7 +146,7 @@ def _terminal_time(
     return now
 
 
-def ordered_responders(eviction: Eviction, target: Target) -> Sequence[TargetResponder]:
+def ordered_responders(eviction: Eviction, target: ResolvedTarget) -> Sequence[TargetResponder]:
     """Return the Eviction's responders in order, taking them from the pod on the first sync."""
     stored = eviction.status.target_responders
     return processing_order(
@@ -165,7 +170,7 @@ def next_status(
     """Build the Eviction's next status, keeping its stored timestamps."""
     stored = eviction.status
     return EvictionStatus(
-        conditions=conditions.settled(outcome, stored.conditions, now),
+        conditions=conditions.build_conditions(outcome, stored.conditions, now),
         observed_generation=eviction.metadata.generation,
         requesters=requesters,
         target_responders=responders,

@@ -14,11 +14,11 @@ from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
 from controller.eviction.planning.deadline import ended_in_time, without_repetition
 from controller.eviction.planning.request import is_done
 from controller.eviction.planning.snapshot import Snapshot
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan
 from rules.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
 from rules.relevance import has_ended, relevant_eviction
-from rules.requests import GATE_REQUESTER, RETRY_WINDOW, wants_eviction
+from rules.request_metadata import GATE_REQUESTER, RETRY_WINDOW, wants_eviction
 from rules.states import FINAL_CONDITIONS, condition_of
 
 _OFF: Final = timedelta()
@@ -52,7 +52,7 @@ class Expiry:
     after: timedelta | None = None
 
 
-def extended(
+def with_extensions(
     sync: Sync, plan: Plan, key: Key, snapshot: Snapshot, now: datetime, extras: Extras
 ) -> Plan:
     """Apply deadlines and damping to ``plan``."""
@@ -113,7 +113,7 @@ def _is_over(request: EvictionRequest, snapshot: Snapshot, namespace: str) -> bo
     pod = request.spec.target.pod
     if is_done(request) or pod is None or wants_eviction(request):
         return is_done(request)
-    return Target.find(snapshot, namespace, pod).pod is None
+    return ResolvedTarget.find(snapshot, namespace, pod).pod is None
 
 
 def _is_orphan(eviction: Eviction, snapshot: Snapshot, namespace: str) -> bool:

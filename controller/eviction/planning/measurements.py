@@ -18,7 +18,7 @@ from rules.progress import Stage, classify
 from rules.states import EVICTION_INVALID, PROCESSED, is_final
 
 
-class Outcome(StrEnum):
+class OutcomeLabel(StrEnum):
     """The metric label for how an Eviction ended."""
 
     EVICTED = "evicted"
@@ -26,14 +26,14 @@ class Outcome(StrEnum):
     FAILED = "failed"
 
 
-class Kind(StrEnum):
+class ResponderLabel(StrEnum):
     """The metric label for a responder. Names are not used, because users choose them."""
 
     EVICTOR = "evictor"
     OTHER = "other"
 
 
-class Waiting(StrEnum):
+class WaitingLabel(StrEnum):
     """The metric label for what an unfinished Eviction waits for."""
 
     START = "NotStarted"
@@ -45,10 +45,10 @@ class Waiting(StrEnum):
     """The API server denies the eviction, usually because of a PDB."""
 
 
-class End(NamedTuple):
+class FinishedEviction(NamedTuple):
     """The measurement of a finished Eviction."""
 
-    outcome: Outcome
+    outcome: OutcomeLabel
     reason: str
     """The reason of its true condition."""
     took: timedelta | None
@@ -58,7 +58,7 @@ class End(NamedTuple):
 class FinishedTurn(NamedTuple):
     """The measurement of a responder's finished turn."""
 
-    kind: Kind
+    kind: ResponderLabel
     state: str
     """The responder's final state; see :data:`rules.states.PROCESSED`."""
     took: timedelta | None
@@ -76,7 +76,7 @@ REASONS: Final = (
 """Every reason with which the controller ends an Eviction."""
 
 
-def end(before: Eviction, after: Eviction) -> End | None:
+def end(before: Eviction, after: Eviction) -> FinishedEviction | None:
     """Return the measurement if this update ended the Eviction, or None."""
     if is_final(before.status.conditions, ()):
         return None
@@ -85,14 +85,14 @@ def end(before: Eviction, after: Eviction) -> End | None:
             continue
         took = _span(before.metadata.creation_timestamp, condition.last_transition_time)
         is_canceled = condition.reason == conditions.CANCELED.failed.reason
-        outcome = Outcome.CANCELED if is_canceled else _OUTCOMES[condition.type]
-        return End(outcome, condition.reason, took)
+        outcome = OutcomeLabel.CANCELED if is_canceled else _OUTCOMES[condition.type]
+        return FinishedEviction(outcome, condition.reason, took)
     return None
 
 
-_OUTCOMES: Final[dict[str, Outcome]] = {
-    ConditionType.TARGET_EVICTED: Outcome.EVICTED,
-    ConditionType.FAILED: Outcome.FAILED,
+_OUTCOMES: Final[dict[str, OutcomeLabel]] = {
+    ConditionType.TARGET_EVICTED: OutcomeLabel.EVICTED,
+    ConditionType.FAILED: OutcomeLabel.FAILED,
 }
 
 
@@ -103,7 +103,7 @@ def turns(before: EvictionStatus, after: EvictionStatus, now: datetime) -> Itera
     for responder in after.target_responders:
         was = states.get(responder.name)
         if was == ResponderState.ACTIVE and responder.state in PROCESSED:
-            kind = Kind.EVICTOR if responder.name == EVICTOR else Kind.OTHER
+            kind = ResponderLabel.EVICTOR if responder.name == EVICTOR else ResponderLabel.OTHER
             yield FinishedTurn(kind, responder.state, _span(starts.get(responder.name), now))
 
 
@@ -113,13 +113,13 @@ def _span(start: datetime | None, end: datetime | None) -> timedelta | None:
 
 
 _WAITING: Final = {
-    Stage.RESPONDING: Waiting.RESPONDER,
-    Stage.EVICTING: Waiting.EVICTOR,
-    Stage.DEFERRED: Waiting.EVICTOR,
-    Stage.BLOCKED: Waiting.REFUSED,
+    Stage.RESPONDING: WaitingLabel.RESPONDER,
+    Stage.EVICTING: WaitingLabel.EVICTOR,
+    Stage.DEFERRED: WaitingLabel.EVICTOR,
+    Stage.BLOCKED: WaitingLabel.REFUSED,
 }
 
 
-def waiting(eviction: Eviction) -> Waiting:
+def waiting(eviction: Eviction) -> WaitingLabel:
     """Return the metric label for what an unfinished Eviction waits for."""
-    return _WAITING.get(classify(eviction).stage, Waiting.START)
+    return _WAITING.get(classify(eviction).stage, WaitingLabel.START)

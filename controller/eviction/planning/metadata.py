@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
-from controller.eviction.planning.target import Target
+from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import (
     EVICTION_REQUEST_KIND,
     Plan,
@@ -26,7 +26,7 @@ from rules.api import API_VERSION, Eviction, EvictionRequest
 from rules.decode import decode_model
 
 
-class Role(StrEnum):
+class ParticipantRole(StrEnum):
     """The value of a requester's or responder's label (``EvictionParticipantRole``)."""
 
     REQUESTER = "requester"
@@ -41,7 +41,7 @@ def plan_metadata(key: Key, snapshot: Snapshot, _now: datetime) -> Plan:
         return Plan()
     pod = eviction.spec.target.pod
     requests = snapshot.requests_of(key.namespace, pod)
-    labels = _labels(eviction, Target.find(snapshot, key.namespace, pod), requests)
+    labels = _labels(eviction, ResolvedTarget.find(snapshot, key.namespace, pod), requests)
     kept, added = stored_owners(eviction), _added_owners(eviction, requests)
     if not added and not labels_are_changed(labels, eviction.metadata.labels):
         return Plan()
@@ -56,7 +56,7 @@ def complete_creation(write: Write, snapshot: Snapshot, now: datetime) -> Write:
 
 
 def _labels(
-    eviction: Eviction, target: Target, requests: Iterable[EvictionRequest]
+    eviction: Eviction, target: ResolvedTarget, requests: Iterable[EvictionRequest]
 ) -> dict[str, str]:
     requesters = {request.spec.requester for request in requests}
     if target.pod is not None:
@@ -72,19 +72,19 @@ def _labels(
     }
 
 
-_RESPONDING: Final = (Role.RESPONDER, Role.REQUESTER_RESPONDER)
+_RESPONDING: Final = (ParticipantRole.RESPONDER, ParticipantRole.REQUESTER_RESPONDER)
 
 
-def _role(*, is_requester: bool, is_responder: bool) -> Role:
+def _role(*, is_requester: bool, is_responder: bool) -> ParticipantRole:
     if is_requester and is_responder:
-        return Role.REQUESTER_RESPONDER
-    return Role.REQUESTER if is_requester else Role.RESPONDER
+        return ParticipantRole.REQUESTER_RESPONDER
+    return ParticipantRole.REQUESTER if is_requester else ParticipantRole.RESPONDER
 
 
 def labels_are_changed(planned: dict[str, str], stored: dict[str, str]) -> bool:
     """Whether a label is new or different, or a requester has gone."""
     return any(stored.get(name) != role for name, role in planned.items()) or any(
-        role == Role.REQUESTER and name not in planned for name, role in stored.items()
+        role == ParticipantRole.REQUESTER and name not in planned for name, role in stored.items()
     )
 
 

@@ -12,7 +12,7 @@ from controller.eviction.planning.metadata import labels_are_changed, stored_own
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS, Plan, Write
 from rules.api import MAX_REQUESTERS, Eviction
-from rules.requests import wants_eviction
+from rules.request_metadata import wants_eviction
 
 MAX_OWNERS: Final = MAX_REQUESTERS
 """No more requesters fit into the status of an Eviction, either (v1alpha1/types.go)."""

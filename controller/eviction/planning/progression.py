@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from rules.api import EVICTOR, Eviction, ResponderState, ResponderStatus, TargetResponder
 from rules.relevance import has_ended
-from rules.states import HEARTBEAT_DEADLINE, PROCESSED, heard_from
+from rules.states import HEARTBEAT_DEADLINE, PROCESSED, last_activity_time
 
 UNCOUNTED_PAUSE: Final = timedelta(minutes=1)
 """The requeue delay for an overdue responder while timeouts are suspended."""
@@ -91,7 +91,9 @@ def _take_turn(
     if turn is None:
         return Progression(responders)  # an invalid list: any update would be rejected
     report = reports.get(responders[turn].name)
-    left = HEARTBEAT_DEADLINE - (now - (heard_from(report) or now) if report else timedelta())
+    left = HEARTBEAT_DEADLINE - (
+        now - (last_activity_time(report) or now) if report else timedelta()
+    )
     if not counts_silence:
         left = max(left, UNCOUNTED_PAUSE)
     if report and report.completion_time is not None:
@@ -121,7 +123,7 @@ def _conclude(
     return Progression(_moved(responders, active, ResponderState.INTERRUPTED))
 
 
-def called_off(
+def end_active_turn(
     ordered: Sequence[TargetResponder], reports: Iterable[ResponderStatus], state: ResponderState
 ) -> tuple[TargetResponder, ...]:
     """End the active responder's turn with ``state``, or Completed if it has reported that."""

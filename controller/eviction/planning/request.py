@@ -10,9 +10,9 @@ from typing import Final
 from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning.conditions import Outcome
-from controller.eviction.planning.metadata import Role
+from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.snapshot import Snapshot
-from controller.eviction.planning.target import POD_GROUP, UNSUPPORTED, Target
+from controller.eviction.planning.target import POD_GROUP, UNSUPPORTED, ResolvedTarget
 from controller.eviction.planning.writes import (
     Plan,
     Write,
@@ -27,7 +27,7 @@ from rules.relevance import (
     new_eviction_name,
     relevant_eviction,
 )
-from rules.requests import blocker_of, is_queued, wants_eviction
+from rules.request_metadata import blocker_of, is_queued, wants_eviction
 from rules.states import EVICTION_INVALID, condition_of, is_true
 from rules.times import ZERO
 
@@ -44,7 +44,7 @@ def plan_request(key: Key, snapshot: Snapshot, now: datetime) -> Plan:
     pod = request.spec.target.pod
     if pod is None:
         return _report(key, request, conditions.invalid(UNSUPPORTED), now)
-    target = Target.find(snapshot, key.namespace, pod)
+    target = ResolvedTarget.find(snapshot, key.namespace, pod)
     evictions = snapshot.evictions_of(key.namespace, pod)
     wait = _wait(request, target, evictions, now)
     if wait is not None:
@@ -69,7 +69,7 @@ def _follow_eviction(
 ) -> Plan:
     """Copy the conditions of the pod's Eviction, and create a new Eviction if one is needed."""
     relevant = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
-    outcome = conditions.copied(relevant.status.conditions if relevant else ())
+    outcome = conditions.outcome_for_requests(relevant.status.conditions if relevant else ())
     plan = _report(key, request, outcome, now)
     requests = snapshot.requests_of(key.namespace, pod)
     if _needs_new(relevant) and any(wants_eviction(other) for other in requests):
@@ -92,7 +92,7 @@ def is_done(request: EvictionRequest) -> bool:
 
 
 def _wait(
-    request: EvictionRequest, target: Target, evictions: Sequence[Eviction], now: datetime
+    request: EvictionRequest, target: ResolvedTarget, evictions: Sequence[Eviction], now: datetime
 ) -> timedelta | None:
     """How long the pod may still take to appear; None where it need not be waited for."""
     if evictions or target.found is not None or target.mismatch is not None:
@@ -101,7 +101,7 @@ def _wait(
     return left if left > timedelta() else None
 
 
-def _refusal(target: Target, evictions: Sequence[Eviction], now: datetime) -> str | None:
+def _refusal(target: ResolvedTarget, evictions: Sequence[Eviction], now: datetime) -> str | None:
     """Why the target can't be evicted, as a message; None if it can."""
     if target.mismatch is not None:
         return target.mismatch
@@ -129,7 +129,7 @@ def _report(
 ) -> Plan:
     """Plan a status update, unless the request already has this outcome."""
     stored, generation = request.status, request.metadata.generation
-    settled = conditions.settled(outcome, stored.conditions, now)
+    settled = conditions.build_conditions(outcome, stored.conditions, now)
     if stored.observed_generation == generation and not conditions.are_changed(
         settled, stored.conditions
     ):
@@ -140,5 +140,5 @@ def _report(
 def _creation(key: Key, request: EvictionRequest, pod: PodReference, snapshot: Snapshot) -> Write:
     name = new_eviction_name(pod.name, snapshot.eviction_names(key.namespace))
     # The metadata sync adds the other requesters, and the responders.
-    labels = {request.spec.requester: Role.REQUESTER}
+    labels = {request.spec.requester: ParticipantRole.REQUESTER}
     return eviction_write(Key(key.namespace, name), pod, labels, [owner_reference(request)])

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from datetime import datetime
 
 from rules.api import MAX_REQUESTERS, EvictionRequest, Intent, Requester
-from rules.requests import wants_eviction
+from rules.request_metadata import wants_eviction
 from rules.times import ZERO
 
 

@@ -27,7 +27,7 @@ class InitContainer(ApiType):
     restart_policy: str = ""
 
 
-class PodSpec(ApiType):
+class TargetPodSpec(ApiType):
     eviction_responders: tuple[EvictionResponder, ...] = ()
     scheduling_group: Any = None
     """Anything but None: the pod belongs to a PodGroup."""
@@ -47,20 +47,20 @@ class ContainerStatus(ApiType):
     state: ContainerState = ContainerState()
 
 
-class PodStatus(PhaseStatus):
+class TargetPodStatus(PhaseStatus):
     container_statuses: tuple[ContainerStatus, ...] = ()
     init_container_statuses: tuple[ContainerStatus, ...] = ()
 
 
-class Pod(ApiType):
+class TargetPod(ApiType):
     """A pod, as far as its eviction is concerned."""
 
     metadata: BasePodMeta = BasePodMeta()
-    spec: PodSpec = PodSpec()
-    status: PodStatus = PodStatus()
+    spec: TargetPodSpec = TargetPodSpec()
+    status: TargetPodStatus = TargetPodStatus()
 
 
-KnownT = TypeVar("KnownT", Pod, Eviction, EvictionRequest)
+KnownT = TypeVar("KnownT", TargetPod, Eviction, EvictionRequest)
 
 
 class Snapshot(ApiType):
@@ -70,17 +70,17 @@ class Snapshot(ApiType):
     that target, and the Evictions named after the pod. Extra objects only slow the linear searches.
     """
 
-    pods: tuple[Pod, ...] = ()
+    pods: tuple[TargetPod, ...] = ()
     evictions: tuple[Eviction, ...] = ()
     eviction_requests: tuple[EvictionRequest, ...] = ()
     terminal_times: dict[str, Time] = {}
     """The ``terminal_time`` of the last plan, by the Eviction's UID."""
 
-    def pod(self, namespace: str, name: str) -> Pod | None:
+    def pod(self, namespace: str, name: str) -> TargetPod | None:
         """The pod of that name, whatever its UID."""
         return _named(self.pods, Key(namespace, name))
 
-    def pod_with(self, namespace: str, uid: str) -> Pod | None:
+    def pod_with(self, namespace: str, uid: str) -> TargetPod | None:
         """The pod with that UID, whatever its name."""
         for pod in self.pods:
             if pod.metadata.uid == uid and pod.metadata.namespace == namespace:

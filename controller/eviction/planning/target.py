@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from controller.eviction.planning.snapshot import ContainerStatus, Pod, Snapshot
+from controller.eviction.planning.snapshot import ContainerStatus, Snapshot, TargetPod
 from rules import api
 from rules.api import EVICTOR, EVICTOR_PRIORITY, TERMINAL_PHASES, EvictionResponder, PodReference
 from rules.responders import broken_declaration, declaration_of, responders_of
@@ -20,17 +20,17 @@ _RESTARTABLE: Final = "Always"
 _EVICTOR: Final = EvictionResponder(name=EVICTOR, priority=EVICTOR_PRIORITY)
 
 
-class Target(NamedTuple):
+class ResolvedTarget(NamedTuple):
     """A pod reference, and the pods that match its name and its UID."""
 
     reference: PodReference
-    found: Pod | None
+    found: TargetPod | None
     """The pod of that name, whatever its UID."""
-    holder: Pod | None = None
+    holder: TargetPod | None = None
     """The pod of that UID, whatever its name."""
 
     @classmethod
-    def find(cls, snapshot: Snapshot, namespace: str, reference: PodReference) -> "Target":
+    def find(cls, snapshot: Snapshot, namespace: str, reference: PodReference) -> "ResolvedTarget":
         found = snapshot.pod(namespace, reference.name)
         return cls(reference, found, snapshot.pod_with(namespace, reference.uid))
 
@@ -43,7 +43,7 @@ class Target(NamedTuple):
         return f"Target pod name and UID do not belong together: UID {uid} is that of pod {name}."
 
     @property
-    def pod(self) -> Pod | None:
+    def pod(self) -> TargetPod | None:
         """The referenced pod, or None if it is gone. A successor does not count."""
         if self.found is None or self.found.metadata.uid != self.reference.uid:
             return None
@@ -88,7 +88,7 @@ class Target(NamedTuple):
         return f"Target pod declares eviction responders that are not valid: {problem}"
 
 
-def _declaration(pod: Pod | None) -> api.Pod:
+def _declaration(pod: TargetPod | None) -> api.Pod:
     """Return the pod's responders in the form that the rules validate."""
     if pod is None:
         return api.Pod()
@@ -97,7 +97,7 @@ def _declaration(pod: Pod | None) -> api.Pod:
     return declaration_of(api.Pod(metadata=metadata, spec=spec))
 
 
-def _finish_time(pod: Pod) -> datetime | None:
+def _finish_time(pod: TargetPod) -> datetime | None:
     """When the last container finished.
 
     Restartable init containers count, because they outlive the others.

@@ -34,7 +34,7 @@ _LONGEST_WAIT: Final = 365 * 24 * 3600.0
 """The limit of a wait in seconds. Rates near zero would overflow a timedelta."""
 
 
-class Waiting(NamedTuple):
+class WaitingNode(NamedTuple):
     """A node whose pods are due for eviction."""
 
     since: datetime
@@ -86,21 +86,21 @@ class Budget:
         """Return the bucket after ``node`` took its token."""
         return replace(self, tokens=0.0, turns={**self.turns, node: self.time})
 
-    def queue(self, waiting: Iterable[Waiting]) -> list[Waiting]:
+    def queue(self, waiting: Iterable[WaitingNode]) -> list[WaitingNode]:
         """Sort the nodes by how long they have waited.
 
         A node that already got a token goes to the back, so that permanently rejected requests
         cannot starve other nodes.
         """
 
-        def sort_key(item: Waiting) -> tuple[datetime, bool, datetime, Waiting]:
+        def sort_key(item: WaitingNode) -> tuple[datetime, bool, datetime, WaitingNode]:
             turn = self.turns.get(item.node)
             last = turn or item.since
             return max(item.since, last), turn is not None, last, item
 
         return sorted(waiting, key=sort_key)
 
-    def remembering(self, waiting: Collection[Waiting]) -> "Budget":
+    def remembering(self, waiting: Collection[WaitingNode]) -> "Budget":
         """Drop the history of the nodes that no longer wait."""
         if not self.turns:
             return self

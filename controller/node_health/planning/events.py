@@ -4,7 +4,7 @@ from cluster.event import Event
 from controller.node_health.planning.zones import Node, Zone, ZoneState, ZoneStatus
 
 
-def asked_to_leave(node: Node, pods: int) -> Event:
+def eviction_requested(node: Node, pods: int) -> Event:
     """Return the Event for evicting the pods of a failed node."""
     message = f"The node is {node.health}: requesting eviction of {_pods(pods)}."
     return Event("EvictingPods", message, is_warning=True)
@@ -23,7 +23,7 @@ def deleted_overdue(node: Node) -> Event:
     return Event("DeletedOverdue", message, is_warning=True)
 
 
-def may_stay(pods: int, *, is_down: bool) -> Event:
+def eviction_withdrawn(pods: int, *, is_down: bool) -> Event:
     """Return the Event for withdrawing the requests for a node's pods."""
     why = "No node of the cluster is healthy" if is_down else "The node has recovered"
     return Event("EvictionsWithdrawn", f"{why}: withdrawing eviction of {_pods(pods)}.")

@@ -10,12 +10,12 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from cluster.key import Key
-from controller.node_health.planning.budget import Budget, Waiting
+from controller.node_health.planning.budget import Budget, WaitingNode
 from controller.node_health.planning.outage import Outage, grace_begins, outage_after
 from controller.node_health.planning.pods import (
     GRACE,
     NodePod,
-    OwnRequest,
+    NodeRequest,
     Pods,
     has_to_leave,
     tainted_at,
@@ -42,7 +42,7 @@ class NodeHealthSnapshot:
     nodes: Mapping[str, Node]
     """The nodes by name."""
     pods: Pods
-    requests: Mapping[str, OwnRequest] = field(default_factory=dict)
+    requests: Mapping[str, NodeRequest] = field(default_factory=dict)
     """Node health's EvictionRequests by pod UID."""
     budgets: Mapping[Zone, Budget] = field(default_factory=dict)
     """The token buckets of the previous plan or leader."""
@@ -81,15 +81,15 @@ class NodeHealthPlan:
     """The batches of failed nodes, at most one per zone."""
     tainted: tuple[NodeBatch, ...]
     """The batches caused by other NoExecute taints. They are not rate limited."""
-    withdrawals: tuple[OwnRequest, ...]
+    withdrawals: tuple[NodeRequest, ...]
     """The requests to withdraw."""
     deletions: tuple[Key, ...]
     """The finished requests to delete."""
-    overdue: tuple[OwnRequest, ...]
+    overdue: tuple[NodeRequest, ...]
     """Requests whose pods are to be deleted, see :attr:`Timing.deadline`."""
     oldest: datetime | None
     """The creation time of the oldest request whose pod is not terminating yet."""
-    queues: Mapping[Zone, tuple[Waiting, ...]]
+    queues: Mapping[Zone, tuple[WaitingNode, ...]]
     """Each zone's remaining nodes, in eviction order."""
     budgets: Mapping[Zone, Budget]
     """The updated buckets. Store them before sending the requests of :attr:`turns`."""
@@ -103,7 +103,7 @@ class NodeHealthPlan:
 class _DueNodes:
     """The nodes with due pods, and when the next pods become due."""
 
-    waiting: dict[Zone, list[Waiting]]
+    waiting: dict[Zone, list[WaitingNode]]
     lead: timedelta
     next_due: timedelta | None = None
 
@@ -124,7 +124,7 @@ def plan_node_health(
     snapshot = replace(snapshot, outage=outage)
     tainted, next_tainted = _taint_batches(snapshot, status, now, timing.lead)
     requested = {
-        pod.uid: OwnRequest(request_key(pod), pod.uid, "") for t in tainted for pod in t.pods
+        pod.uid: NodeRequest(request_key(pod), pod.uid, "") for t in tainted for pod in t.pods
     }
     if requested:
         snapshot = replace(snapshot, requests={**snapshot.requests, **requested})
@@ -198,7 +198,7 @@ def _scan_node(
         elif first is None or grace < first:
             first = grace
     if first is not None:
-        found.waiting[node.zone].append(Waiting(since + first, node.name))
+        found.waiting[node.zone].append(WaitingNode(since + first, node.name))
 
 
 def _minus_lead(grace: timedelta, lead: timedelta) -> timedelta:
@@ -248,7 +248,7 @@ def _taint_batches(
 
 def _obsolete_requests(
     snapshot: NodeHealthSnapshot, status: ClusterStatus, requested: Collection[str]
-) -> tuple[tuple[OwnRequest, ...], tuple[Key, ...]]:
+) -> tuple[tuple[NodeRequest, ...], tuple[Key, ...]]:
     """Return the requests to withdraw and to delete, skipping the newly ``requested`` pods."""
     nodes, pods, is_down = snapshot.nodes, snapshot.pods.by_uid, status.is_down
     withdrawals, deletions = [], []
@@ -270,7 +270,7 @@ def _obsolete_requests(
     return tuple(withdrawals), tuple(deletions)
 
 
-def _is_outstanding(request: OwnRequest, snapshot: NodeHealthSnapshot) -> bool:
+def _is_outstanding(request: NodeRequest, snapshot: NodeHealthSnapshot) -> bool:
     """Whether the request is active and its pod is not terminating yet."""
     pod = snapshot.pods.by_uid.get(request.pod_uid)
     is_over = request.is_deleted or request.is_evicted
@@ -278,17 +278,17 @@ def _is_outstanding(request: OwnRequest, snapshot: NodeHealthSnapshot) -> bool:
 
 
 def _overdue(
-    outstanding: Iterable[OwnRequest],
+    outstanding: Iterable[NodeRequest],
     snapshot: NodeHealthSnapshot,
     status: ClusterStatus,
     now: datetime,
     deadline: timedelta | None,
-) -> tuple[tuple[OwnRequest, ...], timedelta | None]:
+) -> tuple[tuple[NodeRequest, ...], timedelta | None]:
     """Return the requests that are past the deadline, and the time until the next one.
 
     Only pods on failed nodes count, and only while their zone's evictions are not stopped.
     """
-    overdue: list[OwnRequest] = []
+    overdue: list[NodeRequest] = []
     waits: list[timedelta] = []
     for own in outstanding if deadline is not None else ():
         pod = snapshot.pods.by_uid[own.pod_uid]
@@ -312,7 +312,7 @@ def _may_stay(pod: NodePod, node: Node | None) -> bool:
 
 def _requeue(
     due: tuple[timedelta | None, ...],
-    queues: Mapping[Zone, tuple[Waiting, ...]],
+    queues: Mapping[Zone, tuple[WaitingNode, ...]],
     budgets: Mapping[Zone, Budget],
 ) -> timedelta | None:
     waits = [budgets[zone].wait for zone, queue in queues.items() if queue]

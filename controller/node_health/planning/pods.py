@@ -69,11 +69,11 @@ class Tolerance(NamedTuple):
         return bool(self.key) and self.operator in _EQUAL and value == self.value
 
 
-class PodMeta(BasePodMeta):
+class NodePodMeta(BasePodMeta):
     owner_references: tuple[OwnerReference, ...] = ()
 
 
-class PodSpec(NodeNameSpec):
+class NodePodSpec(NodeNameSpec):
     tolerations: tuple[Toleration, ...] = ()
     scheduling_group: Any = None
     eviction_responders: Any = None
@@ -82,8 +82,8 @@ class PodSpec(NodeNameSpec):
 class PodObject(ApiType):
     """The fields of a pod that node health reads."""
 
-    metadata: PodMeta = PodMeta()
-    spec: PodSpec = PodSpec()
+    metadata: NodePodMeta = NodePodMeta()
+    spec: NodePodSpec = NodePodSpec()
     status: PhaseStatus = PhaseStatus()
 
 
@@ -144,7 +144,7 @@ class Pods:
 
 
 @dataclass(frozen=True, slots=True)
-class OwnRequest:
+class NodeRequest:
     """The summary of an EvictionRequest that node health created."""
 
     key: Key
@@ -162,7 +162,7 @@ class OwnRequest:
     created: datetime | None = None
 
     @classmethod
-    def of(cls, request: EvictionRequest) -> "OwnRequest":
+    def of(cls, request: EvictionRequest) -> "NodeRequest":
         metadata, status, pod = request.metadata, request.status, request.spec.target.pod
         is_over = is_done(request)
         return cls(

@@ -21,7 +21,7 @@ from controller.node_health.planning.plan import (
     plan_node_health,
     request_key,
 )
-from controller.node_health.planning.pods import OwnRequest
+from controller.node_health.planning.pods import NodeRequest
 from controller.node_health.planning.zones import DEFAULTS, Health, Limits, Node, Zone, ZoneStatus
 from rules.api import ApiType, Time
 
@@ -55,7 +55,7 @@ class Timeline(ApiType):
     events: tuple[TimelineEvent, ...] = ()
 
 
-class Change(NamedTuple):
+class NodeChange(NamedTuple):
     """A timeline event, resolved to a time and node names."""
 
     time: datetime
@@ -63,7 +63,7 @@ class Change(NamedTuple):
     health: Health
 
 
-class Departure(NamedTuple):
+class SimulatedEviction(NamedTuple):
     """A simulated eviction or withdrawal for the pods of one node."""
 
     time: datetime
@@ -81,19 +81,19 @@ class ZoneChange(NamedTuple):
 
 
 @dataclass(slots=True)
-class Course:
+class SimulationResult:
     """The result of a simulation. Each list is in chronological order."""
 
     start: datetime
     end: datetime
     zone_changes: list[ZoneChange] = field(default_factory=list)
-    departures: list[Departure] = field(default_factory=list)
-    withdrawals: list[Departure] = field(default_factory=list)
+    departures: list[SimulatedEviction] = field(default_factory=list)
+    withdrawals: list[SimulatedEviction] = field(default_factory=list)
     waiting: dict[Zone, int] = field(default_factory=dict)
     """How many nodes of each zone still wait for their turn at the end."""
 
 
-def changes(timeline: Timeline, nodes: Iterable[Node], start: datetime) -> list[Change]:
+def changes(timeline: Timeline, nodes: Iterable[Node], start: datetime) -> list[NodeChange]:
     """Resolve and sort the events of ``timeline``. Raises TimelineError."""
     known = sorted(nodes, key=lambda node: node.name)
     found = []
@@ -102,7 +102,7 @@ def changes(timeline: Timeline, nodes: Iterable[Node], start: datetime) -> list[
         if event.state not in tuple(Health):
             raise TimelineError(f"{where}.state: must be one of {', '.join(Health)}")
         time = start + timedelta(seconds=min(event.after_seconds, timeline.until_seconds + 1))
-        found.append(Change(time, _selected_nodes(event, known, where), Health(event.state)))
+        found.append(NodeChange(time, _selected_nodes(event, known, where), Health(event.state)))
     return sorted(found, key=lambda change: change.time)
 
 
@@ -116,18 +116,18 @@ def with_full_budgets(
 
 def simulate(
     snapshot: NodeHealthSnapshot,
-    happenings: Iterable[Change],
+    happenings: Iterable[NodeChange],
     start: datetime,
     duration: timedelta,
     limits: Limits = DEFAULTS,
     timing: Timing = TIMING,
     watch: Callable[[timedelta], object] = lambda _: None,
-) -> Course:
+) -> SimulationResult:
     """Simulate ``duration`` with the chronologically sorted node changes ``happenings``.
 
     ``watch`` is called with the simulated time that has elapsed.
     """
-    run = _Simulation(snapshot, Course(start, start + duration), limits, timing)
+    run = _Simulation(snapshot, SimulationResult(start, start + duration), limits, timing)
     left = list(happenings)[::-1]
     now: datetime | None = start
     while now is not None and now <= run.course.end:
@@ -146,7 +146,7 @@ class _Simulation:
     """The state of a running simulation."""
 
     def __init__(
-        self, snapshot: NodeHealthSnapshot, course: Course, limits: Limits, timing: Timing
+        self, snapshot: NodeHealthSnapshot, course: SimulationResult, limits: Limits, timing: Timing
     ) -> None:
         self.course = course
         self._limits = limits
@@ -158,7 +158,7 @@ class _Simulation:
         self._outage = snapshot.outage
         self._seen: dict[Zone, ZoneStatus] = {}
 
-    def change(self, change: Change) -> None:
+    def change(self, change: NodeChange) -> None:
         """Apply a change. Nodes that are already in that state keep their timestamp."""
         for name in change.nodes:
             node = self._nodes[name]
@@ -176,9 +176,9 @@ class _Simulation:
         self._record_zones(plan, now)
         for node, pods in plan.turns + plan.tainted:
             for pod in pods:
-                request = OwnRequest(request_key(pod), pod.uid, pod.key.name)
+                request = NodeRequest(request_key(pod), pod.uid, pod.key.name)
                 self._requests[pod.uid] = request
-            self.course.departures.append(Departure(now, node.zone, node.name, len(pods)))
+            self.course.departures.append(SimulatedEviction(now, node.zone, node.name, len(pods)))
         self._withdraw(plan, now)
         self.course.waiting = {zone: len(queue) for zone, queue in plan.queues.items()}
         return plan.requeue_after
@@ -196,7 +196,7 @@ class _Simulation:
             del self._requests[request.pod_uid]
         for name, pods in withdrawn.items():
             zone = self._nodes[name].zone if name in self._nodes else Zone()
-            self.course.withdrawals.append(Departure(now, zone, name, pods))
+            self.course.withdrawals.append(SimulatedEviction(now, zone, name, pods))
 
 
 def _selected_nodes(event: TimelineEvent, known: list[Node], where: str) -> tuple[str, ...]:

@@ -6,7 +6,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
-from rules.requests import DRAIN_REQUESTER
+from rules.request_metadata import DRAIN_REQUESTER
 from tests.controller.program import Users, present, states
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster

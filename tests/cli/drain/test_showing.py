@@ -10,8 +10,8 @@ from rich.console import Console
 from cli.drain import preflight_text, progress_text
 from cli.drain.planning import DrainProgress, DrainState, RemainingPod, progress_of
 from cli.drain.screen import Screen
-from cli.preflight.outlook import outlook_of
-from cli.preflight.reason import Surroundings
+from cli.preflight.outlook import check_pod
+from cli.preflight.reason import PreflightContext
 from cluster.key import Key
 from tests.cli import status_scene as scene
 from tests.cli.conftest import Usher
@@ -105,8 +105,8 @@ def test_programs_get_objects(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_the_preflight_of_a_pod() -> None:
-    surroundings = Surroundings(NOW, budgets=(budget(),), heard=frozenset({PROXY}))
-    outlook = outlook_of(pod("db-0", annotations=annotated(FAILOVER, PROXY)), surroundings)
+    surroundings = PreflightContext(NOW, budgets=(budget(),), heard=frozenset({PROXY}))
+    outlook = check_pod(pod("db-0", annotations=annotated(FAILOVER, PROXY)), surroundings)
     console = Console(width=140)
     with console.capture() as capture:
         console.print(preflight_text.render([outlook]))
@@ -117,7 +117,7 @@ def test_the_preflight_of_a_pod() -> None:
 
 
 def test_pods_with_the_same_remark_share_a_line() -> None:
-    bare = [outlook_of(pod(f"p-{n}", ownerReferences=[]), Surroundings(NOW)) for n in range(7)]
+    bare = [check_pod(pod(f"p-{n}", ownerReferences=[]), PreflightContext(NOW)) for n in range(7)]
     console = Console(width=200)
     with console.capture() as capture:
         console.print(*preflight_text.remarks(bare))

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cli.drain.order import Order
+from cli.drain.order import DrainSpec
 from cli.drain.planning import (
     SETTLING,
     DrainMemory,
@@ -19,24 +19,24 @@ from cli.drain.planning import (
     progress_of,
     remaining,
 )
-from cli.preflight.outlook import outlook_of
+from cli.preflight.outlook import check_pod
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Surroundings
+from cli.preflight.reason import PreflightContext
 from cli.status.overview import Overview, PodEviction, PodSummary, pod_evictions
 from cluster.key import Key
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
-from rules.requests import DEADLINE_ANNOTATION, DRAIN_LABEL
+from rules.request_metadata import DEADLINE_ANNOTATION, DRAIN_LABEL
 from rules.times import ZERO, format_time
 from tests.cli.preflight.objects import FAILOVER, NOW, PROXY, owner, pod
 
-ORDER: Final = Order(("node-1",))
+ORDER: Final = DrainSpec(("node-1",))
 DEADLINE: Final = NOW + timedelta(minutes=10)
 WEB: Final = pod()
 DELETED: Final = "2026-07-01T12:00:00Z"
 
 
-def stored(one: DrainedPod, order: Order = ORDER, **status: Any) -> dict[Key, EvictionRequest]:
+def stored(one: DrainedPod, order: DrainSpec = ORDER, **status: Any) -> dict[Key, EvictionRequest]:
     """The request for ``one`` as the API server has it."""
     document = order.request_document(one) | {"status": {"observedGeneration": 1, **status}}
     document["metadata"]["generation"] = 1
@@ -69,10 +69,10 @@ def stands(
     *pods: DrainedPod,
     requests: dict[Key, EvictionRequest] | None = None,
     evictions: dict[str, PodEviction] | None = None,
-    order: Order = ORDER,
+    order: DrainSpec = ORDER,
     memory: DrainMemory | None = None,
 ) -> DrainState:
-    outlooks = [outlook_of(one, Surroundings(NOW)) for one in pods]
+    outlooks = [check_pod(one, PreflightContext(NOW)) for one in pods]
     return plan_drain(outlooks, requests or {}, evictions or {}, order, memory or DrainMemory(NOW))
 
 
@@ -97,7 +97,7 @@ def test_pods_of_others_are_nobodys_business() -> None:
     elsewhere = decode_model(DrainedPod, {"spec": {"nodeName": "node-2"}})
     ended, daemon = pod(phase="Succeeded"), pod(ownerReferences=[owner("DaemonSet")])
     assert stands(elsewhere, ended).is_over
-    assert stands(WEB, order=Order(("node-1",), frozenset({"another"}))).is_over
+    assert stands(WEB, order=DrainSpec(("node-1",), frozenset({"another"}))).is_over
     assert [left.uid for left in stands(daemon).left] == [daemon.metadata.uid]
 
 
@@ -167,7 +167,7 @@ def test_pods_that_appear_after_the_cordon() -> None:
     (left,) = standing.left
     assert left.pod == late.key
     assert "cordoned" in left.reason
-    single = Order(("node-1",), frozenset({late.metadata.uid}))
+    single = DrainSpec(("node-1",), frozenset({late.metadata.uid}))
     assert stands(late, order=single).due == (late,)
 
 
@@ -186,7 +186,7 @@ def test_the_requests_of_a_drain_and_of_a_single_pod() -> None:
         "labels": {DRAIN_LABEL: "node-1"},
         "annotations": {DEADLINE_ANNOTATION: "2026-07-01T12:10:00Z"},
     }
-    single = Order(("node-1",), frozenset({"uid-of-web-0"})).request_document(WEB)
+    single = DrainSpec(("node-1",), frozenset({"uid-of-web-0"})).request_document(WEB)
     assert single["metadata"] == {
         "namespace": "shop",
         "name": "evict-uid-of-web-0",
@@ -282,6 +282,6 @@ def test_evicted_pod_is_awaited_until_it_is_deleted() -> None:
 @pytest.mark.parametrize("then_evict", [False, True])
 def test_queued_pod_starts_after_the_deadline_only_to_be_evicted(then_evict) -> None:
     order = replace(ORDER, deadline=DEADLINE, then_evict=then_evict)
-    outlooks = [outlook_of(WEB, Surroundings(NOW))]
+    outlooks = [check_pod(WEB, PreflightContext(NOW))]
     state = plan_drain(outlooks, {}, {}, order, DrainMemory(NOW), now=DEADLINE)
     assert (len(state.due), len(state.left)) == ((1, 0) if then_evict else (0, 1))

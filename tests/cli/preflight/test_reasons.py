@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 
 from cli.preflight import reasons
 from cli.preflight.catalog import REASONS
-from cli.preflight.outlook import Outlook, heard_responders, outlook_of
+from cli.preflight.outlook import PreflightResult, check_pod, reporting_responders
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, Permits, Surroundings
+from cli.preflight.reason import AcceptedRisks, Effect, PreflightContext
 from rules.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
 from rules.decode import decode_model
 from rules.mutation import Mode
@@ -31,16 +31,16 @@ from tests.cli.preflight.objects import (
 )
 from tests.examples.shell import page
 
-STRICT: Final = Surroundings(NOW)
-LENIENT: Final = Surroundings(
-    NOW, Permits(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
+STRICT: Final = PreflightContext(NOW)
+LENIENT: Final = PreflightContext(
+    NOW, AcceptedRisks(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 )
 SCRATCH: Final = {"volumes": [{"name": "a"}, {"name": "b", "emptyDir": {}}]}
 DELETED: Final = {"deletionTimestamp": "2026-07-01T12:00:00Z"}
 OF_DAEMON_SET: Final = {"ownerReferences": [owner("DaemonSet")]}
 
 
-def remarks(outlook: Outlook) -> list[tuple[str, str]]:
+def remarks(outlook: PreflightResult) -> list[tuple[str, str]]:
     return [(remark.reason, remark.effect) for remark in outlook.remarks]
 
 
@@ -97,9 +97,9 @@ def test_the_page_has_all_reasons_in_their_order() -> None:
     ],
 )
 def test_what_the_flags_permit(one: DrainedPod, strict: Any, lenient: Any) -> None:
-    assert remarks(outlook_of(one, STRICT)) == strict
+    assert remarks(check_pod(one, STRICT)) == strict
     if lenient is not ...:
-        assert remarks(outlook_of(one, LENIENT)) == lenient
+        assert remarks(check_pod(one, LENIENT)) == lenient
 
 
 @pytest.mark.parametrize(
@@ -120,13 +120,13 @@ def test_what_the_flags_permit(one: DrainedPod, strict: Any, lenient: Any) -> No
     ],
 )
 def test_where_responders_stand(one: DrainedPod, mode: Mode, is_misplaced: bool) -> None:  # noqa: FBT001
-    found = remarks(outlook_of(one, replace(STRICT, mode=mode)))
+    found = remarks(check_pod(one, replace(STRICT, mode=mode)))
     assert found == ([("misplaced-responders", "block")] if is_misplaced else [])
 
 
 def test_budgets() -> None:
-    def looked(*budgets: Any) -> Outlook:
-        return outlook_of(pod(), replace(STRICT, budgets=budgets))
+    def looked(*budgets: Any) -> PreflightResult:
+        return check_pod(pod(), replace(STRICT, budgets=budgets))
 
     assert remarks(looked(budget(allowed=1))) == []
     (spent,) = looked(budget()).remarks
@@ -145,21 +145,21 @@ def test_budgets() -> None:
 
 def test_responders_that_nobody_has_heard_from() -> None:
     one = pod(annotations=annotated(FAILOVER, PROXY))
-    assert remarks(outlook_of(one, STRICT)) == []
+    assert remarks(check_pod(one, STRICT)) == []
     known = replace(STRICT, heard=frozenset({PROXY}))
-    (remark,) = outlook_of(one, known).remarks
+    (remark,) = check_pod(one, known).remarks
     assert (remark.reason, remark.effect) == ("unheard-responders", Effect.WARN)
     assert remark.text == (
         f"has responders with no earlier report in this cluster ({FAILOVER}); "
         "it waits 20m if they are not running"
     )
-    (both,) = outlook_of(one, replace(STRICT, heard=frozenset())).remarks
+    (both,) = check_pod(one, replace(STRICT, heard=frozenset())).remarks
     assert "waits 40m if" in both.text
 
 
 def test_built_in_responders_are_known() -> None:
     one = pod(annotations=annotated(SURGE_RESPONDER, WAIT_RESPONDER))
-    assert remarks(outlook_of(one, replace(STRICT, heard=frozenset()))) == []
+    assert remarks(check_pod(one, replace(STRICT, heard=frozenset()))) == []
 
 
 @pytest.mark.parametrize(
@@ -169,7 +169,7 @@ def test_built_in_responders_are_known() -> None:
 def test_surge_unblocks_a_pdb(kind: str, desired: int, effect: str) -> None:
     one = pod(annotations=annotated(SURGE_RESPONDER), ownerReferences=[owner(kind)])
     surroundings = replace(STRICT, budgets=(budget(expectedPods=1, desiredHealthy=desired),))
-    assert remarks(outlook_of(one, surroundings)) == [("spent-budget", effect)]
+    assert remarks(check_pod(one, surroundings)) == [("spent-budget", effect)]
 
 
 def test_a_started_turn_is_no_sign_of_life() -> None:
@@ -180,18 +180,18 @@ def test_a_started_turn_is_no_sign_of_life() -> None:
         {"name": "a.io/swift", "startTime": instant, "completionTime": instant},
     ]
     eviction = decode_model(Eviction, {"status": {"responders": reports}})
-    assert heard_responders([eviction]) == {"a.io/alive", "a.io/swift"}
+    assert reporting_responders([eviction]) == {"a.io/alive", "a.io/swift"}
 
 
 def test_the_outlook_of_a_pod_with_responders() -> None:
-    outlook = outlook_of(pod(annotations=annotated(FAILOVER, PROXY)), STRICT)
+    outlook = check_pod(pod(annotations=annotated(FAILOVER, PROXY)), STRICT)
     assert outlook.responders == (PROXY, FAILOVER)
     assert outlook.longest == timedelta(minutes=40)
-    deleted = outlook_of(pod(annotations=annotated(FAILOVER), **DELETED), STRICT)
+    deleted = check_pod(pod(annotations=annotated(FAILOVER), **DELETED), STRICT)
     assert (deleted.responders, deleted.longest) == ((), timedelta())
 
 
-FLAGS: Final = st.builds(Permits, st.booleans(), st.booleans(), st.booleans())
+FLAGS: Final = st.builds(AcceptedRisks, st.booleans(), st.booleans(), st.booleans())
 PODS: Final = st.builds(
     pod,
     phase=st.sampled_from(["Pending", "Running", "Succeeded", "Failed", ""]),
@@ -206,11 +206,13 @@ PODS: Final = st.builds(
 
 
 @given(PODS, FLAGS, st.lists(st.builds(budget, allowed=st.integers(-1, 2)), max_size=2))
-def test_flags_only_ever_permit_more(one: DrainedPod, permits: Permits, budgets: list[Any]) -> None:
+def test_flags_only_ever_permit_more(
+    one: DrainedPod, permits: AcceptedRisks, budgets: list[Any]
+) -> None:
     """And a pod that stays is never one of those for whose sake anything else happens."""
-    surroundings = Surroundings(NOW, permits, tuple(budgets), Mode.NATIVE, frozenset())
-    outlook = outlook_of(one, surroundings)
-    lenient = outlook_of(one, replace(surroundings, permits=LENIENT.permits))
+    surroundings = PreflightContext(NOW, permits, tuple(budgets), Mode.NATIVE, frozenset())
+    outlook = check_pod(one, surroundings)
+    lenient = check_pod(one, replace(surroundings, permits=LENIENT.permits))
     assert {r.reason for r in lenient.remarks if r.effect is Effect.REFUSE} <= {
         r.reason for r in outlook.remarks if r.effect is Effect.REFUSE
     }

@@ -1,7 +1,7 @@
 import math
 from itertools import accumulate
 
-from cli.supervision.restarts import SILENCE, crashes_after, fault, pause_after
+from cli.supervision.restarts import SILENCE, crashes_after, fault, restart_delay
 
 _MEBI = 1024**2
 
@@ -10,19 +10,19 @@ def test_pauses_are_those_of_the_kubelet() -> None:
     crashes = accumulate(
         [1.0] * 9, lambda count, lifetime: crashes_after(lifetime, count), initial=0
     )
-    assert [pause_after(count) for count in list(crashes)[1:]] == [
+    assert [restart_delay(count) for count in list(crashes)[1:]] == [
         *(0, 10, 20, 40, 80, 160),
         *(300, 300, 300),
     ]
 
 
 def test_a_good_life_makes_up_for_all_crashes() -> None:
-    assert pause_after(crashes_after(599, 8)) == 300
-    assert pause_after(crashes_after(600, 8)) == 0
+    assert restart_delay(crashes_after(599, 8)) == 300
+    assert restart_delay(crashes_after(600, 8)) == 0
 
 
 def test_who_crashes_for_years_is_still_started_again() -> None:
-    assert pause_after(10**6) == 300
+    assert restart_delay(10**6) == 300
 
 
 def test_what_works_within_its_memory_is_left_alone() -> None:

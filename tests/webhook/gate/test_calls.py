@@ -17,7 +17,7 @@ from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate
 from rules.facts import EVICT_ONLY_ANNOTATION
 from rules.request import Operation, Request
-from rules.requests import (
+from rules.request_metadata import (
     BACKGROUND_ANNOTATION,
     BLOCKER_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
@@ -30,8 +30,8 @@ from tests.webhook.reviews import NOW, POD_UID, Json, metadata, review
 from tests.webhook.running import Answer, Running, eventually
 from webhook.gate.calls import request_document
 from webhook.gate.decision import GateMode
+from webhook.gate.messages import OPENING
 from webhook.gate.requests import AT_ONCE
-from webhook.gate.words import OPENING
 
 OTHER_UID = "11111111-7064-51e5-0c98-57dd86b50043"
 MESH = "mesh.acme.io/drain"

@@ -13,13 +13,13 @@ from rules.request import User
 from tests.webhook.reviews import NOW, POD_UID
 from webhook.gate.decision import (
     Answer,
-    Caller,
+    CallerKind,
     EvictionState,
     GateMode,
     PodState,
     caller_of,
+    classify_pod,
     decide,
-    look_at,
 )
 
 WAITING = {
@@ -30,13 +30,13 @@ WAITING = {
 }
 STALLED = {PodState.UNKNOWN, PodState.PAUSED, PodState.OVERLOADED, PodState.UNRECORDED}
 HOPELESS = {EvictionState.INVALID, EvictionState.UNSERVED}
-CELLS = list(product(PodState, EvictionState, Caller, GateMode))
+CELLS = list(product(PodState, EvictionState, CallerKind, GateMode))
 
 
-def waiting(mode: GateMode) -> set[tuple[PodState, EvictionState, Caller, GateMode]]:
+def waiting(mode: GateMode) -> set[tuple[PodState, EvictionState, CallerKind, GateMode]]:
     """Those that wait for responders, or because nobody can say whether they have any."""
     pods = {*product([PodState.GUARDED], WAITING), *product(STALLED, EvictionState)}
-    return {(pod, eviction, Caller.ANYBODY, mode) for pod, eviction in pods}
+    return {(pod, eviction, CallerKind.ANYBODY, mode) for pod, eviction in pods}
 
 
 def test_a_call_is_held_in_these_cells_and_in_no_other() -> None:
@@ -46,14 +46,14 @@ def test_a_call_is_held_in_these_cells_and_in_no_other() -> None:
 
 def test_a_warning_says_that_responders_are_passed_by() -> None:
     warned = {cell for cell in CELLS if decide(*cell).answer is Answer.WARN}
-    listened = [Caller.ANYBODY, Caller.BREAK_GLASS], [GateMode.HOLD, GateMode.WARN]
+    listened = [CallerKind.ANYBODY, CallerKind.BREAK_GLASS], [GateMode.HOLD, GateMode.WARN]
     hopeless = set(product([PodState.GUARDED], HOPELESS, *listened))
     unreadable = set(product([PodState.UNREADABLE], EvictionState, *listened))
     assert warned == hopeless | unreadable | waiting(GateMode.WARN) | replaced(GateMode.WARN)
 
 
 def replaced(mode: GateMode) -> set:
-    return set(product([PodState.REPLACED], EvictionState, [Caller.ANYBODY], [mode]))
+    return set(product([PodState.REPLACED], EvictionState, [CallerKind.ANYBODY], [mode]))
 
 
 def test_only_a_retry_for_a_replaced_pod_gets_404() -> None:
@@ -92,11 +92,11 @@ def annotated(text: str) -> Pod:
     ],
 )
 def test_what_a_pod_is(evictee: Evictee | None, uid: str, state: PodState) -> None:
-    found = look_at(evictee, uid, Mode.AUTO, NOW)
+    found = classify_pod(evictee, uid, Mode.AUTO, NOW)
     assert found.state is state
     assert bool(found.problem) == (state is PodState.UNREADABLE)
     assert bool(found.responders) == (state is PodState.GUARDED)
-    assert look_at(evictee, uid, Mode.AUTO, NOW + timedelta(days=999)) == found
+    assert classify_pod(evictee, uid, Mode.AUTO, NOW + timedelta(days=999)) == found
 
 
 @pytest.mark.parametrize(
@@ -111,14 +111,14 @@ def test_what_a_pod_is(evictee: Evictee | None, uid: str, state: PodState) -> No
 def test_responders_count_where_pods_may_list_them(
     declared: Pod, mode: Mode, state: PodState
 ) -> None:
-    assert look_at(Evictee(LIVE, declared), "", mode, NOW).state is state
+    assert classify_pod(Evictee(LIVE, declared), "", mode, NOW).state is state
 
 
 def test_callers() -> None:
     policy = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
     evictor = "system:serviceaccount:kube-system:imperative-eviction-responder-controller"
-    assert caller_of(User("usher"), policy) is Caller.EVICTOR
-    assert caller_of(User(evictor), policy) is Caller.EVICTOR
-    assert caller_of(User("jane", ("devs", "on-call")), policy) is Caller.BREAK_GLASS
+    assert caller_of(User("usher"), policy) is CallerKind.EVICTOR
+    assert caller_of(User(evictor), policy) is CallerKind.EVICTOR
+    assert caller_of(User("jane", ("devs", "on-call")), policy) is CallerKind.BREAK_GLASS
     # Who may do everything still waits: most drains are run by administrators.
-    assert caller_of(User("admin", ("system:masters",)), policy) is Caller.ANYBODY
+    assert caller_of(User("admin", ("system:masters",)), policy) is CallerKind.ANYBODY

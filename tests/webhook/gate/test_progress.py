@@ -18,12 +18,12 @@ from rules.api import (
     PodReference,
     Target,
 )
-from rules.requests import CALL_TIME_ANNOTATION
+from rules.request_metadata import CALL_TIME_ANNOTATION
 from rules.turns import ActiveResponder
 from tests.webhook.reviews import NOW, POD_UID
-from webhook.gate.decision import EvictionState, Found, PodState
-from webhook.gate.progress import Progress, own_request, progress_of
-from webhook.gate.words import held, unheeded, waiting_for
+from webhook.gate.decision import ClassifiedPod, EvictionState, PodState
+from webhook.gate.messages import held, skipped_responders_warning, waiting_for
+from webhook.gate.progress import GateProgress, own_request, progress_of
 
 POD = PodReference(name="web-0", uid=POD_UID)
 
@@ -111,7 +111,10 @@ def test_an_eviction_that_can_not_be_says_why() -> None:
     own = own_request(request(observed=2, Failed="EvictionInvalid"))._replace(
         message="No such pod."
     )
-    text = unheeded(
-        "web-0", Found(PodState.GUARDED), Progress(EvictionState.INVALID, None, own), NOW
+    text = skipped_responders_warning(
+        "web-0",
+        ClassifiedPod(PodState.GUARDED),
+        GateProgress(EvictionState.INVALID, None, own),
+        NOW,
     )
     assert text == "pod web-0 is evicted without its responders; No such pod."

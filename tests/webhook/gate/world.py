@@ -14,10 +14,10 @@ from msgspec import Raw
 from cluster.client import Page, WatchEvent
 from cluster.failures import ClusterFailure, Conflict, Denied, Missing, Unreachable
 from cluster.key import Key
-from cluster.questions import ClusterFacts
+from cluster.lookups import ClusterFacts
 from cluster.resources import EVICTION_REQUESTS, PODS, Resource
 from rules.api import RESPONDERS_ANNOTATION
-from rules.requests import GATE_LABEL, QUEUE_ANNOTATIONS
+from rules.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.webhook.reviews import NOW, POD_UID, Json, eviction, review
 from tests.webhook.running import Answer, Running, running
 from webhook.gate.decision import GateMode

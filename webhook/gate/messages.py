@@ -11,8 +11,8 @@ from rules.api import EvictionResponder
 from rules.texts import cut, printable
 from rules.times import format_duration
 from rules.turns import ActiveResponder
-from webhook.gate.decision import EvictionState, Found
-from webhook.gate.progress import Progress
+from webhook.gate.decision import ClassifiedPod, EvictionState
+from webhook.gate.progress import GateProgress
 
 OPENING: Final = "Eviction triggered evacuation"
 """Do not reword: the descheduler matches this text and counts the pod as being evicted
@@ -24,7 +24,7 @@ _MAX_MESSAGE: Final = 256
 """Characters shown of a responder's message, which may have 4000."""
 
 
-def hold_message(found: Found, progress: Progress, now: datetime) -> str:
+def hold_message(found: ClassifiedPod, progress: GateProgress, now: datetime) -> str:
     """Return the message of a 429."""
     if found.problem:
         return found.problem
@@ -63,7 +63,9 @@ def held(responders: Sequence[str]) -> str:
     return f"The eviction is held until the pod's responders finish: {', '.join(responders)}."
 
 
-def unheeded(pod: str, found: Found, progress: Progress, now: datetime) -> str:
+def skipped_responders_warning(
+    pod: str, found: ClassifiedPod, progress: GateProgress, now: datetime
+) -> str:
     """Return the warning for a pod that is admitted without its responders."""
     if found.problem:
         why = f"they can't be called: {found.problem}"

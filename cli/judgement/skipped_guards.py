@@ -24,7 +24,7 @@ NEEDS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
 """The input that each guard needs."""
 
 
-def left_out(unanswered: Container[str], given: Container[str]) -> str:
+def explain_skipped_guards(unanswered: Container[str], given: Container[str]) -> str:
     """List the skipped guards, grouped by the input that is missing from ``given``."""
     by_need: defaultdict[str, list[str]] = defaultdict(list)
     for guard, needs in NEEDS.items():

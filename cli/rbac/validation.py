@@ -10,7 +10,7 @@ from cli.rbac.shapes import (
     GROUP,
     Binding,
     ClusterRole,
-    LabelSelector,
+    ClusterRoleSelector,
     PolicyRule,
     RbacObject,
     Role,
@@ -28,7 +28,7 @@ _OPERATORS: Final = {"In": True, "NotIn": True, "Exists": False, "DoesNotExist":
 """Operator of a selector → whether it takes values."""
 
 
-def flaws(item: RbacObject) -> Iterator[Flaw]:
+def validation_errors(item: RbacObject) -> Iterator[Flaw]:
     """Yield the validation errors of a role or binding."""
     if not item.metadata.name:
         yield Path("metadata.name"), "must be set"
@@ -63,7 +63,7 @@ def _of_rule(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]:
         yield path.child("resources"), "must have at least one resource"
 
 
-def _of_selector(selector: LabelSelector, path: Path) -> Iterator[Flaw]:
+def _of_selector(selector: ClusterRoleSelector, path: Path) -> Iterator[Flaw]:
     for position, requirement in enumerate(selector.match_expressions):
         place = path.child("matchExpressions").at(position)
         takes_values = _OPERATORS.get(requirement.operator)

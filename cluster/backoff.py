@@ -25,7 +25,7 @@ def jittered(seconds: float) -> float:
     return seconds * uniform(1.0, 1.0 + JITTER)  # noqa: S311 - not used for security
 
 
-def waits() -> Iterator[float]:
+def backoff_delays() -> Iterator[float]:
     """Yield retry delays in seconds forever, doubling up to a limit."""
     seconds = _FIRST_SECONDS
     while seconds < _LONGEST_SECONDS:
@@ -34,7 +34,7 @@ def waits() -> Iterator[float]:
     yield from repeat(_LONGEST_SECONDS)
 
 
-def pause(failure: ClusterFailure, wait: float) -> float:
+def retry_delay(failure: ClusterFailure, wait: float) -> float:
     """Return the seconds until a retry: Retry-After plus a random 50% to 100% of ``wait``."""
     told = failure.retry_after if isinstance(failure, Busy | ServerFailure) else None
     return (told or 0) + uniform(wait / 2, wait)  # noqa: S311 - not used for security

@@ -27,6 +27,6 @@ class _Cache(dict[str, ResultT]):
         return result
 
 
-def recalled(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
+def memoized(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
     """Memoize ``function`` for short strings, in less than 2 MB."""
     return _Cache(function).__getitem__

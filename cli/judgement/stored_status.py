@@ -17,7 +17,7 @@ from rules.request import STATUS, Operation, Request
 _STATUS = Path("status")
 
 
-def judge_standing(request: Request, policy: Policy) -> Iterator[Violation]:
+def validate_stored_status(request: Request, policy: Policy) -> Iterator[Violation]:
     """Yield the violations in the status of the request's object."""
     stored = request.object
     if not isinstance(stored, Eviction | EvictionRequest) or stored.status == type(stored)().status:
