@@ -28,6 +28,7 @@ _SEED = "USHER_TEST_SEED"
 
 _LONGEST_FIRST = (
     "chart/test_e2e_helm.py",
+    "gate/test_e2e_invariant.py",
     "chart/test_e2e_sources.py",
     "chart/test_e2e_service.py",
     "chart/test_e2e_topology.py",

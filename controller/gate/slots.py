@@ -33,6 +33,7 @@ from rules.node_drain import NodeDrain
 from rules.request_metadata import (
     BLOCKER_ANNOTATION,
     GATE_REQUESTER,
+    RETRY_WINDOW,
     blocker_of,
     is_queued,
     wants_eviction,
@@ -101,7 +102,8 @@ class SlotReconciler:
         if not requests:
             return None
         state = await self._read_state(namespace, requests)
-        updates = list(plan_slots(state, self._core.cluster.time.now(), self._patience))
+        now = self._core.cluster.time.now()
+        updates = list(plan_slots(state, now, self._patience))
         updates += (
             dequeue(each)
             for each in requests
@@ -110,7 +112,9 @@ class SlotReconciler:
         failures = [failure for each in updates if (failure := await self._write(each))]
         if failures:
             raise failures[0]
-        return _RESYNC
+        # An active request without recent calls needs no pass until it changes.
+        has_recent_call = any(now - each.call_time < RETRY_WINDOW for each in state.held)
+        return _RESYNC if has_recent_call or any(map(is_queued, requests)) else None
 
     async def _read_state(self, namespace: str, requests: Sequence[EvictionRequest]) -> SlotState:
         view = self._core.view

@@ -278,7 +278,7 @@ class Link:
 
     # --- reading --------------------------------------------------------------------------------
 
-    async def get(self, resource: Resource, key: Key) -> Document:
+    async def get(self, resource: Resource, key: Key, **_: bool) -> Document:
         return await self._call(lambda: self._world.find(resource.name, key.name))
 
     async def version(self, resource: Resource) -> str:

@@ -122,9 +122,6 @@ class GateLink(Link):
         super().__init__(world, loss)
         self.deaf_until[BUDGETS] = 0.0
 
-    async def get(self, resource, key, **_):
-        return await super().get(resource, key)
-
     def encoded_pages(self, resource, *_, **__):
         return super().encoded_pages(resource)
 

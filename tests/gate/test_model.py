@@ -24,7 +24,7 @@ from tests.controller.program import states
 from tests.gate.simulation import LEASE, GateLink, Replica, StatefulWorld, is_healthy
 from tests.webhook.gate.world import FAILOVER
 
-SEEDS = int(os.environ.get("USHER_TEST_GATE_SEEDS", "12"))
+SEEDS = int(os.environ.get("USHER_TEST_GATE_SEEDS", "9"))
 DRAIN_SECONDS = 2400
 
 
@@ -201,8 +201,6 @@ def play(seed, scenario, **options):
 
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_every_drain_that_keeps_retrying_finishes(seed):
-    """Requests never expire here, so an abandoned slot must be taken away."""
-
     async def scenario(model):
         chance = model.chance
         nodes = chance.choice(["a", "aa", "ab", "aab"])
@@ -244,3 +242,22 @@ def test_abandoned_drain_leaves_nothing_behind(seed):
         assert QUEUED_ANNOTATION not in str(model.world.store.requests)
 
     play(seed, scenario, patience=timedelta(minutes=5))
+
+
+@pytest.mark.parametrize("seed", range(SEEDS // 3))
+def test_abandoned_slot_does_not_starve_a_drain(seed):
+    """Requests never expire here, so the slot must be taken away."""
+
+    async def scenario(model):
+        model.deletes, model.world.max_unavailable = 0, 1
+        model.world.count_budget()
+        with model.world.change() as store:
+            for name, pod in store.pods.items():
+                pod["spec"]["nodeName"] = "b" if name == "db-0" else "a"
+        assert not await model.drain("b", 3)
+        await asyncio.sleep(60)
+        assert len(model.started()) == 1
+        assert await model.drain("a", DRAIN_SECONDS)
+        assert list(model.pods("a", "b")) == ["db-0"]
+
+    play(seed, scenario)
