@@ -114,9 +114,9 @@ def connect(kubeconfig: Kubeconfig | None, agent: str) -> "Cluster":
 
 
 def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
-    """Run ``work``; what fails on the way to the cluster becomes an error with a way out.
+    """Run ``work`` and convert cluster failures to CLI errors that suggest a fix.
 
-    ``page`` of the documentation has a Role with all rights that the command needs.
+    ``page`` is the documentation page that lists the command's RBAC permissions.
     """
     try:
         return asyncio.run(work)
@@ -127,7 +127,7 @@ def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
 
 
 def explain_failure(failure: ClusterFailure, *, page: str) -> str:
-    """What has failed, and the way out; see :func:`run`."""
+    """Describe a cluster failure and how to fix it."""
     if isinstance(failure, Missing):
         return (
             f"the cluster does not serve {API_VERSION}. Install the CustomResourceDefinitions "

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 import aiohttp
 
 _MAX_CONNECTIONS: Final = 100
-"""Our own choice: enough for one connection per watch and per worker."""
+"""Enough for one connection per watch and per worker."""
 _IDLE_SECONDS: Final = 20
 _PROBE_SECONDS: Final = 10
 _PROBES: Final = 2
@@ -17,7 +17,7 @@ _TCP_OPTIONS: Final = {
     "TCP_KEEPIDLE": _IDLE_SECONDS,
     "TCP_KEEPINTVL": _PROBE_SECONDS,
     "TCP_KEEPCNT": _PROBES,
-    # The same for what is on its way; Linux would try for a quarter of an hour. In milliseconds.
+    # The same timeout for unacknowledged data, in ms. Linux's default is about 15 minutes.
     "TCP_USER_TIMEOUT": _DEAD_SECONDS * 1000,
 }
 """Looked up by name, because not every platform has all of them."""

@@ -10,7 +10,7 @@ class ClusterFailure(Exception):  # noqa: N818 - each kind below says what faile
     """A request to the API server did not succeed."""
 
     message: str
-    """What the API server, or the network, said."""
+    """The error message from the API server or the network."""
 
     def __str__(self) -> str:
         return self.message
@@ -35,7 +35,7 @@ class Denied(ClusterFailure):
     permission: str
     """The verb, resource and API group of the request."""
     is_terminating: bool = False
-    """The namespace is being deleted: nothing new may be made there. No permission is missing."""
+    """The cause is a terminating namespace, not a missing permission."""
 
     @property
     def explanation(self) -> str:
@@ -61,7 +61,7 @@ class BusySource(StrEnum):
     BUDGET = auto()
     """A PodDisruptionBudget refuses an eviction."""
     ADMISSION = auto()
-    """A webhook or a policy refuses: an operator that moves the pod by itself, perhaps."""
+    """An admission webhook or policy denied the call, perhaps to move the pod itself."""
     SERVER = auto()
     """The API server is overloaded and did not process the request."""
 
@@ -71,7 +71,7 @@ class Busy(ClusterFailure):
     """429: retry later."""
 
     retry_after: float | None = None
-    """In seconds, where the API server said so."""
+    """The Retry-After value in seconds, if any."""
     causes: Sequence[str] = ()
     """One message per PDB that blocks the eviction."""
     source: BusySource = BusySource.SERVER
@@ -89,7 +89,7 @@ class ServerFailure(ClusterFailure):
     """5xx: the API server, or something behind it, has failed."""
 
     retry_after: float | None = None
-    """In seconds, where the API server said so."""
+    """The Retry-After value in seconds, if any."""
 
 
 class Unreachable(ClusterFailure):

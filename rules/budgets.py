@@ -33,7 +33,7 @@ class BudgetSpec(ApiType):
 
 
 class BudgetStatus(ApiType):
-    """What the disruption controller has counted."""
+    """The status of a PDB, as written by the disruption controller."""
 
     observed_generation: Int64 = 0
     disruptions_allowed: Int64 = 0
@@ -53,7 +53,7 @@ class DisruptionBudget(ApiType):
 
     @property
     def wants_all(self) -> bool:
-        """Whether it allows nothing even when all of its pods are healthy."""
+        """Whether the PDB allows no disruption even when all its pods are healthy."""
         return self.status.desired_healthy >= self.status.expected_pods > 0
 
 
@@ -68,7 +68,7 @@ class GuardedPod(NamedTuple):
 
 
 class BudgetRefusal(NamedTuple):
-    """Why a pod would not be evicted."""
+    """Why a PDB would block a pod's eviction."""
 
     budgets: tuple[DisruptionBudget, ...]
     """The PDB that denies the eviction, or all of them if there are several."""

@@ -25,16 +25,13 @@ ZERO: Final = datetime.min.replace(tzinfo=UTC)
 # above Go's zero time, because only that one means "unset".
 _EARLIEST: Final = ZERO + timedelta(seconds=1)
 _LATEST: Final = datetime.max.replace(tzinfo=UTC, microsecond=0)
-# Stands in for year 0 while the rest of a date is judged: both are leap years.
+# Replaces year 0 while the rest of a date is validated. Both are leap years.
 _LEAP_YEAR: Final = 2000
 
 
 @memoized
 def parse_time(text: str) -> datetime:
-    """The instant that ``text`` names, in UTC.
-
-    Raises ValueError for anything but an RFC 3339 text with a zone.
-    """
+    """Parse an RFC 3339 timestamp with a time zone into UTC. Raises ValueError."""
     found = _match(text)
     if found is None:
         raise ValueError(TIME_HELP)
@@ -57,7 +54,7 @@ def _zone_offset(sign: str, hours: str, minutes: str) -> timedelta:
 
 
 def format_time(instant: datetime) -> str:
-    """``instant`` as the API writes it: UTC, whole seconds."""
+    """Format a timestamp as the API does: UTC, whole seconds."""
     # Not strftime, which writes early years with fewer than four digits.
     return f"{instant.astimezone(UTC).isoformat('T', 'seconds').removesuffix('+00:00')}Z"
 
@@ -104,10 +101,7 @@ _SPANS: Final = (
 
 
 def format_duration(span: timedelta) -> str:
-    """``span`` as people read it, in its two largest units: ``45s``, ``3m20s``, ``2h``, ``1d6h``.
-
-    One that is negative is nothing.
-    """
+    """Format a duration in its two largest units, such as ``3m20s``. Negative counts as zero."""
     left = max(span, timedelta())
     parts: list[str] = []
     for unit, size in _SPANS:

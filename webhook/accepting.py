@@ -33,7 +33,7 @@ _RETRY_SECONDS: Final = 1.0
 
 
 class Acceptor:
-    """Accepts connections that count in ``bounds``."""
+    """Accepts connections and registers them with the connection limiter."""
 
     def __init__(
         self,

@@ -118,7 +118,7 @@ class WebhookMetrics:
         return Gauge(_PREFIX + name, text, registry=self.registry)
 
     def judged(self, review: Review, verdict: Verdict, seconds: float) -> None:
-        """Count a request that got ``verdict`` after ``seconds``."""
+        """Record a validation's result and latency."""
         self.answered(VALIDATING, review, decision(verdict), seconds)
         for violation in verdict.violations:
             _series(self._violations, violation.rule, violation.enforcement).inc()
@@ -126,7 +126,7 @@ class WebhookMetrics:
             _series(self._unanswered, guard).inc()
 
     def revised(self, review: Review, revision: MutationResult, seconds: float) -> None:
-        """Count a request that got ``revision`` after ``seconds``."""
+        """Record a mutation's result and latency."""
         self.answered(MUTATING, review, "mutate" if revision.steps else "allow", seconds)
         for made in revision.made:
             _series(self._mutations, made.mutation).inc()

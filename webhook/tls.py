@@ -51,12 +51,10 @@ class ServingCertificate:
 
     @property
     def not_before(self) -> datetime:
-        """When the certificate becomes valid."""
         return self._current.leaf.not_valid_before_utc
 
     @property
     def not_after(self) -> datetime:
-        """When the certificate expires."""
         return self._current.leaf.not_valid_after_utc
 
     def refresh(self, now: datetime) -> bool:

@@ -1,7 +1,7 @@
-"""Findings as PolicyReports, which dashboards read: one for each namespace, one for the rest.
+"""Converts findings to PolicyReports: one per namespace and one for cluster-scoped objects.
 
 Source: apis/openreports.io/v1alpha1 of openreports/reports-api, and the older
-apis/wgpolicyk8s.io/v1alpha2 of kubernetes-sigs/wg-policy-prototypes; results are the same in both.
+apis/wgpolicyk8s.io/v1alpha2 of kubernetes-sigs/wg-policy-prototypes. Both have the same results.
 """
 
 from collections import defaultdict
@@ -19,9 +19,9 @@ NAME: Final = "usher-audit"
 LABELS: Final = {"app.kubernetes.io/managed-by": NAME}
 """Labels that select the reports of earlier runs."""
 MAX_RESULTS: Final = 500
-"""Results of one report; etcd takes objects of 1.5 MiB. Our own choice."""
+"""Maximum results per report, chosen to fit etcd's 1.5 MiB object limit."""
 _MAX_MESSAGE: Final = 1024
-"""In characters. Our own choice."""
+"""Maximum characters in a result's message."""
 _SOURCE: Final = "usher"
 
 

@@ -1,1 +1,1 @@
-"""The commands, one module each; what several share stands beside this package."""
+"""One module per command. Shared code lives in the sibling packages."""

@@ -84,7 +84,7 @@ def _details(chosen: list[ReferenceEntry]) -> Iterator[str]:
         for number, field in enumerate(entry.fields):
             yield f"  {click.style('Declared by:', bold=True) if not number else ' ' * 12} {field}"
         if entry.example:
-            # Not indented: documents that follow each other can be pasted as they are.
+            # Not indented, so that multi-document YAML can be pasted unchanged.
             yield f"\n  {click.style('Example:', bold=True)}\n\n{entry.example}"
 
 

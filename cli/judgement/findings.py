@@ -44,7 +44,6 @@ class Finding:
 
     @property
     def text(self) -> str:
-        """The field and the message."""
         return f"{self.field}: {self.message}" if self.field else self.message
 
 
@@ -121,12 +120,11 @@ class Report:
 
     @property
     def documents(self) -> Iterator[DocumentReport]:
-        """Every object of every file, in order."""
         return (document for file in self.files for document in file.documents)
 
     @property
     def findings(self) -> Iterator[tuple[FileReport, DocumentReport, Finding]]:
-        """Every finding with its place, in order."""
+        """Yield every finding with its location, in order."""
         return (
             (file, document, finding)
             for file in self.files
@@ -167,7 +165,7 @@ class Report:
 
     @property
     def summary(self) -> str:
-        """The run in one line."""
+        """A one-line summary of the run."""
         counts = [
             counted(self.count(Severity.ERROR), "error"),
             counted(self.count(Severity.WARNING), "warning"),

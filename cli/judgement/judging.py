@@ -138,7 +138,7 @@ def _validate_known_kind(
 ) -> DocumentReport:
     """Validate an object of a kind that has rules."""
     shape = manifest.shape
-    assert shape is not None  # noqa: S101 - judge() has looked
+    assert shape is not None  # noqa: S101 - checked by judge()
     if terms.operation != Operation.DELETE:
         findings = [*_unknown_fields(manifest, shape, strict=terms.strict)]
         findings += misplaced(manifest, mode=terms.mode, strict=terms.strict)

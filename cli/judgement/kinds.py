@@ -15,7 +15,7 @@ from rules.field import Path
 from rules.policies import POLICY_API_VERSION, POLICY_GROUP
 
 _API_VERSIONS: Final = {GROUP: API_VERSION, POLICY_GROUP: POLICY_API_VERSION}
-"""The groups of which every kind has rules, and the only version that each of them has."""
+"""The API groups whose kinds all have rules, each with its only version."""
 _OWN_KINDS: Final = frozenset(
     {kind for group, _, kind in SHAPES if group in _API_VERSIONS} - {"Eviction"}
 )

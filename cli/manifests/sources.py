@@ -77,7 +77,7 @@ class Sources:
 
     files: tuple[Source, ...] = ()
     left_out: tuple[str, ...] = ()
-    """Files and whole directories, printable."""
+    """The printable paths of skipped files and directories."""
 
 
 class NoManifests(InputError):  # noqa: N818 - says what is the case, as LookupError does

@@ -23,7 +23,7 @@ class StoredObject:
 
 
 class StoredObjects:
-    """Objects to be found by kind, namespace and name."""
+    """An index of stored objects by kind, namespace and name."""
 
     def __init__(self, objects: Sequence[StoredObject], *, is_file: bool = True) -> None:
         """Keep ``objects``; ``is_file`` if they come from one file and not from a directory."""

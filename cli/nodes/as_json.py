@@ -1,4 +1,4 @@
-"""The outlook for programs: one JSON object with camelCase keys (docs/node-health.md)."""
+"""The JSON output of ``usher nodes``, described in docs/node-health.md."""
 
 import json
 from typing import Any
@@ -11,7 +11,6 @@ from rules.times import format_time
 
 
 def render(outlook: NodeForecast) -> str:
-    """The object, indented."""
     plan, budgets = outlook.plan, outlook.budgets
     heads = {turn.node.zone: turn.node.name for turn in plan.turns}
     document = {

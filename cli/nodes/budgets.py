@@ -30,7 +30,7 @@ class GuardedObject(PodObject):
 
 
 class Refusal(NamedTuple):
-    """A pod that would not be evicted."""
+    """A pod whose eviction a PDB would block."""
 
     pod: Key
     node: str

@@ -1,4 +1,4 @@
-"""The outlook as a picture: each zone's state, unhealthy nodes, and nodes being evicted."""
+"""The SVG output of ``usher nodes``: zone states, unhealthy nodes and evictions over time."""
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
@@ -40,7 +40,7 @@ text{fill:#e8eaed}.page{fill:#1f1f1f}.quiet{fill:#bdc1c6}.grid{stroke:#fff3}
 .unhealthy{stroke:#ff8a80}.evicted{fill:#8ab4f8;stroke:#8ab4f8}
 }
 </style>"""
-"""Light or dark, as the reader's screen is."""
+"""The stylesheet, which follows the viewer's light or dark theme."""
 
 
 class _Scale(NamedTuple):
@@ -168,7 +168,7 @@ def _looks(status: ZoneStatus) -> tuple[ZoneState, float]:
 
 
 def _steps(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
-    """A line that stays level between two points."""
+    """Return a step line through ``points``."""
     parts: list[str] = []
     for time, count in points:
         x, y = scale.x(time), scale.y(count)

@@ -1,4 +1,4 @@
-"""How findings are written: one module per format, each with ``render``."""
+"""The output formats for findings. Each module has a ``render`` function."""
 
 from collections.abc import Iterator
 from importlib import import_module
@@ -14,12 +14,12 @@ _MODULES: Final = {
     "github": "github",
 }
 FORMATS: Final = tuple(_MODULES)
-"""What ``--output`` may be."""
+"""The values of ``--output``."""
 FOR_PEOPLE: Final = frozenset({"text", "github"})
-"""The formats that are read as they are written; their readers want a summary below."""
+"""The human-readable formats, which are followed by a summary line."""
 
 
 def render(format_: str, report: Report) -> Iterator[str]:
-    """``report`` in one of :data:`FORMATS`, in lines. Only the module that is needed is loaded."""
+    """Return the lines of ``report`` in one of :data:`FORMATS`, importing only that format."""
     lines: Iterator[str] = import_module(f"cli.output.{_MODULES[format_]}").render(report)
     return lines

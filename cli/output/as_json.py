@@ -9,7 +9,6 @@ from rules.times import format_time
 
 
 def render(report: Report) -> Iterator[str]:
-    """One JSON object."""
     yield json.dumps(
         {
             "now": format_time(report.now),

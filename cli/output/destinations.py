@@ -25,7 +25,6 @@ class _DestinationType(click.ParamType[Destination]):
     name = "output"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        """Read ``FORMAT`` or ``FORMAT=FILE``."""
         if isinstance(value, Destination):
             return value
         format_, _, file = value.partition("=")
@@ -43,7 +42,6 @@ class _DestinationType(click.ParamType[Destination]):
         param: click.Parameter,  # noqa: ARG002
         incomplete: str,
     ) -> list[CompletionItem]:
-        """Complete formats."""
         return [CompletionItem(name) for name in FORMATS if name.startswith(incomplete)]
 
 

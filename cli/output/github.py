@@ -17,7 +17,7 @@ _COMMANDS: Final = {
 
 
 def render(report: Report) -> Iterator[str]:
-    """One command a finding, and one for each notice."""
+    """Yield one workflow command per finding and per notice."""
     for file, document, finding in report.findings:
         place = place_of(file, document, finding)
         properties = {"title": f"{finding.rule} {document.object}".strip()}

@@ -1,8 +1,7 @@
-"""Findings as a JUnit report: a suite a file, a case an object.
+"""Writes findings as JUnit XML, with a suite per file and a test case per object.
 
-What the run fails for is a failure, input that could not be judged an error. The rest stands in the
-output of its case, because JUnit has no word for it, and notices in that of a suite of their own.
-Source: the schema of Jenkins' xUnit plugin.
+Findings that fail the run are failures, and unreadable input is an error. Other findings go to the
+test case's output, and notices to a separate suite. Source: Jenkins' xUnit plugin schema.
 """
 
 import html
@@ -14,11 +13,10 @@ from cli.judgement.findings import DocumentReport, FileReport, Report
 from cli.output.places import label
 
 _not_xml: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
-"""Characters that may not stand in XML 1.0, not even escaped (§ 2.2)."""
+"""Characters that XML 1.0 forbids even when escaped (§ 2.2)."""
 
 
 def render(report: Report) -> Iterator[str]:
-    """The lines of the document."""
     cases = list(report.documents)
     yield '<?xml version="1.0" encoding="UTF-8"?>'
     yield f'<testsuites name="usher validate"{_counts(report, cases)}>'
@@ -64,10 +62,10 @@ def _case(report: Report, file: FileReport, document: DocumentReport) -> Iterato
 
 
 def attribute(words: str) -> str:
-    """``words`` as the value of an attribute, with its quotes."""
+    """Escape and quote an XML attribute value."""
     return f'"{text(words)}"'
 
 
 def text(words: str) -> str:
-    """``words`` as text of a document; what XML can't hold becomes a replacement character."""
+    """Escape XML text, replacing forbidden characters."""
     return html.escape(_not_xml.sub("\ufffd", words))

@@ -110,7 +110,7 @@ def _result(
 
 
 def _fingerprint(file: str, document: DocumentReport, finding: Finding) -> str:
-    """The same for a finding that has only moved to another line."""
+    """Return a fingerprint that stays the same when a finding moves to another line."""
     parts = (file, *document.object, finding.rule, finding.field)
     return sha256("\0".join(parts).encode()).hexdigest()
 

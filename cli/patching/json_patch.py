@@ -18,7 +18,7 @@ _MAX_MESSAGE: Final = 120
 
 
 def merge(stored: Any, patch: Any) -> Any:
-    """``stored`` with the members of ``patch``; null removes, and lists are replaced."""
+    """Apply a JSON merge patch: null removes a member, and lists are replaced."""
     if not isinstance(patch, dict):
         return patch
     merged = dict(stored) if isinstance(stored, dict) else {}

@@ -30,7 +30,6 @@ class DrainedPod(Pod):
 
     @property
     def key(self) -> Key:
-        """Namespace and name."""
         return Key(self.metadata.namespace, self.metadata.name)
 
     @property

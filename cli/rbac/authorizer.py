@@ -35,7 +35,7 @@ from rules.request import User
 
 _ALL: Final = "*"
 _EVERYWHERE: Final = ""
-"""Stands for the namespace of what a ClusterRoleBinding grants."""
+"""The namespace key of permissions granted by a ClusterRoleBinding."""
 _SERVICE_ACCOUNT: Final = "system:serviceaccount:"
 _SERVICE_ACCOUNTS: Final = "system:serviceaccounts"
 _ANONYMOUS: Final = "system:anonymous"
@@ -44,11 +44,11 @@ _UNAUTHENTICATED: Final = "system:unauthenticated"
 
 
 def with_implied_groups(user: User) -> User:
-    """``user`` with the groups that every authenticator gives to one of that name.
+    """Add the groups that authentication implies for the user's name.
 
     Source: ``pkg/endpoints/filters/impersonation`` and ``pkg/authentication/serviceaccount`` of
-    k8s.io/apiserver; unlike ``kubectl --as`` this adds those of a service account to groups that
-    are named, because there is no service account without them.
+    k8s.io/apiserver. Unlike ``kubectl --as``, this adds a service account's groups even when groups
+    are given, because a real service account always has them.
     """
     implied = [] if _UNAUTHENTICATED in user.groups else [_AUTHENTICATED]
     if user.name == _ANONYMOUS:

@@ -35,7 +35,7 @@ _Key: TypeAlias = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True)
 class _Entry:
-    """An object, and where it comes from."""
+    """A role or binding and its source location."""
 
     object: RbacObject
     manifest: Manifest

@@ -16,13 +16,13 @@ Texts: TypeAlias = tuple[str, ...]
 
 
 class PolicyRule(ApiType):
-    """What is granted: every verb on every resource of every group that it lists."""
+    """Grants the listed verbs on the listed resources and API groups."""
 
     verbs: Texts = ()
     api_groups: Texts = ()
     resources: Texts = ()
     resource_names: Texts = ()
-    """Empty: every name, and requests that have none."""
+    """If empty, the rule matches every name and requests without a name."""
     non_resource_urls: Texts = field(name="nonResourceURLs", default=())
 
 
@@ -56,44 +56,36 @@ class Requirement(ApiType):
 
 
 class ClusterRoleSelector(ApiType):
-    """Selects what meets all of its conditions; everything if it has none."""
+    """The label selector of an aggregation rule. An empty selector matches everything."""
 
     match_labels: dict[str, str] = {}
     match_expressions: tuple[Requirement, ...] = ()
 
 
 class AggregationRule(ApiType):
-    """Makes a ClusterRole the sum of others."""
+    """Selects the ClusterRoles whose rules an aggregated ClusterRole combines."""
 
     cluster_role_selectors: tuple[ClusterRoleSelector, ...] = ()
 
 
 class Role(ApiType):
-    """Rules for the namespace of the Role."""
-
     metadata: ObjectMeta = ObjectMeta()
     rules: Rules = ()
 
 
 class ClusterRole(ApiType):
-    """Rules for wherever it is bound."""
-
     metadata: ObjectMeta = ObjectMeta()
     rules: Rules = ()
     aggregation_rule: AggregationRule | None = None
 
 
 class RoleBinding(ApiType):
-    """Grants a Role, or a ClusterRole, in the namespace of the binding."""
-
     metadata: ObjectMeta = ObjectMeta()
     subjects: tuple[Subject, ...] = ()
     role_ref: RoleRef = RoleRef()
 
 
 class ClusterRoleBinding(ApiType):
-    """Grants a ClusterRole in every namespace."""
-
     metadata: ObjectMeta = ObjectMeta()
     subjects: tuple[Subject, ...] = ()
     role_ref: RoleRef = RoleRef()

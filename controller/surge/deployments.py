@@ -71,8 +71,6 @@ class DeploymentObject(ApiType):
 
 
 class ContainerStateWaiting(ApiType):
-    """``ContainerStateWaiting``."""
-
     reason: str = ""
     message: str = ""
 

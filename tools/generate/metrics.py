@@ -21,7 +21,7 @@ from controller.state_metrics import StateCollector as ControllerCollector
 from controller.surge.metrics import SurgeMetrics
 from controller.wait.add_on import waiting_pods_gauge
 from webhook.gate.metrics import GateMetrics
-from webhook.metrics import Metrics as WebhookMetrics
+from webhook.metrics import WebhookMetrics
 
 _PREFACE: Final = """# Metrics
 

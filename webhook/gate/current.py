@@ -1,4 +1,4 @@
-"""Uncached reads for the gate's answers that cannot be taken back: an admission and a 404."""
+"""Uncached reads before the gate's irreversible answers: admitting a call, or a 404."""
 
 from collections.abc import Sequence
 

@@ -34,7 +34,7 @@ class Outcome(NamedTuple):
 
 
 def awaiting(target_evicted: str = "", failed: str = "") -> Outcome:
-    """The eviction is under way; the arguments are messages."""
+    """Return the conditions of an eviction in progress, with the given messages."""
     return Outcome(
         ConditionValue(ConditionStatus.FALSE, "AwaitingEviction", target_evicted),
         ConditionValue(ConditionStatus.FALSE, "AwaitingEviction", failed),
@@ -56,18 +56,18 @@ def _failed(reason: str, message: str) -> Outcome:
 
 
 def invalid(message: str) -> Outcome:
-    """There is nothing to evict, or it can't be evicted."""
+    """Return the conditions for a target that is missing or cannot be evicted."""
     return _failed(states.EVICTION_INVALID, message)
 
 
 def past_deadline(asked: datetime) -> Outcome:
-    """The eviction has not ended by the deadline that its requests have ``asked`` for."""
+    """Return the conditions of an eviction that missed its requests' deadline, ``asked``."""
     words = f"The eviction has not ended by {_ASKED}, {format_time(asked)}."
     return _failed(DEADLINE_EXCEEDED, words)
 
 
 def overdue(longest: timedelta, asked: datetime | None = None) -> Outcome:
-    """The eviction has not ended within ``longest``, whatever its requests have ``asked`` for."""
+    """Return the conditions of an eviction that exceeded the controller's limit, ``longest``."""
     words = f"The eviction has not ended within {longest.total_seconds():g} s of its creation"
     if asked is not None:
         words += f", which was before {_ASKED}, {format_time(asked)}"

@@ -52,7 +52,7 @@ class FinishedEviction(NamedTuple):
     reason: str
     """The reason of its true condition."""
     took: timedelta | None
-    """Since the Eviction was created."""
+    """The time from the Eviction's creation to its end."""
 
 
 class FinishedTurn(NamedTuple):
@@ -62,7 +62,7 @@ class FinishedTurn(NamedTuple):
     state: str
     """The responder's final state; see :data:`rules.states.PROCESSED`."""
     took: timedelta | None
-    """Since its start."""
+    """The duration of the turn."""
 
 
 _SUCCESSES: Final = (conditions.POD_DELETED, conditions.POD_TERMINAL)

@@ -87,7 +87,7 @@ def _take_turn(
     *,
     counts_silence: bool,
 ) -> Progression:
-    """Keep the one at ``turn`` Active, or hand over to the next."""
+    """Keep the responder at ``turn`` Active, or hand over to the next."""
     if turn is None:
         return Progression(responders)  # an invalid list: any update would be rejected
     report = reports.get(responders[turn].name)
@@ -115,7 +115,7 @@ def _conclude(
     *,
     left: timedelta,
 ) -> Progression:
-    """End the Active one's turn, unless there is time ``left`` and it may still report."""
+    """End the active responder's turn, unless it still has time ``left`` to report."""
     if report and report.completion_time is not None:
         return Progression(_moved(responders, active, ResponderState.COMPLETED))
     if report and left > timedelta():

@@ -73,7 +73,7 @@ def _follow_eviction(
     plan = _report(key, request, outcome, now)
     requests = snapshot.requests_of(key.namespace, pod)
     if _needs_new(relevant) and any(wants_eviction(other) for other in requests):
-        # First, because the status promises it.
+        # Create the Eviction first, because the request's status refers to it.
         return Plan((_creation(key, request, pod, snapshot), *plan.writes))
     return plan
 

@@ -53,7 +53,7 @@ class TargetPodStatus(PhaseStatus):
 
 
 class TargetPod(ApiType):
-    """A pod, as far as its eviction is concerned."""
+    """The fields of a pod that the eviction planners read."""
 
     metadata: BasePodMeta = BasePodMeta()
     spec: TargetPodSpec = TargetPodSpec()

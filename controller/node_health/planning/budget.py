@@ -38,7 +38,7 @@ class WaitingNode(NamedTuple):
     """A node whose pods are due for eviction."""
 
     since: datetime
-    """When the first of them became due."""
+    """When the node's first pod became due."""
     node: str
 
 
