@@ -16,6 +16,7 @@ Pending, or responders that leave it serving  needs none
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import timedelta
 from typing import Final, NamedTuple
 
 from rules.api import OwnerReference
@@ -31,6 +32,8 @@ from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 NON_DISRUPTIVE_RESPONDERS: Final = frozenset({SURGE_RESPONDER, WAIT_RESPONDER})
 """Responders that leave the pod serving."""
+STUCK_TIME: Final = timedelta(seconds=30)
+"""A pod that is still terminating this long after its grace period gives up its slot."""
 _TEMPLATE_HASH: Final = "pod-template-hash"
 
 

@@ -12,11 +12,12 @@ from cluster.client import Cluster
 from cluster.failures import Missing
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, PODS
+from controller.eviction.planning.deadline import has_expired
 from controller.eviction.planning.request import is_done
 from rules.budgets import DisruptionBudget
 from rules.decode import decode_model
 from rules.request_metadata import deadline_of, wants_eviction
-from rules.slots import SlotPod, find_blocker
+from rules.slots import STUCK_TIME, SlotPod, find_blocker
 
 
 async def list_budgets(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:
@@ -62,11 +63,16 @@ class SlotChecker:
             if (
                 wants_eviction(request)
                 and not is_done(request)
+                and not has_expired(request, now)
                 and (deadline_of(request) or now) >= now
             ):
                 pod_key = Key(namespace, target.name)
                 pod = cached.get(pod_key) or await self._get_pod(pod_key)
-                if pod is not None and pod.metadata.uid == target.uid:
+                if (
+                    pod is not None
+                    and pod.metadata.uid == target.uid
+                    and now - (pod.metadata.deletion_timestamp or now) < STUCK_TIME
+                ):
                     started[target.uid] = _slot_pod(pod)
         return started
 

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from cluster.event import Event
 from cluster.key import Key
 from controller.eviction.planning.claims import PodIsGone
+from controller.eviction.planning.deadline import without_stale
 from controller.eviction.planning.progression import evictor_turn
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
@@ -161,7 +162,7 @@ def plan_evictor(
     end = target.pod.metadata.deletion_timestamp
     if end is not None:
         return _wait_for_end(stored, end, now, termination_cause)
-    requests = snapshot.requests_of(key.namespace, reference)
+    requests = without_stale(snapshot.requests_of(key.namespace, reference), eviction)
     if not any(map(wants_evictor, requests)):
         is_held = any(map(wants_eviction, requests))
         return _wait_for_caller(stored, budget_refusal, now) if is_held else EvictorPlan()

@@ -13,12 +13,10 @@ from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.view import KnownPod, View, pod_of
 from rules.api import EVICTOR, EvictionRequest, PodReference
 from rules.budgets import DisruptionBudget, GuardedPod, covers
-from rules.slots import SlotPod
+from rules.slots import STUCK_TIME, SlotPod
 
 _RECREATION_TIME: Final = timedelta(seconds=15)
 """How long a PDB that has lost a pod still expects it."""
-_STUCK_TIME: Final = timedelta(seconds=30)
-"""A pod that is still terminating this long after its grace period gives up its slot."""
 
 
 def target_of(view: View, request: EvictionRequest) -> Entry[KnownPod] | None:
@@ -32,7 +30,7 @@ def slot_pod(entry: Entry[KnownPod], now: datetime, *, is_node_draining: bool = 
     pod = pod_of(entry.value.kept)
     target = ResolvedTarget(PodReference(name=entry.key.name, uid=entry.uid), pod)
     responders = tuple(each.name for each in target.responders if each.name != EVICTOR)
-    if now - (pod.metadata.deletion_timestamp or now) >= _STUCK_TIME:
+    if now - (pod.metadata.deletion_timestamp or now) >= STUCK_TIME:
         responders = ()  # a finalizer or a dead node must not block the rest of the workload
     workload = entry.value.health.workload
     return SlotPod(entry.key.name, guarded_pod(entry), responders, workload, is_node_draining)

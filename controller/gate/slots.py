@@ -15,6 +15,7 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
 from controller.add_on import Core
+from controller.eviction.planning.deadline import has_expired
 from controller.eviction.routing import Item
 from controller.gate.nodes import NodeDrains
 from controller.gate.planning import Cause
@@ -135,7 +136,10 @@ class SlotReconciler:
             if each.key.namespace == namespace
             and each.key.name not in counted
             and isinstance(each.kept, EvictionRequest)
-            and (wants_eviction(each.kept) or each.key in self._unconfirmed)
+            and (
+                (wants_eviction(each.kept) and not has_expired(each.kept, now))
+                or each.key in self._unconfirmed
+            )
         )
         requested = {each.key.name: slot_pod(each, now) for each in others if each}
         queued = [each.pod.pod for each in held if is_queued(each.request)]

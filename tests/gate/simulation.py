@@ -125,6 +125,11 @@ class GateLink(Link):
     def encoded_pages(self, resource, *_, **__):
         return super().encoded_pages(resource)
 
+    async def watch(self, *arguments, selector="", **_):
+        async for event in super().watch(*arguments):
+            if event.type == "BOOKMARK" or selector.encode() in bytes(event.object):
+                yield event
+
     async def create(self, resource, namespace, document):
         if resource == LEASES:
             return await super().create(resource, namespace, document)

@@ -3,7 +3,7 @@
 The upstream controller waits as long as a responder sends heartbeats or a PDB blocks the pod.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -18,7 +18,13 @@ from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan, Write, eviction_status_write
 from rules.api import Condition, ConditionType, Eviction, EvictionRequest, ResponderState
 from rules.relevance import has_ended, relevant_eviction
-from rules.request_metadata import earliest_deadline, wants_eviction
+from rules.request_metadata import (
+    GATE_REQUESTER,
+    RETRY_WINDOW,
+    deadline_of,
+    earliest_deadline,
+    wants_eviction,
+)
 from rules.states import condition_of
 from rules.times import ZERO
 
@@ -41,7 +47,7 @@ def ended_in_time(
     pod = eviction.spec.target.pod if eviction else None
     if eviction is None or pod is None or has_ended(eviction):
         return plan
-    asked = earliest_deadline(snapshot.requests_of(key.namespace, pod))
+    asked = _requested_deadline(snapshot.requests_of(key.namespace, pod), eviction)
     if asked is None and not longest:
         return plan
     target = ResolvedTarget.find(snapshot, key.namespace, pod)
@@ -58,6 +64,37 @@ def ended_in_time(
     else:
         outcome = conditions.overdue(longest, asked)
     return Plan((_end(key, eviction, target, snapshot, now, outcome),))
+
+
+def _requested_deadline(requests: Sequence[EvictionRequest], eviction: Eviction) -> datetime | None:
+    # The gate admits a pod whose Eviction failed, so an old deadline would skip its responders.
+    if any(each.spec.requester == GATE_REQUESTER and wants_eviction(each) for each in requests):
+        requests = without_stale(requests, eviction)
+    return earliest_deadline(requests)
+
+
+def without_stale(requests: Iterable[EvictionRequest], eviction: Eviction) -> list[EvictionRequest]:
+    """Drop the requests that were already long past their deadline when ``eviction`` was created.
+
+    A recent deadline still counts: ``usher drain --then-evict`` relies on it to pass the gate.
+    """
+    return [
+        each
+        for each in requests
+        if (deadline := deadline_of(each)) is None
+        or _created(eviction) - max(deadline, _created(each)) <= RETRY_WINDOW
+    ]
+
+
+def has_expired(request: EvictionRequest, now: datetime) -> bool:
+    """Whether the request failed at a deadline and has not been followed up. It holds no slot."""
+    failed = condition_of(request.status.conditions, ConditionType.FAILED)
+    return (
+        failed is not None
+        and failed.reason == conditions.DEADLINE_EXCEEDED
+        and request.status.observed_generation == request.metadata.generation
+        and now - (failed.last_transition_time or ZERO) > RETRY_WINDOW
+    )
 
 
 def _end(

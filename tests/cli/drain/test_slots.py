@@ -1,0 +1,64 @@
+"""Which of another node's pods take a slot from ``usher drain``."""
+
+from datetime import timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from cli.drain.slots import SlotChecker
+from cli.preflight.pods import DrainedPod
+from rules.api import EvictionRequest
+from rules.decode import decode_model
+from rules.times import format_time
+from tests.controller.store import START
+
+EARLIER = format_time(START - timedelta(minutes=5))
+MISSED = {
+    "type": "Failed",
+    "status": "True",
+    "reason": "DeadlineExceeded",
+    "lastTransitionTime": EARLIER,
+}
+
+
+def pod(name, **metadata):
+    document = {
+        "metadata": {"name": name, "uid": name, "namespace": "db", **metadata},
+        "spec": {"evictionResponders": [{"name": "db.acme.io/failover", "priority": 5000}]},
+        "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
+    }
+    return decode_model(DrainedPod, document)
+
+
+async def budget_pages(*_):
+    budget = {
+        "metadata": {"name": "db", "namespace": "db"},
+        "spec": {"selector": {}},
+        "status": {"disruptionsAllowed": 1},
+    }
+    yield SimpleNamespace(items=[budget])
+
+
+@pytest.mark.parametrize(
+    ("metadata", "conditions", "blocked"),
+    [
+        ({}, [], ["b"]),
+        ({"deletionTimestamp": format_time(START)}, [], ["b"]),
+        ({"deletionTimestamp": EARLIER}, [], []),
+        ({}, [MISSED], []),
+    ],
+    ids=["responding", "terminating", "stuck terminating", "past the cluster's deadline"],
+)
+async def test_only_an_eviction_in_progress_holds_a_slot(metadata, conditions, blocked):
+    holder = pod("a", **metadata)
+    request = {
+        "metadata": {"generation": 1},
+        "spec": {"intent": "Eviction", "target": {"pod": {"name": "a", "uid": "a"}}},
+        "status": {"observedGeneration": 1, "conditions": conditions},
+    }
+    cluster = SimpleNamespace(pages=budget_pages, time=SimpleNamespace(now=lambda: START))
+    observer = SimpleNamespace(
+        pods=lambda: {holder.key: holder},
+        requests=lambda: {holder.key: decode_model(EvictionRequest, request)},
+    )
+    assert list(await SlotChecker(cluster, observer).blockers([pod("b")])) == blocked
