@@ -56,7 +56,7 @@ async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client
         yield api
 
 
-def _unusable_configuration(host: str) -> client.Configuration:
+def _unusable_configuration(host: str | None) -> client.Configuration:
     """Make the library's default clients fail, because they would drop the impersonation."""
 
     def fail(_: client.Configuration) -> None:
