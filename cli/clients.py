@@ -121,7 +121,7 @@ def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
     try:
         return asyncio.run(work)
     except ConfigurationError as error:
-        raise InputError(f"{error}. Look at the kubeconfig, or name another one.") from None
+        raise InputError(f"{error}. Check the kubeconfig, or name another one.") from None
     except ClusterFailure as failure:
         raise ClusterError(explain_failure(failure, page=page)) from None
 

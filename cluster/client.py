@@ -99,8 +99,8 @@ class Cluster(Transport):
         call = Call("list", resource, namespace)
         more = ""
         while True:
-            query = _selected(selector, fields) | {"limit": str(PAGE)}
-            query |= {"continue": more} if more else _cached(is_cache_enough)
+            query = _selector_query(selector, fields) | {"limit": str(PAGE)}
+            query |= {"continue": more} if more else _cache_query(is_cache_enough)
             text = await self._fetch("GET", call, resource.path(namespace), query, accept=accept)
             found = decode(_List, text)
             yield Page(list(found.items or ()), found.metadata.resource_version)
@@ -129,7 +129,7 @@ class Cluster(Transport):
         server accepts the watch. Raises Gone if ``version`` is too old, and Silent if the watch
         times out without any data.
         """
-        query = _selected(selector, fields) | {
+        query = _selector_query(selector, fields) | {
             "watch": "1",
             "resourceVersion": version,
             "allowWatchBookmarks": "true",
@@ -155,7 +155,7 @@ class Cluster(Transport):
     async def get(self, resource: Resource, key: Key, *, is_cache_enough: bool = False) -> Document:
         """Get one object. ``is_cache_enough`` allows a read from the API server's watch cache."""
         call = Call("get", resource, key.namespace)
-        query = _cached(is_cache_enough)
+        query = _cache_query(is_cache_enough)
         return await self._send("GET", call, resource.path_of(key), query)
 
     async def ask_time(self) -> None:
@@ -210,7 +210,7 @@ class Cluster(Transport):
     ) -> Encoded:
         """Force a server-side apply as the field manager ``manager``, and return the object."""
         call = Call("patch", resource, key.namespace, subresource)
-        query = {"fieldManager": manager, "force": "true"} | _dry(dry_run)
+        query = {"fieldManager": manager, "force": "true"} | _dry_run_query(dry_run)
         path = resource.path_of(key, subresource)
         return await self._fetch("PATCH", call, path, query, document, _APPLY)
 
@@ -219,7 +219,9 @@ class Cluster(Transport):
     ) -> Document:
         """Create an object; Conflict if the name is taken."""
         call = Call("create", resource, namespace)
-        return await self._send("POST", call, resource.path(namespace), _dry(dry_run), document)
+        return await self._send(
+            "POST", call, resource.path(namespace), _dry_run_query(dry_run), document
+        )
 
     async def replace(
         self, resource: Resource, key: Key, document: Document, *, subresource: str = ""
@@ -234,7 +236,7 @@ class Cluster(Transport):
         """Send a JSON merge patch, which ignores field ownership. None removes a field."""
         call = Call("patch", resource, key.namespace)
         path = resource.path_of(key)
-        text = await self._fetch("PATCH", call, path, _dry(dry_run), changes, _MERGE)
+        text = await self._fetch("PATCH", call, path, _dry_run_query(dry_run), changes, _MERGE)
         return decode(dict, text)
 
     async def delete(self, resource: Resource, key: Key, uid: str, version: str = "") -> None:
@@ -264,7 +266,7 @@ class Cluster(Transport):
             "metadata": {"name": pod.name, "namespace": pod.namespace},
             "deleteOptions": {**options, "preconditions": preconditions},
         }
-        await self._send("POST", call, PODS.path_of(pod, "eviction"), _dry(dry_run), body)
+        await self._send("POST", call, PODS.path_of(pod, "eviction"), _dry_run_query(dry_run), body)
 
     # --- requests -------------------------------------------------------------------------------
 
@@ -294,14 +296,14 @@ class Cluster(Transport):
         return await self._request(request)
 
 
-def _dry(dry_run: bool) -> dict[str, str]:  # noqa: FBT001 - as it was given
+def _dry_run_query(dry_run: bool) -> dict[str, str]:  # noqa: FBT001 - as it was given
     return {"dryRun": "All"} if dry_run else {}
 
 
-def _cached(is_cache_enough: bool) -> dict[str, str]:  # noqa: FBT001 - as it was given
+def _cache_query(is_cache_enough: bool) -> dict[str, str]:  # noqa: FBT001 - as it was given
     return {"resourceVersion": "0"} if is_cache_enough else {}
 
 
-def _selected(labels: str, fields: str) -> dict[str, str]:
+def _selector_query(labels: str, fields: str) -> dict[str, str]:
     query = {"labelSelector": labels, "fieldSelector": fields}
     return {name: selector for name, selector in query.items() if selector}

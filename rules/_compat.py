@@ -4,6 +4,7 @@ from rules._aliases import install
 
 ALIASES: dict[str, str] = {
     "rules.turns:Turn": "rules.turns:ActiveResponder",
+    "rules.api:Shape": "rules.api:ApiType",
     "rules.requests": "rules.request_metadata",
     "rules.recall": "rules.memoize",
     "rules.memoize:recalled": "rules.memoize:memoized",

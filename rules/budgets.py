@@ -94,7 +94,7 @@ def refusal_of(pod: GuardedPod, guards: tuple[DisruptionBudget, ...]) -> BudgetR
         return BudgetRefusal(guards, "a pod with more than one budget is never evicted")
     for budget in guards:
         if pod.is_ready or not allows_unhealthy_eviction(budget):
-            reason = _spent(budget)
+            reason = _why_exhausted(budget)
             return BudgetRefusal(guards, reason) if reason is not None else None
     return None
 
@@ -114,7 +114,7 @@ def allows_unhealthy_eviction(budget: DisruptionBudget) -> bool:
     return status.current_healthy >= status.desired_healthy > 0
 
 
-def _spent(budget: DisruptionBudget) -> str | None:
+def _why_exhausted(budget: DisruptionBudget) -> str | None:
     status = budget.status
     if status.observed_generation < budget.metadata.generation:
         return "it has not been counted yet"

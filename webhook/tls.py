@@ -121,7 +121,7 @@ class ServingCertificate:
             raise CertificateError(f"{settings.certificate}: {error.strerror}") from None
         for authority in authorities:
             context.verify_mode = ssl.CERT_REQUIRED
-            _trust(context, settings.client_ca, authority)
+            _load_client_ca(context, settings.client_ca, authority)
         return _LoadedPair(context, leaf)
 
     def _refuse_password(self) -> NoReturn:
@@ -149,7 +149,7 @@ def _leaf(path: Path, content: bytes) -> x509.Certificate:
         raise CertificateError(f"{path}: must be a certificate in PEM") from None
 
 
-def _trust(context: ssl.SSLContext, path: Path | None, content: bytes) -> None:
+def _load_client_ca(context: ssl.SSLContext, path: Path | None, content: bytes) -> None:
     try:
         context.load_verify_locations(cadata=content.decode("ascii"))
     except (ssl.SSLError, ValueError):

@@ -76,13 +76,13 @@ def policy_reports(report: Report, api: ReportApi) -> Iterator[ReportWrite]:
 
 
 def _summary(documents: Sequence[DocumentReport]) -> dict[str, int]:
-    results = [_RESULTS[finding.severity] for _, finding in _counted(documents)]
-    passed = sum(not list(_counted([document])) for document in documents)
+    results = [_RESULTS[finding.severity] for _, finding in _unsuppressed(documents)]
+    passed = sum(not list(_unsuppressed([document])) for document in documents)
     counts = {result: results.count(result) for result in ("fail", "warn")}
     return {"pass": passed, **counts, "error": 0, "skip": 0}
 
 
-def _counted(documents: Sequence[DocumentReport]) -> Iterator[tuple[DocumentReport, Finding]]:
+def _unsuppressed(documents: Sequence[DocumentReport]) -> Iterator[tuple[DocumentReport, Finding]]:
     """Yield the findings that are not suppressed."""
     for document in documents:
         for finding in document.findings:
@@ -95,7 +95,7 @@ _SEVERITIES: Final = {Severity.ERROR: "high", Severity.WARNING: "medium", Severi
 
 
 def _results(documents: Sequence[DocumentReport], now: datetime) -> list[dict[str, Any]]:
-    found = list(_counted(documents))
+    found = list(_unsuppressed(documents))
     time = {"seconds": int(now.timestamp()), "nanos": 0}
     results = [_result(*each) | {"timestamp": time} for each in found[:MAX_RESULTS]]
     if rest := len(found) - len(results):

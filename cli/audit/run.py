@@ -58,7 +58,7 @@ def audit(options: AuditOptions) -> int:
 
 def _audit_dump(options: AuditOptions) -> Report:
     report = Report(options.now or clock.now(), fails_on_warnings=options.fail_on_warnings)
-    terms = _terms(report, options)
+    terms = _settings(report, options)
     for source in track(find_sources(options.files), "Auditing"):
         report.files.append(judge_file(source, terms, is_only=False))
     report.notices += notices(report, [], expects_objects=True)
@@ -79,13 +79,13 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
             units=("kind", "object"),
         )
         with counting("Auditing") as count:
-            stored = ClusterAudit(cluster, namespace, _terms(report, options), count)
+            stored = ClusterAudit(cluster, namespace, _settings(report, options), count)
             report.files += await stored.judge()
         if options.report:
             await publish(cluster, report, namespace)
         return report
 
 
-def _terms(report: Report, options: AuditOptions) -> ValidationSettings:
+def _settings(report: Report, options: AuditOptions) -> ValidationSettings:
     policy = options.policy()
     return ValidationSettings(now=report.now, policy=policy, standing=True)

@@ -71,7 +71,7 @@ def _new_file(name: str) -> Iterator[IO[bytes]]:
     try:
         if path.exists():
             # Repeating the command after a mode switch would overwrite the backup with nothing.
-            raise InputError(f"{path}: exists already. Choose another name, or move it away.")
+            raise InputError(f"{path}: exists already. Choose another name, or move the file.")
         with tempfile.NamedTemporaryFile(dir=path.parent, prefix=f".{path.name}-") as file:
             yield file
             file.flush()

@@ -148,7 +148,7 @@ async def _create(
         # Admission runs before the name check, and denies an existing request whose pod is gone.
         stored = await _find(cluster, key)
         if stored is not None:
-            return _compared(stored["spec"], document["spec"])
+            return _compare_specs(stored["spec"], document["spec"])
         return RestoreOutcome.REFUSED, str(failure)
     return RestoreOutcome.CREATED, ""
 
@@ -160,7 +160,9 @@ async def _find(cluster: Cluster, key: Key) -> Document | None:
         return None
 
 
-def _compared(stored: Mapping[str, Any], exported: Mapping[str, Any]) -> tuple[RestoreOutcome, str]:
+def _compare_specs(
+    stored: Mapping[str, Any], exported: Mapping[str, Any]
+) -> tuple[RestoreOutcome, str]:
     """Compare the specs of two requests with the same name. Only the intent may differ."""
     if stored == exported:
         return RestoreOutcome.EXISTS, ""

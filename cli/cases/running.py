@@ -54,7 +54,7 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             patch=case.patch,
             field_manager=case.field_manager,
         )
-        parts = list(_parts(case.object, folder, nulls=case.patch == PatchType.MERGE))
+        parts = list(_manifests(case.object, folder, nulls=case.patch == PatchType.MERGE))
         reports = [judge(part, terms, alone=len(parts) == 1) for part in parts]
         yield Result(case.name, tuple(_faults(case, reports, terms)))
 
@@ -72,13 +72,13 @@ def _authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
 
 
 def _stored(case: Case, folder: Path) -> StoredObjects:
-    parts = _parts(case.old, folder, nulls=False) if case.old is not None else ()
+    parts = _manifests(case.old, folder, nulls=False) if case.old is not None else ()
     return StoredObjects(
         [StoredObject(part, sound=not report_malformed(part).findings) for part in parts]
     )
 
 
-def _parts(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
+def _manifests(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
     """Yield a case's inline object, or the objects at its path."""
     if not isinstance(given, str):
         value = given if nulls else load(json.dumps(given).encode())
@@ -102,12 +102,12 @@ def _faults(
     if asked := unanswered.intersection(case.denied):
         given = [flag for flag, it in ((USER, terms.user), (RBAC, terms.authorizer)) if it]
         yield explain_skipped_guards(asked, given)
-    yield from _compared("denied", case.denied, findings, Severity.ERROR)
+    yield from _mismatches("denied", case.denied, findings, Severity.ERROR)
     if case.warned is not None:
-        yield from _compared("warned of", case.warned, findings, Severity.WARNING)
+        yield from _mismatches("warned of", case.warned, findings, Severity.WARNING)
 
 
-def _compared(
+def _mismatches(
     word: str, expected: Sequence[str], findings: Sequence[Finding], severity: Severity
 ) -> Iterator[str]:
     found = [finding for finding in findings if finding.severity == severity]

@@ -34,7 +34,7 @@ def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
             if result.faults:
                 yield f"{file}: {click.style('failed', fg='red')}: {printable(result.name)}"
                 yield from (f"    {fault}" for fault in result.faults)
-    total, failed = _counted([result for found in results.values() for result in found])
+    total, failed = _totals([result for found in results.values() for result in found])
     yield f"{counted(total, 'case')}: {total - failed} passed, {failed} failed"
 
 
@@ -42,7 +42,7 @@ def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
     yield '<?xml version="1.0" encoding="UTF-8"?>'
     yield '<testsuites name="usher test">'
     for file, found in results.items():
-        total, failed = _counted(found)
+        total, failed = _totals(found)
         yield f'  <testsuite name={attribute(file)} tests="{total}" failures="{failed}" errors="0">'
         for result in found:
             yield f"    <testcase name={attribute(result.name)} classname={attribute(file)}>"
@@ -53,6 +53,6 @@ def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
     yield "</testsuites>"
 
 
-def _counted(results: Sequence[Result]) -> tuple[int, int]:
+def _totals(results: Sequence[Result]) -> tuple[int, int]:
     """Return the total number of cases and the number of failures."""
     return len(results), sum(bool(result.faults) for result in results)

@@ -20,7 +20,7 @@ def run(work: Coroutine[Any, Any, ResultT]) -> ResultT:
     try:
         return asyncio.run(work)
     except ConfigurationError as error:
-        raise InputError(f"{error}. Look at the kubeconfig, or name another one.") from None
+        raise InputError(f"{error}. Check the kubeconfig, or name another one.") from None
     except Conflict as conflict:
         raise ClusterError(f"{conflict}. If another writer changed it, try again.") from None
     except Missing as missing:

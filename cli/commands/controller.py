@@ -32,6 +32,6 @@ def command(options: ControllerOptions) -> None:
         with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
             runner.run(run(settings))
     except ConfigurationError as error:
-        raise InputError(f"{error}. Look at the kubeconfig, or name another one.") from None
+        raise InputError(f"{error}. Check the kubeconfig, or name another one.") from None
     except OSError as error:
         raise InputError(f"{error.strerror}. Choose another --health-port.") from None

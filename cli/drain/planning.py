@@ -236,14 +236,14 @@ class Estimate(NamedTuple):
 
 def estimate(evictions: Iterable[PodEviction], now: datetime) -> Estimate | None:
     """Estimate the time left, or return None if no responder is active."""
-    ends = [end for eviction in evictions for end in _end(eviction)]
+    ends = [end for eviction in evictions for end in _end_estimates(eviction)]
     if not ends:
         return None
     latest = max(end for end, _ in ends)
     return Estimate(max(latest - now, timedelta()), all(is_expected for _, is_expected in ends))
 
 
-def _end(eviction: PodEviction) -> Iterator[tuple[datetime, bool]]:
+def _end_estimates(eviction: PodEviction) -> Iterator[tuple[datetime, bool]]:
     turn = eviction.turn
     if eviction.phase is not Phase.WAITING or turn is None:
         return

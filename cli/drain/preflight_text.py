@@ -54,10 +54,10 @@ def group_by_message(found: Iterable[tuple[Key, str]]) -> Iterator[RenderableTyp
     for pod, text in found:
         pods[text].append("/".join(pod))
     for text, names in pods.items():
-        yield Padding(Text(f"{_listed(names)} {printable(text)}"), (0, 0, 0, 2), expand=False)
+        yield Padding(Text(f"{_format_names(names)} {printable(text)}"), (0, 0, 0, 2), expand=False)
 
 
-def _listed(names: Sequence[str]) -> str:
+def _format_names(names: Sequence[str]) -> str:
     more = len(names) - _MAX_NAMES
     listed = ", ".join(names[:_MAX_NAMES])
     return (

@@ -117,7 +117,7 @@ def _validate(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> 
         return _validate_other_kind(manifest, terms)
     if terms.subresource and manifest.shape.model is Pod:
         return report_on(manifest, (), skipped=True)
-    stored = _stored(manifest, terms, alone=alone)
+    stored = _find_stored(manifest, terms, alone=alone)
     if stored is not None and not stored.sound:
         return report_on(manifest, [])
     return _validate_known_kind(
@@ -125,7 +125,9 @@ def _validate(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> 
     )
 
 
-def _stored(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> StoredObject | None:
+def _find_stored(
+    manifest: Manifest, terms: ValidationSettings, *, alone: bool
+) -> StoredObject | None:
     """Find the stored object that the manifest updates, if any. Raises NoSingleMatch."""
     stored = terms.stored.find(manifest, alone=alone)
     if stored is None and (terms.operation == Operation.UPDATE or terms.subresource):
@@ -145,7 +147,7 @@ def _validate_known_kind(
     else:
         findings = []
     unanswered: tuple[str, ...] = ()
-    if new is not None and (shape.model is not Pod or old is not None or _declares(new)):
+    if new is not None and (shape.model is not Pod or old is not None or _has_responders(new)):
         request = _request(manifest, new, old, shape, terms)
         violations, unanswered = _run_rules(request, terms)
         findings += (_finding(manifest, each, request, terms) for each in violations)
@@ -172,7 +174,7 @@ def _validate_other_kind(manifest: Manifest, terms: ValidationSettings) -> Docum
         except DecodeError as error:
             findings.append(_wrong_type(manifest, error))
             continue
-        if _declares(pod) and not terms.subresource:
+        if _has_responders(pod) and not terms.subresource:
             judged = True
             shape = Shape(Pod, root)
             findings += _unknown_in_pod(manifest, root, strict=terms.strict)
@@ -236,7 +238,7 @@ def _wrong_type(manifest: Manifest, error: DecodeError) -> Finding:
     return broken_at(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
 
 
-def _declares(judged: ValidatedObject) -> bool:
+def _has_responders(judged: ValidatedObject) -> bool:
     """Whether a pod declares responders, in its spec or in the annotation."""
     return isinstance(judged, Pod) and bool(
         judged.spec.eviction_responders or RESPONDERS_ANNOTATION in judged.metadata.annotations
@@ -247,7 +249,9 @@ def _unknown_fields(manifest: Manifest, shape: Shape, *, strict: bool) -> Iterat
     if shape.model is Pod:
         yield from _unknown_in_pod(manifest, shape.root, strict=strict)
         return
-    yield from _unknown(manifest, unknown_fields(shape.model, manifest.value), strict=strict)
+    yield from _unknown_findings(
+        manifest, unknown_fields(shape.model, manifest.value), strict=strict
+    )
 
 
 def _unknown_in_pod(manifest: Manifest, root: Path, *, strict: bool) -> Iterator[Finding]:
@@ -255,10 +259,12 @@ def _unknown_in_pod(manifest: Manifest, root: Path, *, strict: bool) -> Iterator
     for path, responders in declared(manifest.value, root):
         for position, responder in enumerate(responders):
             paths = unknown_fields(EvictionResponder, responder, path.at(position))
-            yield from _unknown(manifest, paths, strict=strict)
+            yield from _unknown_findings(manifest, paths, strict=strict)
 
 
-def _unknown(manifest: Manifest, paths: Iterable[Path], *, strict: bool) -> Iterator[Finding]:
+def _unknown_findings(
+    manifest: Manifest, paths: Iterable[Path], *, strict: bool
+) -> Iterator[Finding]:
     severity = Severity.ERROR if strict else Severity.WARNING
     for path in paths:
         message = "unknown field; API servers drop it"

@@ -25,7 +25,7 @@ _KNOWN: Final = (*GUARDS, checks.KNOWN_FIELDS, checks.EFFECTIVE_RESPONDERS)
 
 def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Finding]:
     """Mark the suppressed findings, and add a warning for each invalid ignore annotation."""
-    accepted = _accepted(manifest)
+    accepted = _ignored_rules(manifest)
     for finding in findings:
         reason = accepted.get(finding.rule) if finding.rule in _KNOWN else None
         can_be = reason is not None and not finding.broken
@@ -39,7 +39,7 @@ def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Findin
             )
 
 
-def _accepted(manifest: Manifest) -> dict[str, str]:
+def _ignored_rules(manifest: Manifest) -> dict[str, str]:
     """Map each ignored rule to the reason given."""
     return {
         key.removeprefix(PREFIX): printable(str(reason).strip()) or _NO_REASON

@@ -40,7 +40,7 @@ def validate(options: ValidateOptions) -> int:
         rules_url=options.rules_url,
     )
     named = all(path != STANDARD_INPUT and not is_directory(path) for path in paths)
-    terms = _terms(options, report, _stored(options.old, report, named=named), sources.files)
+    terms = _settings(options, report, _read_old(options.old, report, named=named), sources.files)
     is_only = named and len(sources.files) == 1
     for source in track(sources.files, "Validating"):
         report.files.append(judge_file(source, terms, is_only=is_only))
@@ -57,7 +57,7 @@ def _user(options: ValidateOptions) -> User | None:
     return with_implied_groups(User(options.user, options.groups))
 
 
-def _terms(
+def _settings(
     options: ValidateOptions, report: Report, stored: StoredObjects, judged: Sequence[Source]
 ) -> ValidationSettings:
     user = _user(options)
@@ -100,7 +100,7 @@ def _read_rbac(
     return manifests.authorizer if manifests.is_sound else None
 
 
-def _stored(old: str | None, report: Report, *, named: bool) -> StoredObjects:
+def _read_old(old: str | None, report: Report, *, named: bool) -> StoredObjects:
     """Read --old. When directories are compared, a missing one counts as empty."""
     if old is None:
         return StoredObjects(())

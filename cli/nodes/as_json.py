@@ -34,12 +34,12 @@ def render(outlook: NodeForecast) -> str:
             {**each.pod._asdict(), "node": each.node, "budget": each.budget, "reason": each.reason}
             for each in outlook.refusals
         ],
-        **_course(outlook.course),
+        **_simulation(outlook.course),
     }
     return json.dumps(document, indent=2)
 
 
-def _course(course: SimulationResult) -> dict[str, Any]:
+def _simulation(course: SimulationResult) -> dict[str, Any]:
     return {
         "zoneChanges": [
             {"time": format_time(change.time), **_zone(change.zone), **_status(change.status)}

@@ -84,7 +84,7 @@ class ObjectCollector:
 
     def dump(self) -> ClusterState:
         """Return the state read from files, assuming default pods if there are none."""
-        pods = self._pods or [_guessed(node) for node in self.nodes.values()]
+        pods = self._pods or [_placeholder_pod(node) for node in self.nodes.values()]
         return ClusterState(
             self._snapshot(pods, StoredBudgets()),
             knows_pods=bool(self._pods),
@@ -118,7 +118,7 @@ def read_dump(paths: Iterable[str], requester: str) -> ClusterState:
     for source in find_sources(paths):
         for value in track(_objects(source), f"reading {source.name}"):
             try:
-                _take(value, found)
+                _collect(value, found)
             except DecodeError as error:
                 name = f"{value.get('kind')} '{_name(value)}'"
                 raise InputError(printable(f"{source.name}: {name}: {error}")) from None
@@ -127,7 +127,7 @@ def read_dump(paths: Iterable[str], requester: str) -> ClusterState:
     return found.dump()
 
 
-def _take(value: Any, found: ObjectCollector) -> None:
+def _collect(value: Any, found: ObjectCollector) -> None:
     group, _, _ = str(value.get("apiVersion", "")).rpartition("/")
     match group, value.get("kind"):
         case "", "Node":
@@ -173,5 +173,5 @@ def _name(value: Any) -> str:
     return str(metadata.get("name", "")) if isinstance(metadata, dict) else ""
 
 
-def _guessed(node: Node) -> NodePod:
+def _placeholder_pod(node: Node) -> NodePod:
     return NodePod(Key("", node.name), node.name, node.name, DEFAULT_TOLERATION, DEFAULT_TOLERATION)

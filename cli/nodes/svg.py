@@ -147,7 +147,7 @@ def _bands(changes: list[ZoneChange], end: datetime, scale: _Scale) -> Iterator[
     last = ZoneChange(end, changes[-1].zone, changes[-1].status)
     bands: list[ZoneChange] = []
     for change in changes:
-        if not bands or _looks(bands[-1].status) != _looks(change.status):
+        if not bands or _state_and_rate(bands[-1].status) != _state_and_rate(change.status):
             bands.append(change)
     for band, following in pairwise([*bands, last]):
         left, right = scale.x(band.time), scale.x(following.time)
@@ -163,7 +163,7 @@ def _bands(changes: list[ZoneChange], end: datetime, scale: _Scale) -> Iterator[
             yield _text(left + 5, scale.top + 14, fitting[0], quiet=True)
 
 
-def _looks(status: ZoneStatus) -> tuple[ZoneState, float]:
+def _state_and_rate(status: ZoneStatus) -> tuple[ZoneState, float]:
     return status.state, status.rate
 
 

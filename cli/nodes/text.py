@@ -35,7 +35,7 @@ def render(outlook: NodeForecast) -> Iterator[str]:
     else:
         yield from _table(outlook)
         yield from _refused(outlook.refusals or ())
-        yield from _next(outlook.course)
+        yield from _next_evictions(outlook.course)
 
 
 def rate_text(rate: float) -> str:
@@ -84,7 +84,7 @@ def _refused(refusals: Sequence[Refusal]) -> Iterator[str]:
         yield f"  and {counted(len(refusals) - _SHOWN, 'more pod')}"
 
 
-def _next(course: SimulationResult) -> Iterator[str]:
+def _next_evictions(course: SimulationResult) -> Iterator[str]:
     until = format_time(course.end)
     yield ""
     if not course.departures:
@@ -108,7 +108,7 @@ def _change(change: ZoneChange) -> str:
     status = change.status
     state = click.style(status.state, fg=_COLOURS[status.state])
     share = f"{status.unhealthy} of {status.nodes} nodes unhealthy"
-    return f"{_place(change.time, change.zone)}  {state}: {share}; {rate_text(status.rate)}"
+    return f"{_line_prefix(change.time, change.zone)}  {state}: {share}; {rate_text(status.rate)}"
 
 
 def _summary(course: SimulationResult) -> Iterator[str]:
@@ -125,9 +125,9 @@ def _summary(course: SimulationResult) -> Iterator[str]:
 
 def _line(departure: SimulatedEviction, what: str) -> str:
     pods = counted(departure.pods, "pod")
-    place = _place(departure.time, departure.zone)
+    place = _line_prefix(departure.time, departure.zone)
     return f"{place}  {printable(departure.node)}: {pods} {what}"
 
 
-def _place(time: datetime, zone: Zone) -> str:
+def _line_prefix(time: datetime, zone: Zone) -> str:
     return f"{format_time(time)}  {printable(str(zone))}"

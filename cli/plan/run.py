@@ -99,7 +99,7 @@ def _plan_line(line: Line) -> dict[str, Any]:
             raise DecodeError(f"no such key{hint}", Path(name))
     snapshot = decode_model(_SnapshotLine, value)
     if snapshot.now is None:
-        raise DecodeError("now: must be the instant to plan at")
+        raise DecodeError("now: must be the timestamp to plan at")
     if snapshot.sync not in (*Sync, EVICTOR):
         raise DecodeError(f"sync: must be one of {', '.join((*Sync, EVICTOR))}")
     given = PlanInput(

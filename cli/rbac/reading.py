@@ -122,7 +122,7 @@ class RbacManifests:
         first = self._entries.setdefault(key, entry)
         if first is not entry:
             place = f"{first.file}:{first.manifest.locate('metadata.name').line}"
-            message = f"stands in {place} already; keep one"
+            message = f"is already defined in {place}; keep one"
             yield broken_at(entry.manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
 
 

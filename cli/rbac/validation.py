@@ -34,21 +34,21 @@ def validation_errors(item: RbacObject) -> Iterator[Flaw]:
         yield Path("metadata.name"), "must be set"
     if isinstance(item, Role | ClusterRole):
         for position, rule in enumerate(item.rules):
-            yield from _of_rule(rule, Path("rules").at(position), local=isinstance(item, Role))
+            yield from _rule_errors(rule, Path("rules").at(position), local=isinstance(item, Role))
         if isinstance(item, ClusterRole) and item.aggregation_rule is not None:
             path = Path("aggregationRule.clusterRoleSelectors")
             if not item.aggregation_rule.cluster_role_selectors:
                 yield path, "must have at least one selector"
             for position, selector in enumerate(item.aggregation_rule.cluster_role_selectors):
-                yield from _of_selector(selector, path.at(position))
+                yield from _selector_errors(selector, path.at(position))
         return
-    yield from _of_reference(item, Path("roleRef"))
+    yield from _role_ref_errors(item, Path("roleRef"))
     for position, subject in enumerate(item.subjects):
         home = isinstance(item, RoleBinding)
-        yield from _of_subject(subject, Path("subjects").at(position), has_namespace=home)
+        yield from _subject_errors(subject, Path("subjects").at(position), has_namespace=home)
 
 
-def _of_rule(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]:
+def _rule_errors(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]:
     if not rule.verbs:
         yield path.child("verbs"), "must have at least one verb"
     if rule.non_resource_urls:
@@ -63,7 +63,7 @@ def _of_rule(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]:
         yield path.child("resources"), "must have at least one resource"
 
 
-def _of_selector(selector: ClusterRoleSelector, path: Path) -> Iterator[Flaw]:
+def _selector_errors(selector: ClusterRoleSelector, path: Path) -> Iterator[Flaw]:
     for position, requirement in enumerate(selector.match_expressions):
         place = path.child("matchExpressions").at(position)
         takes_values = _OPERATORS.get(requirement.operator)
@@ -74,7 +74,7 @@ def _of_selector(selector: ClusterRoleSelector, path: Path) -> Iterator[Flaw]:
             yield place.child("values"), f"{word} be set with operator '{requirement.operator}'"
 
 
-def _of_reference(binding: Binding, path: Path) -> Iterator[Flaw]:
+def _role_ref_errors(binding: Binding, path: Path) -> Iterator[Flaw]:
     reference = binding.role_ref
     kinds = ("Role", "ClusterRole") if isinstance(binding, RoleBinding) else ("ClusterRole",)
     if reference.api_group not in ("", GROUP):
@@ -85,7 +85,7 @@ def _of_reference(binding: Binding, path: Path) -> Iterator[Flaw]:
         yield path.child("name"), "must be set"
 
 
-def _of_subject(subject: Subject, path: Path, *, has_namespace: bool) -> Iterator[Flaw]:
+def _subject_errors(subject: Subject, path: Path, *, has_namespace: bool) -> Iterator[Flaw]:
     if not subject.name:
         yield path.child("name"), "must be set"
     group = _SUBJECTS.get(subject.kind)

@@ -62,7 +62,7 @@ def locate(root: Place, path: str) -> Place:
     """
     place, rest = root, path
     while rest:
-        members = place.members or _inside(place)
+        members = place.members or _child_places(place)
         rest = rest.removeprefix(".")
         if isinstance(members, dict) and (key := _leading_key(members, rest)):
             place, rest = members[key], rest.removeprefix(key)
@@ -87,7 +87,7 @@ def _leading_key(members: dict[str, Place], path: str) -> str:
     return next((path[:end] for end in reversed(ends) if path[:end] in members), "")
 
 
-def _inside(place: Place) -> "dict[str, Place] | list[Place] | None":
+def _child_places(place: Place) -> "dict[str, Place] | list[Place] | None":
     if place.text is None:
         return None
     try:

@@ -189,7 +189,7 @@ def read_eviction(document: Encoded) -> Eviction:
     return Eviction(
         api_version=watched.api_version,
         kind=watched.kind,
-        metadata=_bare(metadata, labels=labels),
+        metadata=_slim_metadata(metadata, labels=labels),
         spec=watched.spec,
         status=watched.status,
     )
@@ -200,7 +200,7 @@ def read_request(document: Encoded) -> EvictionRequest:
     request = decode(EvictionRequest, document)
     annotations = request.metadata.annotations
     heeded = {name: annotations[name] for name in HEEDED_ANNOTATIONS if name in annotations}
-    return replace(request, metadata=_bare(request.metadata, annotations=heeded))
+    return replace(request, metadata=_slim_metadata(request.metadata, annotations=heeded))
 
 
 def keep_eviction(document: Encoded) -> Eviction | Compressed[Eviction]:
@@ -211,7 +211,7 @@ def keep_request(document: Encoded) -> EvictionRequest | Compressed[EvictionRequ
     return pack_request(read_request(document))
 
 
-def _bare(metadata: ObjectMeta, **changes: dict[str, str]) -> ObjectMeta:
+def _slim_metadata(metadata: ObjectMeta, **changes: dict[str, str]) -> ObjectMeta:
     """Copy metadata with ``changes``. Annotations can be large, and are dropped unless given."""
     kept = {name: getattr(metadata, name) for name in ObjectMeta.__struct_fields__}
     return ObjectMeta(**kept | {"annotations": {}} | changes)
@@ -261,11 +261,11 @@ def read_pod(document: Encoded, mode: Mode = Mode.AUTO) -> KnownPod:
 
 
 def _labels_of(labels: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    return _shared(tuple(sorted(labels.items())))
+    return _intern_labels(tuple(sorted(labels.items())))
 
 
 @lru_cache(maxsize=4096)
-def _shared(labels: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str], ...]:
+def _intern_labels(labels: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str], ...]:
     """Share one tuple between pods with the same labels."""
     return labels
 

@@ -68,7 +68,7 @@ class Writer:
                 raise Conflict(f"{write.key.name} exists already") from None
             if stored is None or _relies_on_version(write):
                 raise
-            answer = await self._apply(write, _of_version(document, stored), manager)
+            answer = await self._apply(write, _with_version(document, stored), manager)
         except Conflict:
             if _relies_on_version(write):
                 await self._refresh(write)
@@ -80,7 +80,7 @@ class Writer:
         try:
             document = await self._cluster.get(BY_NAME[write.resource], write.key)
         except ClusterFailure as failure:
-            _log.debug("not read after a conflict", name=write.key.name, error=str(failure))
+            _log.debug("reread after conflict failed", name=write.key.name, error=str(failure))
             return False
         self._learn[write.resource](document)
         return True
@@ -187,13 +187,13 @@ def _with_precondition(write: Write, judged: Request | None) -> Mapping[str, Any
     if stored is None:
         return write.apply
     if _relies_on_version(write):
-        return _of_version(write.apply, stored)
+        return _with_version(write.apply, stored)
     if write.subresource:
         return write.apply
     return _with_metadata(write.apply, uid=stored.metadata.uid)
 
 
-def _of_version(document: Mapping[str, Any], stored: ValidatedObject) -> Mapping[str, Any]:
+def _with_version(document: Mapping[str, Any], stored: ValidatedObject) -> Mapping[str, Any]:
     return _with_metadata(document, resourceVersion=stored.metadata.resource_version)
 
 

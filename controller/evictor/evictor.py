@@ -173,7 +173,7 @@ class Evictor:
         except Unauthenticated:
             raise  # which says nothing about this pod
         except (Busy, Conflict, Denied, Missing, Refused, ServerFailure) as failure:
-            answer, words = _answer(failure), _words(failure)
+            answer, words = _result_of(failure), _error_message(failure)
             if isinstance(failure, (Busy, ServerFailure)):
                 retry_after = jittered(failure.retry_after or 0.0)
         uid = eviction.metadata.uid
@@ -205,7 +205,7 @@ class Evictor:
         self._record(refused(attempts.words), references(eviction))
 
 
-def _answer(failure: ClusterFailure) -> AttemptResult:
+def _result_of(failure: ClusterFailure) -> AttemptResult:
     if isinstance(failure, Busy):
         return _BUSY[failure.source]
     return AttemptResult.NONE if isinstance(failure, (Conflict, Missing)) else AttemptResult.REFUSED
@@ -218,7 +218,7 @@ _BUSY: Final = {
 }
 
 
-def _words(failure: ClusterFailure) -> str:
+def _error_message(failure: ClusterFailure) -> str:
     """Return the error message with its causes, which name the PDB."""
     causes = failure.causes if isinstance(failure, Busy) else ()
     return " ".join((str(failure), *causes))

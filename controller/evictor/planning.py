@@ -192,11 +192,11 @@ def _wait_for_caller(
         message = (
             f"{RETRY_BLOCKED_PREFIX}the disruption budget {names} blocks it: {refusal.reason}."
         )
-        plan = _when_due(stored, _report(stored, now, message=message[:MAX_MESSAGE]), now)
+        plan = _report_if_due(stored, _report(stored, now, message=message[:MAX_MESSAGE]), now)
         return plan._replace(stuck=Event("EvictionRefused", message, is_warning=True))
     if stored.heartbeat_time is None and waited < SWIFT:
         return EvictorPlan(requeue_after=SWIFT - waited)
-    plan = _when_due(stored, _report(stored, now, message=AWAITING_RETRY_MESSAGE), now)
+    plan = _report_if_due(stored, _report(stored, now, message=AWAITING_RETRY_MESSAGE), now)
     if waited < RETRY_OVERDUE:
         return _no_later_than(plan, RETRY_OVERDUE - waited)
     return plan._replace(stuck=Event("EvictionAwaitsRetry", AWAITING_RETRY_MESSAGE))
@@ -210,7 +210,7 @@ def _wait_for_end(stored: ResponderStatus, end: datetime, now: datetime, cause: 
     """Report on a terminating pod whose grace period ends at ``end``."""
     if cause:
         message = f"{STUCK_TERMINATING_PREFIX}{cause}."[:MAX_MESSAGE]
-        plan = _when_due(stored, _report(stored, now, message=message), now)
+        plan = _report_if_due(stored, _report(stored, now, message=message), now)
         return plan._replace(stuck=Event("EvictionStuck", message, is_warning=True))
     swift = SWIFT - (now - (stored.start_time or now))
     if stored.heartbeat_time is None and swift > timedelta():
@@ -219,7 +219,7 @@ def _wait_for_end(stored: ResponderStatus, end: datetime, now: datetime, cause: 
     expected = end if end > now else stored.expected_completion_time
     message = _DELETING.format(end=format_time(end))
     report = _report(stored, now, message=message, expected_completion_time=expected)
-    plan, until_stuck = _when_due(stored, report, now), end + TERMINATION_MARGIN - now
+    plan, until_stuck = _report_if_due(stored, report, now), end + TERMINATION_MARGIN - now
     return _no_later_than(plan, until_stuck) if until_stuck > timedelta() else plan
 
 
@@ -233,7 +233,7 @@ def _wait_for_attempt(
         return EvictorPlan(requeue_after=left)
     message = _MESSAGES[attempts.answer].format(count=attempts.count, words=attempts.words)
     message = message[:MAX_MESSAGE]
-    plan = _when_due(stored, _report(stored, now, message=message), now)
+    plan = _report_if_due(stored, _report(stored, now, message=message), now)
     return _no_later_than(plan, left)
 
 
@@ -246,7 +246,7 @@ def _heartbeat_only(stored: ResponderStatus, left: timedelta, now: datetime) -> 
     return EvictorPlan(report=_report(stored, now), requeue_after=left)
 
 
-def _when_due(stored: ResponderStatus, report: ResponderStatus, now: datetime) -> EvictorPlan:
+def _report_if_due(stored: ResponderStatus, report: ResponderStatus, now: datetime) -> EvictorPlan:
     """Send ``report`` if it has changed or a heartbeat is due, keeping the minimum spacing."""
     since = now - stored.heartbeat_time if stored.heartbeat_time else HEARTBEAT_INTERVAL
     is_news = (report.message, report.expected_completion_time) != (

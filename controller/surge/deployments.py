@@ -234,11 +234,11 @@ def _planned_pod(pod: ReplicaObject, settled: timedelta, now: datetime) -> model
         created=metadata.creation_timestamp or now,
         is_available=is_ready and now - since >= settled,
         cost=metadata.annotations.get(COST),
-        trouble=None if is_ready else _trouble(pod),
+        trouble=None if is_ready else _unready_cause(pod),
     )
 
 
-def _trouble(pod: ReplicaObject) -> ReplacementProblem:
+def _unready_cause(pod: ReplicaObject) -> ReplacementProblem:
     scheduled = _condition(pod.status.conditions, "PodScheduled")
     if scheduled.status == ConditionStatus.FALSE:
         return ReplacementProblem(

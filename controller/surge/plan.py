@@ -111,13 +111,17 @@ def _start(surge: Surge, deployment: Deployment, requested: Sequence[str], now: 
     pods = {pod.uid: pod for pod in deployment.pods}
     unstarted = pods.keys() - {each.pod for each in surge.replacements}
     waiting = [pods[uid] for uid in requested if uid in unstarted]
-    started = _extended(surge, [_new(pod, now) for pod in _admitted(surge, deployment, waiting)])
+    started = _add_replacements(
+        surge, [_new_replacement(pod, now) for pod in _admitted(surge, deployment, waiting)]
+    )
     scaler, obstacle = deployment.autoscaler, deployment.obstacle
     if scaler and scaler.maximum <= surge.replicas.users:
         message = f"its autoscaler allows no more than {scaler.maximum} replicas"
         obstacle = ReplacementProblem(reason=FailureReason.AUTOSCALER, message=message)
     if obstacle := obstacle or _unready_sibling(started, deployment):
-        return _extended(surge, [_failed(_new(pod, now), obstacle) for pod in waiting])
+        return _add_replacements(
+            surge, [_failed(_new_replacement(pod, now), obstacle) for pod in waiting]
+        )
     return started
 
 
@@ -151,7 +155,9 @@ def _give_up(surge: Surge, deployment: Deployment, now: datetime, timeout: timed
     # Each new pod that cannot be placed or created ends one replacement, the latest first.
     lost = list(_placement_conflicts(surge, deployment))
     if deployment.trouble and all(now - each.since >= _CREATION_TIMEOUT for each in adding):
-        lost += [deployment.trouble] * (surge.replicas.users - len(_unmarked(surge, deployment)))
+        lost += [deployment.trouble] * (
+            surge.replicas.users - len(_pods_to_keep(surge, deployment))
+        )
     if cause := _unready_sibling(surge, deployment) or _spread_violation(surge, deployment):
         lost = [cause] * len(adding)
     causes = {
@@ -169,7 +175,7 @@ def _give_up(surge: Surge, deployment: Deployment, now: datetime, timeout: timed
 
 def _unready_sibling(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
     """Describe an original pod that a scale-down would delete in place of a requested one."""
-    for pod in () if deployment.rollout else _unmarked(surge, deployment):
+    for pod in () if deployment.rollout else _pods_to_keep(surge, deployment):
         if not pod.is_ready and not surge.is_new(pod):
             message = f"pod {pod.name} is not ready, and scaling back down would delete it instead"
             return ReplacementProblem(reason=FailureReason.NOT_READY, message=message)
@@ -177,7 +183,7 @@ def _unready_sibling(surge: Surge, deployment: Deployment) -> ReplacementProblem
 
 
 def _placement_conflicts(surge: Surge, deployment: Deployment) -> Iterator[ReplacementProblem]:
-    for pod in _unmarked(surge, deployment):
+    for pod in _pods_to_keep(surge, deployment):
         if any(rule in pod.scheduling_error for rule in _PLACEMENT_RULES):
             message = f"replacement {pod.name} cannot be scheduled: {pod.scheduling_error}"
             yield ReplacementProblem(reason=FailureReason.UNSCHEDULABLE, message=message)
@@ -189,7 +195,7 @@ def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProble
     The scheduler still counted the requested pods, so only their domains need another check.
     """
     marked = {each.pod for each in surge.having(*_MARKED)}
-    staying = _unmarked(surge, deployment)
+    staying = _pods_to_keep(surge, deployment)
     for spread in deployment.spreads:
         if len(staying) < surge.replicas.users or spread.has_unscheduled_pods:
             continue  # a later replacement may still restore the balance
@@ -215,7 +221,7 @@ def _timeout_cause(surge: Surge, deployment: Deployment) -> ReplacementProblem:
     troubles = [deployment.trouble] if deployment.trouble else []
     troubles += [
         replace(pod.trouble, message=f"{pod.name}: {pod.trouble.message}")
-        for pod in _unmarked(surge, deployment)
+        for pod in _pods_to_keep(surge, deployment)
         if pod.trouble
     ]
     if not troubles:
@@ -247,7 +253,9 @@ def _mark_surplus(before: Surge, after: Surge, deployment: Deployment, now: date
     stored = {each.pod: each for each in before.replacements}
     surplus = {
         pod.uid: replace(
-            stored.get(pod.uid) or _new(pod, now), phase=ReplacementPhase.SURPLUS, trouble=None
+            stored.get(pod.uid) or _new_replacement(pod, now),
+            phase=ReplacementPhase.SURPLUS,
+            trouble=None,
         )
         for pod in candidates[:count]
     }
@@ -260,7 +268,7 @@ def _mark_surplus(before: Surge, after: Surge, deployment: Deployment, now: date
 
 def _release(surge: Surge, deployment: Deployment) -> Surge:
     """Let the requested pods leave together once enough other pods exist and all are available."""
-    staying = _unmarked(surge, deployment)
+    staying = _pods_to_keep(surge, deployment)
     if len(staying) < surge.replicas.users or not all(pod.is_available for pod in staying):
         return surge
     replacements = tuple(
@@ -362,7 +370,7 @@ def _progress(uid: str, ahead: int, surge: Surge, deployment: Deployment) -> str
 def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
     if deployment.trouble:
         return f"waiting for a new pod: {deployment.trouble.message}"
-    pending = [pod for pod in _unmarked(surge, deployment) if not pod.is_available]
+    pending = [pod for pod in _pods_to_keep(surge, deployment) if not pod.is_available]
     for pod in pending:
         if pod.scheduling_error:
             return f"waiting for {pod.name} to be scheduled: {pod.scheduling_error}"
@@ -371,17 +379,17 @@ def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
     return "waiting for a new pod"
 
 
-def _unmarked(surge: Surge, deployment: Deployment) -> list[Replica]:
+def _pods_to_keep(surge: Surge, deployment: Deployment) -> list[Replica]:
     """Return the pods that the next scale-down must keep."""
     marked = {each.pod for each in surge.having(*_MARKED)}
     return [pod for pod in deployment.pods if pod.uid not in marked]
 
 
-def _extended(surge: Surge, replacements: Sequence[Replacement]) -> Surge:
+def _add_replacements(surge: Surge, replacements: Sequence[Replacement]) -> Surge:
     return replace(surge, replacements=(*surge.replacements, *replacements))
 
 
-def _new(pod: Replica, now: datetime) -> Replacement:
+def _new_replacement(pod: Replica, now: datetime) -> Replacement:
     return Replacement(pod=pod.uid, name=pod.name, since=now, cost=pod.cost)
 
 

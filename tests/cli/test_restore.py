@@ -84,7 +84,7 @@ ENDED: Final = condition("TargetEvicted", "PodDeleted")
         (request("a", deletionTimestamp=_TIME), "was being deleted"),
         (eviction(ENDED), "has ended"),
         (eviction(condition("Failed", "NoFurtherResponder")), "has ended"),
-        (eviction(), "nobody asks for it any more"),
+        (eviction(), "it has no active EvictionRequest"),
     ],
 )
 def test_what_matters_is_made_again(document: dict[str, Any], reason: str) -> None:
@@ -114,9 +114,9 @@ def test_what_people_wrote_is_kept_and_the_rest_is_not() -> None:
     ("others", "ending"),
     [
         ([request("a")], "all responders begin again; completed before: a.io/x"),
-        ([request("a", intent="Withdrawn")], "nobody asks for it any more"),
-        ([request("a", ENDED)], "nobody asks for it any more"),
-        ([], "nobody asks for it any more"),
+        ([request("a", intent="Withdrawn")], "it has no active EvictionRequest"),
+        ([request("a", ENDED)], "it has no active EvictionRequest"),
+        ([], "it has no active EvictionRequest"),
     ],
 )
 def test_an_eviction_in_progress_depends_on_its_requests(

@@ -134,7 +134,7 @@ def test_the_evictor_calls_and_tries_again_later(usher: Usher) -> None:
         ("{", "must be valid JSON"),
         ("[]", "must be an object"),
         ('{"a": 1, "a": 2}', "uplicate key"),
-        (_line(now=None), "now: must be the instant to plan at"),
+        (_line(now=None), "now: must be the timestamp to plan at"),
         (_line(now="yesterday"), "now: must be an RFC 3339 time"),
         (_line(sync=None), "sync: must be one of eviction, request, metadata, evictor"),
         (_line(sync="status"), "sync: must be one of eviction, request, metadata, evictor"),

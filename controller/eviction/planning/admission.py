@@ -71,7 +71,9 @@ def _metadata(written: Eviction | EvictionRequest, stored: Eviction | EvictionRe
 def _responders(written: EvictionStatus, stored: EvictionStatus) -> dict[str, object]:
     """Merge the status lists. In ``responders``, the controller owns only the start times."""
     reports = {report.name: report for report in stored.responders}
-    started = tuple(_started(reports.get(report.name), report) for report in written.responders)
+    started = tuple(
+        _with_start_time(reports.get(report.name), report) for report in written.responders
+    )
     return {
         "requesters": written.requesters,
         "target_responders": written.target_responders,
@@ -79,7 +81,7 @@ def _responders(written: EvictionStatus, stored: EvictionStatus) -> dict[str, ob
     }
 
 
-def _started(stored: ResponderStatus | None, written: ResponderStatus) -> ResponderStatus:
+def _with_start_time(stored: ResponderStatus | None, written: ResponderStatus) -> ResponderStatus:
     if stored is None or stored.start_time == written.start_time:
         return stored or written
     return replace(stored, start_time=written.start_time)

@@ -50,18 +50,18 @@ def claims_of(
 ) -> tuple[Claim, ...]:
     """Return the claims to verify before sending ``write``. A terminal pod needs none."""
     pod = about.spec.target.pod
-    reason = _end(write)
+    reason = _final_reason(write)
     if pod is None or reason is None:
         return ()
     target = ResolvedTarget.find(snapshot, write.key.namespace, pod)
     if reason in _GONE and target.pod is None and target.mismatch is None:
         return (PodIsGone(pod),)
     if reason == _CANCELED and isinstance(about, Eviction):
-        return _void(about, pod, snapshot.requests_of(write.key.namespace, pod))
+        return _inactive_claims(about, pod, snapshot.requests_of(write.key.namespace, pod))
     return ()
 
 
-def _end(write: Write) -> str | None:
+def _final_reason(write: Write) -> str | None:
     """The reason of the condition that turns True; None where none does."""
     for condition in write.apply.get("status", {}).get("conditions", ()):
         if condition["status"] == ConditionStatus.TRUE:
@@ -69,7 +69,7 @@ def _end(write: Write) -> str | None:
     return None
 
 
-def _void(
+def _inactive_claims(
     eviction: Eviction, pod: PodReference, requests: Iterable[EvictionRequest]
 ) -> tuple[Claim, ...]:
     """Claim that each request is inactive, or that all are if some cannot be identified."""

@@ -105,12 +105,12 @@ def outcome_for_requests(conditions: Iterable[Condition]) -> Outcome:
     """Return an Eviction's outcome for its requests. Missing conditions are AwaitingEviction."""
     conditions = tuple(conditions)
     return Outcome(
-        _finding(conditions, ConditionType.TARGET_EVICTED) or AWAITING_EVICTION.target_evicted,
-        _finding(conditions, ConditionType.FAILED) or AWAITING_EVICTION.failed,
+        _value_of(conditions, ConditionType.TARGET_EVICTED) or AWAITING_EVICTION.target_evicted,
+        _value_of(conditions, ConditionType.FAILED) or AWAITING_EVICTION.failed,
     )
 
 
-def _finding(conditions: Iterable[Condition], type_: ConditionType) -> ConditionValue | None:
+def _value_of(conditions: Iterable[Condition], type_: ConditionType) -> ConditionValue | None:
     condition = condition_of(conditions, type_)
     if condition is None:
         return None
@@ -123,12 +123,12 @@ def build_conditions(
     """Build the conditions. A transition time changes only with its condition's status."""
     stored = tuple(stored)
     return (
-        _settle(ConditionType.FAILED, outcome.failed, stored, now),
-        _settle(ConditionType.TARGET_EVICTED, outcome.target_evicted, stored, now),
+        _build_condition(ConditionType.FAILED, outcome.failed, stored, now),
+        _build_condition(ConditionType.TARGET_EVICTED, outcome.target_evicted, stored, now),
     )
 
 
-def _settle(
+def _build_condition(
     type_: ConditionType, finding: ConditionValue, stored: Iterable[Condition], now: datetime
 ) -> Condition:
     time: datetime | None = now
@@ -151,7 +151,7 @@ def are_changed(planned: Iterable[Condition], stored: Iterable[Condition]) -> bo
     """Whether the conditions differ in anything but their times."""
     stored = tuple(stored)
     return any(
-        _finding((condition,), ConditionType(condition.type))
-        != _finding(stored, ConditionType(condition.type))
+        _value_of((condition,), ConditionType(condition.type))
+        != _value_of(stored, ConditionType(condition.type))
         for condition in planned
     )

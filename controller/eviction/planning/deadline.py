@@ -63,7 +63,7 @@ def ended_in_time(
         outcome = conditions.past_deadline(asked)
     else:
         outcome = conditions.overdue(longest, asked)
-    return Plan((_end(key, eviction, target, snapshot, now, outcome),))
+    return Plan((_final_write(key, eviction, target, snapshot, now, outcome),))
 
 
 def _requested_deadline(requests: Sequence[EvictionRequest], eviction: Eviction) -> datetime | None:
@@ -82,7 +82,7 @@ def without_stale(requests: Iterable[EvictionRequest], eviction: Eviction) -> li
         each
         for each in requests
         if (deadline := deadline_of(each)) is None
-        or _created(eviction) - max(deadline, _created(each)) <= RETRY_WINDOW
+        or _created_at(eviction) - max(deadline, _created_at(each)) <= RETRY_WINDOW
     ]
 
 
@@ -97,7 +97,7 @@ def has_expired(request: EvictionRequest, now: datetime) -> bool:
     )
 
 
-def _end(
+def _final_write(
     key: Key,
     eviction: Eviction,
     target: ResolvedTarget,
@@ -157,8 +157,8 @@ def _is_renewed(request: EvictionRequest, overdue: Eviction) -> bool:
     told = request.status.observed_generation
     if told is not None:
         return told != request.metadata.generation
-    return _created(request) > _created(overdue)
+    return _created_at(request) > _created_at(overdue)
 
 
-def _created(known: Eviction | EvictionRequest) -> datetime:
+def _created_at(known: Eviction | EvictionRequest) -> datetime:
     return known.metadata.creation_timestamp or ZERO

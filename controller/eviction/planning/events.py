@@ -40,12 +40,12 @@ def events(before: EvictionStatus, after: EvictionStatus) -> Iterator[Event]:
     has_ended = is_final(after.conditions, ())
     for responder in after.target_responders:
         if states.get(responder.name) != responder.state:
-            yield from _step(responder, has_ended=has_ended)
+            yield from _responder_events(responder, has_ended=has_ended)
     if has_ended and not is_final(before.conditions, ()):
         yield from _final_events(after)
 
 
-def _step(responder: TargetResponder, *, has_ended: bool) -> Iterator[Event]:
+def _responder_events(responder: TargetResponder, *, has_ended: bool) -> Iterator[Event]:
     name = responder.name
     level = Level.ALL if name == EVICTOR else Level.NOTABLE
     if responder.state == ResponderState.ACTIVE:

@@ -174,11 +174,11 @@ def next_status(
         observed_generation=eviction.metadata.generation,
         requesters=requesters,
         target_responders=responders,
-        responders=_starts(responders, stored.responders, now),
+        responders=_start_times(responders, stored.responders, now),
     )
 
 
-def _starts(
+def _start_times(
     responders: Sequence[TargetResponder], reports: Sequence[ResponderStatus], now: datetime
 ) -> tuple[ResponderStatus, ...]:
     """Return the controller's fields of ``status.responders``: names and start times.

@@ -98,11 +98,13 @@ def _ttl_expiry(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras:
         if request and _is_over(request, snapshot, key.namespace):
             # The gate needs its request to keep a retry from hitting the pod's successor.
             minimum = RETRY_WINDOW if request.spec.requester == GATE_REQUESTER else _OFF
-            return _expiry(_end(request.status.conditions), max(extras.request_ttl, minimum), now)
+            return _expiry(
+                _final_condition(request.status.conditions), max(extras.request_ttl, minimum), now
+            )
     if sync == Sync.METADATA and extras.orphan_ttl > _OFF:
         eviction = snapshot.eviction(key)
         if eviction and _is_orphan(eviction, snapshot, key.namespace):
-            return _expiry(_end(eviction.status.conditions), extras.orphan_ttl, now)
+            return _expiry(_final_condition(eviction.status.conditions), extras.orphan_ttl, now)
     return Expiry()
 
 
@@ -124,7 +126,7 @@ def _is_orphan(eviction: Eviction, snapshot: Snapshot, namespace: str) -> bool:
     return pod is None or not snapshot.requests_of(namespace, pod)
 
 
-def _end(conditions: tuple[Condition, ...]) -> Condition | None:
+def _final_condition(conditions: tuple[Condition, ...]) -> Condition | None:
     """Return the final condition that is true, if any."""
     found = (condition_of(conditions, type_) for type_ in FINAL_CONDITIONS)
     return next((c for c in found if c and c.status == ConditionStatus.TRUE), None)

@@ -66,14 +66,16 @@ def progressed(
     responders = tuple(ordered)
     if not responders or responders[-1].state in PROCESSED:
         return Progression(responders, is_exhausted=True)
-    active = _first(responders, ResponderState.ACTIVE)
+    active = _first_in_state(responders, ResponderState.ACTIVE)
     if situation == Situation.OPEN:
-        turn = active if active is not None else _first(responders, ResponderState.INACTIVE)
+        turn = (
+            active if active is not None else _first_in_state(responders, ResponderState.INACTIVE)
+        )
         return _take_turn(responders, turn, reports, now, counts_silence=counts_silence)
     if active is None:
         return Progression(responders)  # inactive responders are no longer needed
     if situation == Situation.CANCELED:
-        return Progression(_moved(responders, active, ResponderState.CANCELED))
+        return Progression(_with_state(responders, active, ResponderState.CANCELED))
     report = reports.get(responders[active].name)
     ended = terminal_time if terminal_time is not None else now
     return _conclude(responders, active, report, left=COMPLETION_GRACE - (now - ended))
@@ -101,11 +103,11 @@ def _take_turn(
     elif left <= timedelta():
         state = ResponderState.INTERRUPTED
     else:
-        return Progression(_moved(responders, turn, ResponderState.ACTIVE), left)
-    responders = _moved(responders, turn, state)
+        return Progression(_with_state(responders, turn, ResponderState.ACTIVE), left)
+    responders = _with_state(responders, turn, state)
     if turn + 1 == len(responders):
         return Progression(responders)
-    return Progression(_moved(responders, turn + 1, ResponderState.ACTIVE), HEARTBEAT_DEADLINE)
+    return Progression(_with_state(responders, turn + 1, ResponderState.ACTIVE), HEARTBEAT_DEADLINE)
 
 
 def _conclude(
@@ -117,10 +119,10 @@ def _conclude(
 ) -> Progression:
     """End the active responder's turn, unless it still has time ``left`` to report."""
     if report and report.completion_time is not None:
-        return Progression(_moved(responders, active, ResponderState.COMPLETED))
+        return Progression(_with_state(responders, active, ResponderState.COMPLETED))
     if report and left > timedelta():
         return Progression(responders, left)
-    return Progression(_moved(responders, active, ResponderState.INTERRUPTED))
+    return Progression(_with_state(responders, active, ResponderState.INTERRUPTED))
 
 
 def end_active_turn(
@@ -128,13 +130,13 @@ def end_active_turn(
 ) -> tuple[TargetResponder, ...]:
     """End the active responder's turn with ``state``, or Completed if it has reported that."""
     responders = tuple(ordered)
-    active = _first(responders, ResponderState.ACTIVE)
+    active = _first_in_state(responders, ResponderState.ACTIVE)
     if active is None:
         return responders
     name = responders[active].name
     if any(report.name == name and report.completion_time is not None for report in reports):
         state = ResponderState.COMPLETED
-    return _moved(responders, active, state)
+    return _with_state(responders, active, state)
 
 
 def evictor_turn(eviction: Eviction | None) -> ResponderStatus | None:
@@ -149,14 +151,14 @@ def evictor_turn(eviction: Eviction | None) -> ResponderStatus | None:
     return stored if stored and stored.completion_time is None and stored.start_time else None
 
 
-def _first(responders: Sequence[TargetResponder], state: ResponderState) -> int | None:
+def _first_in_state(responders: Sequence[TargetResponder], state: ResponderState) -> int | None:
     for position, responder in enumerate(responders):
         if responder.state == state:
             return position
     return None
 
 
-def _moved(
+def _with_state(
     responders: tuple[TargetResponder, ...], position: int, state: ResponderState
 ) -> tuple[TargetResponder, ...]:
     responder = responders[position]

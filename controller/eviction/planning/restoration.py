@@ -64,7 +64,7 @@ def plan_restoration(documents: Sequence[Mapping[str, Any]]) -> Iterator[Restora
         elif reason := _request_ended(each):
             yield Restoration("EvictionRequest", key, None, reason)
         else:
-            yield Restoration("EvictionRequest", key, _anew(document), "")
+            yield Restoration("EvictionRequest", key, _new_request(document), "")
 
 
 def _request_ended(request: EvictionRequest) -> str:
@@ -78,7 +78,7 @@ def _eviction_reason(eviction: Eviction, wanted: set[_Target]) -> str:
     if has_ended(eviction):
         return "has ended"
     if _target(eviction) not in wanted:
-        return "nobody asks for it any more"
+        return "it has no active EvictionRequest"
     completed = [
         responder.name
         for responder in eviction.status.target_responders
@@ -93,7 +93,7 @@ def _target(each: EvictionRequest | Eviction) -> _Target | None:
     return (each.metadata.namespace, pod.uid) if pod else None
 
 
-def _anew(document: Mapping[str, Any]) -> dict[str, Any]:
+def _new_request(document: Mapping[str, Any]) -> dict[str, Any]:
     metadata = {name: value for name, value in document["metadata"].items() if name in _KEPT}
     return {
         "apiVersion": API_VERSION,

@@ -78,7 +78,7 @@ class Snapshot(ApiType):
 
     def pod(self, namespace: str, name: str) -> TargetPod | None:
         """The pod of that name, whatever its UID."""
-        return _named(self.pods, Key(namespace, name))
+        return _find_by_key(self.pods, Key(namespace, name))
 
     def pod_with(self, namespace: str, uid: str) -> TargetPod | None:
         """The pod with that UID, whatever its name."""
@@ -88,10 +88,10 @@ class Snapshot(ApiType):
         return None
 
     def eviction(self, key: Key) -> Eviction | None:
-        return _named(self.evictions, key)
+        return _find_by_key(self.evictions, key)
 
     def eviction_request(self, key: Key) -> EvictionRequest | None:
-        return _named(self.eviction_requests, key)
+        return _find_by_key(self.eviction_requests, key)
 
     def evictions_of(self, namespace: str, pod: PodReference) -> list[Eviction]:
         """Return the Evictions that match both the pod's name and its UID.
@@ -101,7 +101,7 @@ class Snapshot(ApiType):
         return [
             eviction
             for eviction in self.evictions
-            if _aims_at(eviction.metadata, eviction.spec.target.pod, namespace, pod)
+            if _targets_pod(eviction.metadata, eviction.spec.target.pod, namespace, pod)
         ]
 
     def requests_of(self, namespace: str, pod: PodReference) -> list[EvictionRequest]:
@@ -109,7 +109,7 @@ class Snapshot(ApiType):
         return [
             request
             for request in self.eviction_requests
-            if _aims_at(request.metadata, request.spec.target.pod, namespace, pod)
+            if _targets_pod(request.metadata, request.spec.target.pod, namespace, pod)
         ]
 
     def eviction_names(self, namespace: str) -> frozenset[str]:
@@ -121,14 +121,14 @@ class Snapshot(ApiType):
         return self.terminal_times.get(eviction.metadata.uid)
 
 
-def _named(objects: Iterable[KnownT], key: Key) -> KnownT | None:
+def _find_by_key(objects: Iterable[KnownT], key: Key) -> KnownT | None:
     for known in objects:
         if known.metadata.name == key.name and known.metadata.namespace == key.namespace:
             return known
     return None
 
 
-def _aims_at(
+def _targets_pod(
     metadata: ObjectMeta, aim: PodReference | None, namespace: str, pod: PodReference
 ) -> bool:
     return aim == pod and metadata.namespace == namespace
