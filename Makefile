@@ -99,7 +99,7 @@ test-autoscalers: binaries ## The real Karpenter and VPA updater; Linux only, no
 	$(BIN)/python -m tests.controlplane build vpa-updater karpenter
 	@mkdir -p build
 	unshare --map-root-user --net sh -c 'ip link set lo up && "$$@"' - \
-		$(BIN)/pytest --basetemp build/autoscalers tests/gate/optional_autoscalers.py'
+		$(BIN)/pytest --basetemp build/autoscalers tests/gate/optional_autoscalers.py
 
 binaries: setup
 	$(BIN)/python -m tests.controlplane build
