@@ -4,6 +4,7 @@ Usher's packages have generic top-level names, which a project on ``PYTHONPATH``
 distribution may use too. These functions load Usher's own packages first.
 """
 
+import gc
 import os
 import sys
 from importlib import import_module
@@ -16,7 +17,9 @@ _INTERNAL_ERROR = 3
 
 def main() -> None:
     """Run ``usher`` or ``kubectl-usher``."""
-    _load("cli.main").main()
+    program = _load("cli.main")
+    gc.freeze()  # Modules live until exit. Not scanning them makes short commands faster.
+    program.main()
 
 
 def complete_for_kubectl() -> None:

@@ -181,7 +181,7 @@ def test_the_last_good_pair_stays_when_the_next_is_broken(
     assert served(server) == first
     assert server.call(creation()).status == 200
     assert server.health("/readyz").status == 200
-    eventually(lambda: "certificate refused" in log.getvalue())
+    eventually(lambda: "new certificate rejected" in log.getvalue())
     # And the next good one is taken.
     good = issued(authority)
     write_pair(tmp_path, good)
@@ -210,7 +210,7 @@ def test_a_failure_is_reported_once(
     seen = len(looks)
     eventually(lambda: len(looks) > seen + 5)
     assert server.metric("usher_webhook_certificate_reload_failures_total") == 1
-    assert log.getvalue().count("certificate refused") == 1
+    assert log.getvalue().count("new certificate rejected") == 1
 
 
 def test_a_secret_volume_may_rotate_again_and_again(authority: Authority, tmp_path: Path) -> None:
