@@ -87,7 +87,7 @@ async def every(seconds: float, *steps: Callable[[], None]) -> None:
 
 
 def _should_log(record: LogRecord) -> bool:
-    """Filter out aiohttp's logs of malformed HTTP. ``Bounds.guard`` logs handler errors."""
+    """Drop aiohttp's logs of malformed HTTP. ``ConnectionLimiter.guard`` logs handler errors."""
     return not str(record.msg).startswith("Error handling request")
 
 

@@ -160,7 +160,7 @@ def pauses(monkeypatch: pytest.MonkeyPatch) -> list[float]:
         told.append(retry_delay(failure, wait))
         return 0
 
-    monkeypatch.setattr("cluster.facts.pause", skip)
+    monkeypatch.setattr("cluster.facts.retry_delay", skip)
     return told
 
 

@@ -385,7 +385,7 @@ def test_changes_are_counted_and_logged(
 def test_a_failure_of_ours_is_a_500(
     site: Running, log: io.StringIO, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("webhook.endpoints.Draft", None)
+    monkeypatch.setattr("webhook.endpoints.MutationRun", None)
     answer = mutate(site, creation())
     assert (answer.status, answer.body) == (500, b"internal error; see the log\n")
     assert json.loads(log.getvalue())["uid"] == UID
