@@ -298,7 +298,8 @@ def test_without_an_answer_there_is_no_half_of_a_change(
     assert "Retry-After" not in answer.headers
     (line,) = map(json.loads, log.getvalue().splitlines())
     assert (line["event"], line["uid"]) == ("API server lookup failed", UID)
-    assert line["error"].endswith("?: refused")
+    lookups = ("get pod default/web-0", "list policies in namespace default")
+    assert line["error"] in {f"{lookup}: refused" for lookup in lookups}
     assert site.metric("usher_webhook_errors_total", code="500") == before + 1
 
 
