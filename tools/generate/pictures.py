@@ -79,7 +79,7 @@ def _drain() -> str:
         other = source if arrow.target == "API server" else target
         middle = places["API server"] + (96 if other > places["API server"] else -96)
         parts.append(f'<path class="line" d="M{source} {y} H{target}"/>')
-        parts.append(_text(middle, y - 8, f"{number + 1} {arrow.text}"))
+        parts.append(_text(middle, y - 8, f"{number + 1}. {arrow.text}"))
     said = ". ".join(f"{arrow.source} to {arrow.target}: {arrow.text}" for arrow in _DRAIN)
     return _picture(960, height, "A drain through the gate", said, parts)
 
