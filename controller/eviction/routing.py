@@ -130,6 +130,7 @@ class Router:
         if new is not None:
             if not has_ended(new.value):
                 if self._view.settled.get(new.uid) != new.value.status:
+                    self._view.settled.pop(new.uid, None)
                     yield _item(Sync.EVICTION, new)
                 yield from self._evictor(new)
             if self._lacks_members(new) if old is None else _membership(old) != _membership(new):

@@ -5,7 +5,7 @@ To save memory, objects keep only the fields that the controller reads.
 
 import re
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
 from operator import attrgetter
@@ -184,14 +184,20 @@ class _WatchedEviction(Eviction):
 def read_eviction(document: Encoded) -> Eviction:
     """Decode an Eviction without its annotations and managed fields. Raises DecodeError."""
     watched = decode(_WatchedEviction, document)
-    metadata = watched.metadata
+    metadata, status = watched.metadata, watched.status
     labels = without_foreign_requesters(metadata.labels, metadata.managed_fields)
     return Eviction(
-        api_version=watched.api_version,
-        kind=watched.kind,
-        metadata=_slim_metadata(metadata, labels=labels),
+        api_version=_intern(watched.api_version),
+        kind=_intern(watched.kind),
+        metadata=_slim_metadata(metadata, labels={k: _intern(v) for k, v in labels.items()}),
         spec=watched.spec,
-        status=watched.status,
+        status=replace(
+            status,
+            conditions=_intern(status.conditions),
+            requesters=_intern(status.requesters),
+            target_responders=_intern(status.target_responders),
+            responders=tuple(map(_intern, status.responders)),
+        ),
     )
 
 
@@ -200,7 +206,19 @@ def read_request(document: Encoded) -> EvictionRequest:
     request = decode(EvictionRequest, document)
     annotations = request.metadata.annotations
     heeded = {name: annotations[name] for name in HEEDED_ANNOTATIONS if name in annotations}
-    return replace(request, metadata=_slim_metadata(request.metadata, annotations=heeded))
+    return EvictionRequest(
+        api_version=_intern(request.api_version),
+        kind=_intern(request.kind),
+        metadata=_slim_metadata(request.metadata, annotations=heeded),
+        spec=request.spec,
+        status=_intern(request.status),
+    )
+
+
+@lru_cache(maxsize=256)
+def _intern(value: Hashable) -> Any:
+    """Return a recently seen equal value: the objects of one drain share most of their status."""
+    return value
 
 
 def keep_eviction(document: Encoded) -> Eviction | Compressed[Eviction]:

@@ -12,8 +12,10 @@ from pathlib import Path
 from typing import Final
 
 from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
+from tests.chart.registration import request_for
 from tests.controller.program import NODE, Users, running
 from tests.controlplane import Mode
+from tests.e2e.api import Object
 from tests.e2e.cluster import running_cluster
 from tools.bench.contenders import peak_megabytes, processor_seconds
 
@@ -32,7 +34,7 @@ def main() -> None:
     parser.add_argument("pods", type=int, nargs="?", default=5000)
     count = parser.parse_args().pods
     with (
-        running_cluster(Mode.CRD_1_30) as cluster,
+        running_cluster(Mode.NATIVE) as cluster,
         tempfile.TemporaryDirectory() as folder,
         ThreadPoolExecutor(4) as pool,
     ):
@@ -45,7 +47,7 @@ def main() -> None:
         with running(cluster, Path(folder), "--no-leader-elect", "--log-level=info") as controller:
             _wait_until(lambda: controller.ask("/readyz")[0] == 200)
             baseline = peak_megabytes(controller.pid)
-            list(pool.map(lambda pod: users.request(pod, pod["metadata"]["name"]), pods))
+            list(pool.map(lambda pod: _request(users, pod), pods))
             _wait_until(lambda: controller.metric("usher_controller_waiting_pods") == count)
             _wait_until(lambda: controller.metric("usher_controller_queue_depth") == 0)
             writes, cpu = controller.metric(_WRITES), processor_seconds(controller.pid)
@@ -55,6 +57,11 @@ def main() -> None:
             added = peak_megabytes(controller.pid) - baseline
     print(f"{count} waiting pods add {added:.0f} MiB to {baseline:.0f} MiB")
     print(f"{rate * 300:.2f} writes per pod in five minutes; {cores:.3f} cores")
+
+
+def _request(users: Users, pod: Object) -> None:
+    name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
+    users.call("POST", users.path("evictionrequests"), request_for(name, name, uid))
 
 
 def _wait_until(condition: Callable[[], bool]) -> None:
