@@ -17,6 +17,11 @@ ALIASES: dict[str, str] = {
     "certs.renewal:Step": "certs.renewal:RenewalStep",
     "certs.injection:Injected": "certs.injection:WebhookConfiguration",
     "certs.injection:Target": "certs.injection:ConfigurationRef",
+    "certs.agent:kind_of": "certs.agent:failure_label",
+    "certs.holdings:Serving": "certs.holdings:ServingKeyPair",
+    "certs.renewal:after": "certs.renewal:apply_step",
+    "certs.inspection:InspectionReport.add_shown": "add_presented",
+    "certs.inspection:InspectionReport.add_holdings": "add_store",
 }
 
 install(ALIASES)

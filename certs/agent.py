@@ -17,7 +17,7 @@ from certs.holdings import (
     CA_CERTIFICATES,
     CERTIFICATE,
     KEY,
-    Serving,
+    ServingKeyPair,
     StoreContents,
     bundle,
     decode,
@@ -26,7 +26,7 @@ from certs.holdings import (
 )
 from certs.injection import Bundles, WebhookConfiguration
 from certs.metrics import CA, LEAF, AgentMetrics
-from certs.renewal import DEFAULT_LIVES, Lifetimes, RenewalDecision, RenewalStep, after, decide
+from certs.renewal import DEFAULT_LIVES, Lifetimes, RenewalDecision, RenewalStep, apply_step, decide
 from certs.store import CertificateStore, DirectoryStore, VersionedFiles
 from cluster.failures import ClusterFailure, Conflict, Denied
 from rules.states import CLOCK_SKEW
@@ -73,7 +73,7 @@ class _ObservedState:
     def after(self, step: RenewalStep, now: datetime, settings: AgentSettings) -> StoreContents:
         """Return the store's contents after ``step``."""
         trusted = [ca for each in self.injected for cas in each.bundles.values() for ca in cas]
-        return after(
+        return apply_step(
             step,
             self.holdings,
             now,
@@ -116,7 +116,7 @@ class Agent:
         self._in_sync_since: tuple[object, float] = (None, 0.0)
         self._seen_served: object = None
         self._last_logged: dict[str, str] = {}
-        self._delivered: Serving | None = None
+        self._delivered: ServingKeyPair | None = None
         self._last_pass = steady()
         self.metrics = AgentMetrics(has_server=settings.served is not None)
 
@@ -130,7 +130,7 @@ class Agent:
                 progressed = await self._try_tick()
             except (ClusterFailure, OSError) as failure:
                 failures += 1
-                self.metrics.failures.labels("look", kind_of(failure)).inc()
+                self.metrics.failures.labels("look", failure_label(failure)).inc()
                 self._log_once("failure", describe_failure(failure))
                 doubled = RETRY_SECONDS * 2.0 ** min(failures - 1, 10)
                 await asyncio.sleep(min(doubled, LONGEST_PAUSE_SECONDS))
@@ -274,7 +274,7 @@ class Agent:
                 expires = serving.leaf.not_valid_after_utc.isoformat()
                 _log.info("key pair written", to=str(self._output), expires=expires)
         except OSError as error:  # the bundles don't depend on it
-            self.metrics.failures.labels("output", kind_of(error)).inc()
+            self.metrics.failures.labels("output", failure_label(error)).inc()
             self._log_once("output", f"cannot write the key pair: {error}")
         else:
             self._delivered = serving
@@ -289,7 +289,7 @@ class Agent:
         try:
             shown = await fetch_certificate(address, bundle(holdings.authorities), serving.names[0])
         except OSError as error:
-            self.metrics.failures.labels("handshake", kind_of(error)).inc()
+            self.metrics.failures.labels("handshake", failure_label(error)).inc()
             self._log_once("served", f"TLS handshake with {address} failed: {error}")
             return False
         if shown.leaf != serving.leaf or shown.problem:
@@ -331,7 +331,7 @@ def describe_failure(failure: ClusterFailure | OSError) -> str:
     return str(failure)
 
 
-def kind_of(failure: ClusterFailure | OSError) -> str:
+def failure_label(failure: ClusterFailure | OSError) -> str:
     """Return a failure's ``kind`` metric label. All OSErrors share one value."""
     return type(failure).__name__ if isinstance(failure, ClusterFailure) else OSError.__name__
 

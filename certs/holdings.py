@@ -28,7 +28,7 @@ Files = Mapping[str, bytes]
 
 
 @dataclass(frozen=True, slots=True)
-class Serving:
+class ServingKeyPair:
     """A serving certificate with its matching key."""
 
     pair: Pair
@@ -48,7 +48,7 @@ class StoreContents:
     """The trusted CAs, newest first."""
     key: ec.EllipticCurvePrivateKey | None = None
     """The newest CA's private key."""
-    serving: Serving | None = None
+    serving: ServingKeyPair | None = None
     flaws: tuple[str, ...] = ()
     """One error per unusable file. Missing and empty files are not errors."""
 
@@ -144,7 +144,7 @@ def names_of(certificate: x509.Certificate) -> tuple[str, ...]:
     return (*found.get_values_for_type(x509.DNSName), *map(str, addresses))
 
 
-def _parse_serving(files: Files, flaws: list[str]) -> Serving | None:
+def _parse_serving(files: Files, flaws: list[str]) -> ServingKeyPair | None:
     content = files.get(CERTIFICATE, b"")
     key = _parse_key(files, KEY, flaws)
     if not content.strip():
@@ -157,7 +157,7 @@ def _parse_serving(files: Files, flaws: list[str]) -> Serving | None:
     if key is None or not _key_matches(key, leaf):
         flaws.append(f"{KEY}: is not the key of the certificate in {CERTIFICATE}")
         return None
-    return Serving(Pair(content, files[KEY]), leaf)
+    return ServingKeyPair(Pair(content, files[KEY]), leaf)
 
 
 def _parse_key(files: Files, name: str, flaws: list[str]) -> ec.EllipticCurvePrivateKey | None:

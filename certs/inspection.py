@@ -31,7 +31,7 @@ class InspectionReport:
         self._bundles: list[dict[str, Any]] = []
         self.problems: list[str] = []
 
-    def add_holdings(self, holdings: StoreContents, names: Sequence[str] = ()) -> None:
+    def add_store(self, holdings: StoreContents, names: Sequence[str] = ()) -> None:
         """Check a store's contents. Its serving certificate must cover ``names``."""
         self.problems += holdings.flaws
         self.problems += _missing_parts(holdings)
@@ -42,7 +42,7 @@ class InspectionReport:
             self._add(holdings.serving.leaf, "serving certificate")
             self._require_names(holdings.serving.leaf, names)
 
-    def add_shown(self, shown: PresentedCertificate, names: Sequence[str] = ()) -> None:
+    def add_presented(self, shown: PresentedCertificate, names: Sequence[str] = ()) -> None:
         """Check the certificate that a server presents."""
         self._add(shown.leaf, "served certificate")
         self._require_names(shown.leaf, names)

@@ -43,14 +43,14 @@ class Authority:
     @property
     def pair(self) -> Pair:
         """The CA in PEM."""
-        return _pair(self.certificate, self.key)
+        return _pem_pair(self.certificate, self.key)
 
 
 def issue_authority(now: datetime, lifetime: timedelta = AUTHORITY_LIFETIME) -> Authority:
     """Create a self-signed CA that is valid for ``lifetime`` from ``now``."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = AUTHORITY_SUBJECT
-    builder = _builder(name, name, key, now, now + lifetime)
+    builder = _certificate_builder(name, name, key, now, now + lifetime)
     identifier = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
     certificate = (
         builder.add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
@@ -77,7 +77,7 @@ def issue_serving(
         raise ValueError("a serving certificate needs at least one name")
     key = ec.generate_private_key(ec.SECP256R1())
     expiry = min(now + lifetime, authority.certificate.not_valid_after_utc)
-    builder = _builder(_LEAF_SUBJECT, authority.certificate.subject, key, now, expiry)
+    builder = _certificate_builder(_LEAF_SUBJECT, authority.certificate.subject, key, now, expiry)
     issuer = authority.certificate.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     certificate = (
         builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
@@ -88,7 +88,7 @@ def issue_serving(
         .add_extension(_signed_by(issuer.value), critical=False)
         .sign(authority.key, hashes.SHA256())
     )
-    return _pair(certificate, key)
+    return _pem_pair(certificate, key)
 
 
 def check_name(name: str) -> None:
@@ -106,7 +106,7 @@ def _general_name(name: str) -> x509.GeneralName:
         return x509.DNSName(name)
 
 
-def _builder(
+def _certificate_builder(
     subject: x509.Name,
     issuer: x509.Name,
     key: ec.EllipticCurvePrivateKey,
@@ -141,7 +141,7 @@ def _signed_by(identifier: x509.SubjectKeyIdentifier) -> x509.AuthorityKeyIdenti
     return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier)
 
 
-def _pair(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> Pair:
+def _pem_pair(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> Pair:
     return Pair(
         certificate.public_bytes(serialization.Encoding.PEM),
         key.private_bytes(

@@ -20,7 +20,7 @@ from typing import Final
 
 from cryptography import x509
 
-from certs.holdings import Serving, StoreContents, has_signed, is_valid, issued_at
+from certs.holdings import ServingKeyPair, StoreContents, has_signed, is_valid, issued_at
 from certs.issue import (
     AUTHORITY_LIFETIME,
     AUTHORITY_SUBJECT,
@@ -103,7 +103,7 @@ def decide(
     return RenewalDecision(RenewalStep.NONE)
 
 
-def after(
+def apply_step(
     step: RenewalStep,
     holdings: StoreContents,
     now: datetime,
@@ -125,7 +125,7 @@ def after(
     if step is RenewalStep.ISSUE_LEAF and (signer := holdings.signer) is not None:
         pair = issue_serving(signer, names, now, lives.leaf)
         leaf = x509.load_pem_x509_certificate(pair.certificate)
-        return replace(holdings, serving=Serving(pair, leaf))
+        return replace(holdings, serving=ServingKeyPair(pair, leaf))
     if step is RenewalStep.DROP_AUTHORITIES:
         retired = set(_retired_cas(holdings, now, lives))
         kept = (ca for ca in holdings.authorities if ca not in retired)

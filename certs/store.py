@@ -62,7 +62,7 @@ class SecretStore:
         except Missing:
             return VersionedFiles({}, None)
         data = secret.get("data") or {}
-        return VersionedFiles({name: _decoded(data.get(name)) for name in _FILES}, secret)
+        return VersionedFiles({name: _decode_base64(data.get(name)) for name in _FILES}, secret)
 
     async def write(self, read: VersionedFiles, files: Files) -> None:
         """Create or update the Secret, preserving its other keys and fields."""
@@ -165,7 +165,7 @@ class DirectoryStore:
         temporary.replace(self._path / name)
 
 
-def _decoded(value: Any) -> bytes:
+def _decode_base64(value: Any) -> bytes:
     try:
         return base64.b64decode(value or "")
     except (binascii.Error, TypeError, ValueError):

@@ -149,6 +149,23 @@ ALIASES |= {
     "cli.status.words:following": "cli.status.words:next_step",
     "cli.status.words:ahead": "cli.status.words:format_due",
     "cli.supervision.restarts:pause_after": "cli.supervision.restarts:restart_delay",
+    "cli.conformance.judging:Version": "cli.conformance.judging:EvictionRevision",
+    "cli.conformance.stand_in:declared": "cli.conformance.stand_in:responder_list",
+    "cli.drain.as_json:left_json": "cli.drain.as_json:remaining_pods_json",
+    "cli.judgement.placement:at": "cli.judgement.placement:pod_at",
+    "cli.judgement.reporting:broken_at": "cli.judgement.reporting:input_error_at",
+    "cli.nodes.budgets:GuardedObject": "cli.nodes.budgets:BudgetCheckPod",
+    "cli.patching.json_patch:follow": "cli.patching.json_patch:apply_json_patch",
+    "cli.supervision.restarts:fault": "cli.supervision.restarts:kill_reason",
+    "cli.certs.options:LifetimeOptions.lives": "lifetimes",
+    "cli.certs.place:StorageOptions.place": "store_location",
+    "cli.conformance.journal:Journal.learn": "record_own_write",
+    "cli.conformance.trial:Trial.shows_life": "reports_in_time",
+    "cli.conformance.trial:Trial.wait_for_life": "wait_for_report",
+    "cli.conformance.trial:Trial.be_quiet": "wait_settle_time",
+    "cli.conformance.trial:Trial.is_there": "pod_exists",
+    "cli.status.live:Observer.is_pod": "pod_may_exist",
+    "cli.status.live:Observer.look": "list_once",
 }
 
 install(ALIASES)

@@ -76,7 +76,7 @@ def _apply(ctx: click.Context, file: str, document: "Document") -> None:
     errors, defaults, locations = list(document.problems), {}, {}
     for key, value in content.items():
         option = own.get(key)
-        if option and not _rejection(ctx, option, value):
+        if option and not _validation_error(ctx, option, value):
             defaults[option.name] = _as_arguments(option, value)
             locations[key] = option.name, f"{file}:{problem_at(document, (key,), '').line}"
             continue
@@ -97,19 +97,19 @@ def _apply(ctx: click.Context, file: str, document: "Document") -> None:
 def _check_unused(ctx: click.Context, key: str, value: Any, own: click.Option | None) -> str | None:
     """Check an entry that the running command cannot use. Return a warning, or raise ValueError."""
     known = list(configurable_options(usher))
-    rejections = [_rejection(ctx, option, value) for _, each, option in known if each == key]
+    rejections = [_validation_error(ctx, option, value) for _, each, option in known if each == key]
     if own is None:
         if not rejections:
             raise ValueError(f"unknown key{nearest(key, {each for _, each, _ in known})}")
         return f"{rejections[0]}; this command does not use the key" if all(rejections) else None
-    reason = _rejection(ctx, own, value)
+    reason = _validation_error(ctx, own, value)
     if all(rejections) or key in _NEVER_IGNORED:
         raise ValueError(reason)
     default = own.get_help_extra(ctx).get("default", "unset")
     return f"{reason}; this command ignores the value and defaults to {default}"
 
 
-def _rejection(ctx: click.Context, option: click.Option, value: Any) -> str | None:
+def _validation_error(ctx: click.Context, option: click.Option, value: Any) -> str | None:
     """Return why the option's parser or its pydantic field rejects ``value``, if one does."""
     try:
         option.type_cast_value(ctx, _as_arguments(option, value))

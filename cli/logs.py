@@ -57,7 +57,7 @@ def _json() -> list[Any]:
             line = encode_fast(event).decode("ascii")
         except (ValueError, OverflowError):  # not only ASCII, or a number that is too large
             line = encode(event)
-        return line if len(line) <= _MAX_WHOLE else encode(_cut(logger, name, event))
+        return line if len(line) <= _MAX_WHOLE else encode(_truncate(logger, name, event))
 
     return [structlog.processors.format_exc_info, render]
 
@@ -67,10 +67,10 @@ def _text(*, colors: bool) -> list[Any]:
     render = structlog.dev.ConsoleRenderer(
         colors=colors, pad_event_to=0, exception_formatter=structlog.dev.plain_traceback
     )
-    return [_cut, _quote, render]
+    return [_truncate, _quote, render]
 
 
-def _cut(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
+def _truncate(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
     room = _LineBudget()
     for key, value in event.items():
         if key not in (*_TRUSTED_KEYS, "exc_info"):
@@ -89,7 +89,7 @@ class _LineBudget:
         match value:
             case str():
                 text = _cut_bytes(value, min(limit, self._left))
-                self._left -= _size(text)
+                self._left -= _json_size(text)
                 return text
             case Mapping():
                 return {key: self.fitted(item, limit) for key, item in value.items()}
@@ -102,15 +102,17 @@ class _LineBudget:
 def _cut_bytes(text: str, limit: int) -> str:
     """Truncate ``text`` to ``limit`` bytes of JSON, ending in an ellipsis."""
     start = text[:limit]  # a character has a byte at least
-    if len(start) == len(text) and _size(text) <= limit:
+    if len(start) == len(text) and _json_size(text) <= limit:
         return text
     kept = bisect_right(
-        range(len(start) + 1), limit - _size(_ELLIPSIS), key=lambda count: _size(start[:count])
+        range(len(start) + 1),
+        limit - _json_size(_ELLIPSIS),
+        key=lambda count: _json_size(start[:count]),
     )
     return start[: max(kept - 1, 0)] + _ELLIPSIS
 
 
-def _size(text: str) -> int:
+def _json_size(text: str) -> int:
     """Bytes of ``text`` in a line of JSON, without the quotes."""
     return len(json.dumps(text)) - len('""')
 

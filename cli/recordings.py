@@ -71,7 +71,7 @@ def warn_empty(source: Source) -> None:
 def read_lines(name: str, file: IO[bytes]) -> Iterator[Line]:
     """The values in ``file``, one at a time: each on a line, or indented as ``jq`` prints them."""
     block, begin = bytearray(), 0
-    for number, data in _numbered(file):
+    for number, data in _numbered_lines(file):
         goes_on = bool(block) and data[:1] in _INSIDE
         if goes_on and len(block) <= MAX_LINE:
             block += data
@@ -96,7 +96,7 @@ _INSIDE: Final = (b" ", b"\t", b"}", b"]")
 """The first character of its other lines. A bracket ends the value."""
 
 
-def _numbered(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
+def _numbered_lines(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
     """Yield the non-blank lines as UTF-8 with their numbers, truncating overlong ones."""
     number = 0
     while data := file.readline(MAX_LINE + 1):

@@ -67,7 +67,7 @@ def replay(options: ReplayOptions) -> int:
     if not sys.stdout.isatty():  # On a terminal the responses show the progress.
         lines = track(lines, "Replaying")
     tally = _Tally()
-    answers = (_answer(line, policy, authorizer, now, tally) for line in lines)
+    answers = (_replay_line(line, policy, authorizer, now, tally) for line in lines)
     if options.diff is None:
         for answer in answers:
             _print(msgspec.json.encode(answer.content, enc_hook=str))
@@ -122,7 +122,7 @@ def _read_rbac(paths: Iterable[str], namespace: str) -> Authorizer:
     return manifests.authorizer
 
 
-class _Answer(NamedTuple):
+class _ReplayedLine(NamedTuple):
     """The output for one input line."""
 
     line: Line
@@ -130,15 +130,15 @@ class _Answer(NamedTuple):
     """An AdmissionReview, or the error."""
 
 
-def _answer(
+def _replay_line(
     line: Line, policy: Policy, authorizer: Authorizer | None, now: datetime, tally: _Tally
-) -> _Answer:
+) -> _ReplayedLine:
     try:
         recorded = read_recorded(line, now)
         review = decode(msgspec.json.encode(recorded.review), recorded.now)
     except DecodeError as error:
         _report_bad_line(line, error, tally)
-        return _Answer(line, {"file": line.file, "line": line.number, "error": str(error)})
+        return _ReplayedLine(line, {"file": line.file, "line": line.number, "error": str(error)})
     verdict = ADMITTED
     if review.request is not None:
         inquiry = Validation(review.request, policy)
@@ -150,7 +150,7 @@ def _answer(
     tally.answered += 1
     tally.denied += not verdict.allowed
     tally.unanswered.update(verdict.unanswered)
-    return _Answer(line, respond(review, verdict))
+    return _ReplayedLine(line, respond(review, verdict))
 
 
 def _report_bad_line(line: Line, error: DecodeError, tally: _Tally) -> None:
@@ -164,10 +164,10 @@ def _print(data: bytes) -> None:
     sys.stdout.buffer.flush()
 
 
-def _compare(answers: Iterable[_Answer], recorded: str | None, tally: _Tally) -> None:
+def _compare(answers: Iterable[_ReplayedLine], recorded: str | None, tally: _Tally) -> None:
     """Print the differences from the file ``recorded``, or from each request's own line if None."""
     tally.different = 0
-    pairs: Iterable[tuple[_Answer | None, Line | None]] = (
+    pairs: Iterable[tuple[_ReplayedLine | None, Line | None]] = (
         ((answer, answer.line) for answer in answers)
         if recorded is None
         else zip_longest(answers, read_recording(Source(recorded)))
@@ -185,7 +185,7 @@ def _compare(answers: Iterable[_Answer], recorded: str | None, tally: _Tally) ->
         tally.different += bool(found)
 
 
-def _differences(answer: _Answer, line: Line, tally: _Tally) -> list[str]:
+def _differences(answer: _ReplayedLine, line: Line, tally: _Tally) -> list[str]:
     try:
         recorded = read_answer(line.load())
     except DecodeError as error:

@@ -10,7 +10,7 @@ ALIASES: dict[str, str] = {
     "cluster.leader_election:STEADY_SINCE": "cluster.controller_lease:STEADY_SINCE",
     "cluster.leader_election:PAUSED": "cluster.controller_lease:PAUSED",
     "cluster.leader_election:PAUSED_TIME": "cluster.controller_lease:PAUSED_TIME",
-    "cluster.leader_election:annotated": "cluster.controller_lease:annotated",
+    "cluster.leader_election:annotated": "cluster.controller_lease:with_annotation",
     "cluster.leader_election:annotation": "cluster.controller_lease:annotation",
     "cluster.leader_election:instant_of": "cluster.controller_lease:parse_lease_time",
     "cluster.leader_election:Pause": "cluster.controller_lease:Pause",
@@ -42,6 +42,12 @@ ALIASES: dict[str, str] = {
     "cluster.work_queue:Taken": "cluster.work_queue:DequeuedItem",
     "cluster.work_queue:Schedule.ripen": "promote_due",
     "cluster.work_queue:Schedule.has_line": "has_candidates",
+    "cluster.controller_lease:annotated": "cluster.controller_lease:with_annotation",
+    "cluster.files.yaml_values:read_carefully": "cluster.files.yaml_values:read_with_positions",
+    "cluster.informer:Informer.look": "list_once",
+    "cluster.resources:Resource.of_version": "discovery_endpoint",
+    "cluster.server_time:ServerTime.heard": "record_date_header",
+    "cluster.store:Store.saw": "advance_version",
 }
 
 install(ALIASES)

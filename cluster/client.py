@@ -169,7 +169,7 @@ class Cluster(Transport):
         Discovery needs no permission. Listing objects without one gives 403, even if the resource
         does not exist.
         """
-        version = resource.of_version
+        version = resource.discovery_endpoint
         try:
             await self._send("GET", Call("get", version), version.path())
         except Missing:

@@ -30,7 +30,7 @@ PAUSED_TIME: Final = "usher.dev/paused-time"
 _NEVER: Final = datetime.min.replace(tzinfo=UTC)
 
 
-def annotated(lease: Document, name: str, value: str | None) -> Document:
+def with_annotation(lease: Document, name: str, value: str | None) -> Document:
     """Return ``lease`` with an annotation set. None keeps the existing value."""
     if value is None:
         return lease
@@ -214,9 +214,9 @@ class Elector(LeaderElector):
         # A candidate has no state yet, and must not overwrite the previous leader's.
         if is_leader:
             for name, value in {BUDGETS: self._budgets(), **self._annotations()}.items():
-                lease = annotated(lease, name, value)
+                lease = with_annotation(lease, name, value)
         since = self._cluster.time.steady_since
-        return annotated(lease, STEADY_SINCE, format_time(since) if since else None)
+        return with_annotation(lease, STEADY_SINCE, format_time(since) if since else None)
 
     def _after_write(self, lease: Document) -> None:
         if (pause := pause_of(lease)) != self.pause:

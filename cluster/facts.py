@@ -86,7 +86,7 @@ class SilentClusterError(Exception):
     """A required lookup failed."""
 
 
-class _Digest(NamedTuple):
+class _AccessReviewKey(NamedTuple):
     """The fixed-size cache key of a SubjectAccessReview, whose user info can be of any size."""
 
     digest: bytes
@@ -98,10 +98,10 @@ class _AccessReview(NamedTuple):
     user: User
     permission: Permission
     name: str
-    key: _Digest
+    key: _AccessReviewKey
 
 
-class _PodNames(NamedTuple):
+class _PodListKey(NamedTuple):
     """The key of a request that lists a namespace's pod names by UID."""
 
     in_namespace: str
@@ -110,7 +110,7 @@ class _PodNames(NamedTuple):
 _SharedLookup: TypeAlias = (
     PodLookup | Policies | NamespaceLabels | NativeResponders | EvicteeLookup | Cordoned
 )
-_Key: TypeAlias = _Digest | _PodNames | _SharedLookup
+_Key: TypeAlias = _AccessReviewKey | _PodListKey | _SharedLookup
 
 
 class LookupMetrics(Protocol):
@@ -340,7 +340,7 @@ class FactFinder:
 
     async def _list_pods(self, batch: _LookupBatch, namespace: str) -> Mapping[str, str]:
         """Return pod names by UID from a fresh list. Each namespace runs one list at a time."""
-        key = _PodNames(namespace)
+        key = _PodListKey(namespace)
         if (begun := self._in_flight.get(key)) is not None:
             await asyncio.wait([begun])
         names = await self._fetch_with_retry(
@@ -379,7 +379,7 @@ class FactFinder:
             del self._in_flight[key]
         failed = task.cancelled() or task.exception() is not None
         self._metrics.asked(failed=failed)
-        if not failed and not isinstance(key, _PodNames):
+        if not failed and not isinstance(key, _PodListKey):
             self._cache[key] = task.result()
 
     async def _find_evictee(self, lookup: EvicteeLookup) -> Evictee | None:
@@ -421,7 +421,7 @@ def _with_targets(questions: Mapping[Lookup, bool]) -> dict[Lookup, bool]:
 
 def _ttl_seconds(key: _Key, answer: LookupResult) -> float:
     match key:
-        case _Digest():
+        case _AccessReviewKey():
             return ALLOWED_SECONDS if answer else DENIED_SECONDS
         case PodLookup():
             return POD_SECONDS
@@ -462,7 +462,9 @@ def _access_reviews(user: User, permission: Permission) -> list[_AccessReview]:
 
 def _access_review(user: User, permission: Permission, name: str) -> _AccessReview:
     text = msgspec.json.encode([*user, *permission._replace(names=(name,))])
-    return _AccessReview(user, permission, name, _Digest(blake2b(text, digest_size=16).digest()))
+    return _AccessReview(
+        user, permission, name, _AccessReviewKey(blake2b(text, digest_size=16).digest())
+    )
 
 
 def _describe(question: Lookup) -> str:  # noqa: PLR0911 - one case per lookup type

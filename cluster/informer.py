@@ -117,7 +117,7 @@ class Informer(Generic[ValueT]):
             except ClusterFailure as failure:
                 await self._back_off(failure)
 
-    async def look(self) -> None:
+    async def list_once(self) -> None:
         """List once and record any error in :attr:`trouble`. :meth:`run` resumes from this list."""
         try:
             await self._list()
@@ -220,7 +220,7 @@ class Informer(Generic[ValueT]):
             self._notify(self.store.delete(*metadata.identity))
         elif event.type == "BOOKMARK" or self.store.knows(*metadata.identity):
             # Our own writes were already cached from their responses.
-            self.store.saw(version_of(metadata.resource_version))
+            self.store.advance_version(version_of(metadata.resource_version))
         else:
             self._saw(event.object)
             if (entry := self._entry(event.object)) is not None:

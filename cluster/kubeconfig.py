@@ -159,13 +159,13 @@ def settings_of(contents: Mapping[Path, bytes | None], context: str) -> Settings
         "current-context": context,
         "contexts": [{"name": context, "context": {"cluster": context, "user": context}}],
         "clusters": [
-            {"name": context, "cluster": _referenced(lists["clusters"], chosen, "cluster")}
+            {"name": context, "cluster": _context_entry(lists["clusters"], chosen, "cluster")}
         ],
-        "users": [{"name": context, "user": _referenced(lists["users"], chosen, "user")}],
+        "users": [{"name": context, "user": _context_entry(lists["users"], chosen, "user")}],
     }
 
 
-def _referenced(items: Mapping[str, Settings], context: Settings, kind: str) -> Settings:
+def _context_entry(items: Mapping[str, Settings], context: Settings, kind: str) -> Settings:
     """Return the cluster or user of ``context``. A context without a user is anonymous."""
     name = context.get(kind, "")
     if kind == "user" and not name:

@@ -27,7 +27,7 @@ class Resource:
         return "/".join((prefix, *filter(None, parts)))
 
     @property
-    def of_version(self) -> "Resource":
+    def discovery_endpoint(self) -> "Resource":
         """The discovery endpoint of this resource's group and version."""
         return Resource(self.group, self.version, "")
 

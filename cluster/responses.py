@@ -107,13 +107,13 @@ def failure_from_status(
         return Denied(message, str(refused), is_terminating)
     if code == HTTPStatus.TOO_MANY_REQUESTS:
         reasons = [str(cause.get("message", "")) for cause in causes]
-        return Busy(message, retry_after, reasons, _source(message, causes))
+        return Busy(message, retry_after, reasons, _busy_source(message, causes))
     if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0:
         return ServerFailure(message, retry_after)
     return _BY_CODE.get(code, Refused)(message)
 
 
-def _source(message: str, causes: Sequence[Mapping[str, Any]]) -> BusySource:
+def _busy_source(message: str, causes: Sequence[Mapping[str, Any]]) -> BusySource:
     if _is_admission_denial(message):
         return BusySource.ADMISSION
     if any(cause.get("reason") == _DISRUPTION_BUDGET for cause in causes):

@@ -45,7 +45,7 @@ class ServerTime:
         self._steady_since = float("-inf")
         """The monotonic time of the last known jump."""
 
-    def heard(self, date: str, asked: float, answered: float) -> timedelta:
+    def record_date_header(self, date: str, asked: float, answered: float) -> timedelta:
         """Record a ``Date`` header, with the monotonic times of its request and response.
 
         Returns the size of the clock jump that it reveals. Returns zero if there is none or if

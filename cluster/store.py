@@ -199,7 +199,7 @@ class Store(Generic[ValueT]):
             changes += self._put(entry)
         return changes
 
-    def saw(self, version: int) -> None:
+    def advance_version(self, version: int) -> None:
         """Record that the watch has reached ``version``."""
         self._seen = max(self._seen, version)
 
@@ -210,14 +210,14 @@ class Store(Generic[ValueT]):
 
     def put(self, entry: Entry[ValueT]) -> list[Change[ValueT]]:
         """Apply an ADDED or MODIFIED watch event."""
-        self.saw(entry.version)
+        self.advance_version(entry.version)
         if self.knows(entry.key, entry.uid, entry.version):
             return []  # already cached from the response to our own write
         return self._put(entry)
 
     def delete(self, key: Key, uid: str, version: int) -> list[Change[ValueT]]:
         """Apply a DELETED watch event."""
-        self.saw(version)
+        self.advance_version(version)
         self._record_deletion(uid)
         known = self._entries.get(key)
         if known is None or known.uid != uid:

@@ -204,7 +204,7 @@ class Transport:
 
     def _compare_clocks(self, date: str, asked: float) -> None:
         """Record a response's Date header, and log time jumps and clock skew."""
-        if jump := self.time.heard(date, asked, monotonic()):
+        if jump := self.time.record_date_header(date, asked, monotonic()):
             _log.warning(
                 "the API server's time has jumped; suspending deadlines and cleanup for now",
                 seconds=round(jump.total_seconds()),

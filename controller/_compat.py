@@ -128,6 +128,23 @@ ALIASES |= {
     "controller.surge.reader:Seen": "controller.surge.reader:ObservedDeployment",
     "controller.surge.reconciler:Surges": "controller.surge.reconciler:SurgeSettings",
     "controller.surge.writer:Writer": "controller.surge.writer:SurgeWriter",
+    "controller.eviction.planning.extras:damped": "controller.eviction.planning.extras:with_retry_delay",
+    "controller.eviction.planning.measurements:end": "controller.eviction.planning.measurements:measure_eviction",
+    "controller.eviction.planning.measurements:turns": "controller.eviction.planning.measurements:measure_turns",
+    "controller.eviction.planning.measurements:waiting": "controller.eviction.planning.measurements:waiting_label",
+    "controller.node_health.planning.pods:Tolerance": "controller.node_health.planning.pods:CompactToleration",
+    "controller.surge.events:steps": "controller.surge.events:phase_changes",
+    "controller.node_health.planning.budget:Budget.remembering": "with_history_of",
+    "controller.node_health.requests:NodeRequests.end_turns": "drop_superseded_batches",
+    "controller.node_health.requests:DryRunRequests.end_turns": "drop_superseded_batches",
+    "controller.node_health.zone_budgets:ZoneBudgets.give_back": "refund_token",
+    "controller.node_health.zone_budgets:ZoneBudgets.present": "refilled",
+    "controller.other_controller:OtherController.appear": "wait_until_detected",
+    "controller.other_controller:OtherController.leave": "wait_until_gone",
+    "controller.other_controller:OtherController.saw": "check_eviction",
+    "controller.other_controller:OtherController.look": "check_cluster_role",
+    "controller.surge.model:Surge.having": "in_phases",
+    "controller.surge.reader:Reader.look": "read_deployment",
 }
 
 install(ALIASES)

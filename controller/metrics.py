@@ -163,11 +163,11 @@ class Metrics:
 
     def measure(self, before: Eviction, after: Eviction, now: datetime) -> None:
         """Record the turns and the outcome that an Eviction status write completed."""
-        for turn in measurements.turns(before.status, after.status, now):
+        for turn in measurements.measure_turns(before.status, after.status, now):
             if turn.took is not None:
                 series = self.turn_seconds.labels(turn.kind, turn.state.lower())
                 series.observe(turn.took.total_seconds())
-        if (end := measurements.end(before, after)) is not None:
+        if (end := measurements.measure_eviction(before, after)) is not None:
             self.ended.labels(end.reason).inc()
             if end.took is not None:
                 self.eviction_seconds.labels(end.outcome).observe(end.took.total_seconds())

@@ -73,7 +73,7 @@ class OtherController:
             return f"standing down: '{MANAGER}' writes Evictions of this cluster"
         return None
 
-    def saw(self, eviction: Encoded) -> None:
+    def check_eviction(self, eviction: Encoded) -> None:
         """Check a listed or watched Eviction for writes by the upstream controller."""
         try:
             seen = decode(_Eviction, eviction)
@@ -87,7 +87,7 @@ class OtherController:
         if self.reason() is not None:
             self._appeared.set()
 
-    async def look(self) -> None:
+    async def check_cluster_role(self) -> None:
         """Check for the upstream controller's ClusterRole."""
         try:
             await self._cluster.get(CLUSTER_ROLES, Key("", ROLE))
@@ -101,19 +101,19 @@ class OtherController:
         except ClusterFailure:
             pass  # keep the previous result
 
-    async def appear(self) -> None:
+    async def wait_until_detected(self) -> None:
         """Wait until the upstream controller is detected."""
         while self.reason() is None:
             self._appeared.clear()
             await self._wait_for_next_check()
-            await self.look()
+            await self.check_cluster_role()
 
-    async def leave(self) -> None:
+    async def wait_until_gone(self) -> None:
         """Wait until the upstream controller is no longer detected."""
-        await self.look()
+        await self.check_cluster_role()
         while self.reason() is not None:
             await asyncio.sleep(jittered(LOOK_SECONDS))
-            await self.look()
+            await self.check_cluster_role()
 
     async def _wait_for_next_check(self) -> None:
         try:
@@ -135,13 +135,13 @@ class StandDown:
     def saw_eviction(self, eviction: Encoded) -> None:
         """Stand down at once if the upstream controller has recently written this Eviction."""
         if self._enabled:
-            self._upstream.saw(eviction)
+            self._upstream.check_eviction(eviction)
             self._begin_if_detected()
 
     async def check(self) -> None:
         """Stand down if the upstream controller's ClusterRole exists."""
         if self._enabled:
-            await self._upstream.look()
+            await self._upstream.check_cluster_role()
             self._begin_if_detected()
 
     async def run(self, ended: Callable[[], None]) -> None:

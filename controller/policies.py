@@ -56,7 +56,7 @@ class PolicyReconciler(AddOn):
         errors: list[str] = []
         policies: list[tuple[Resource, Document]] = []
         for resource in (POLICIES, CLUSTER_POLICIES):
-            with _collecting(errors):
+            with _collecting_failures(errors):
                 policies += [(resource, each) async for each in self._list(resource)]
         if policies:
             await self._count(policies, errors)
@@ -67,15 +67,17 @@ class PolicyReconciler(AddOn):
     async def _count(self, policies: list[tuple[Resource, Document]], errors: list[str]) -> None:
         pod_counts = await self._pod_counts()
         namespaces: dict[str, Labels] = {}
-        with _collecting(errors):
+        with _collecting_failures(errors):
             if any(map(_selects_namespaces, (policy for _, policy in policies))):
                 async for each in self._list(NAMESPACES):
                     namespaces[each["metadata"]["name"]] = each["metadata"].get("labels") or {}
         for resource, policy in policies:
             if _selects_namespaces(policy) and not namespaces:
                 continue  # listing the namespaces failed
-            with _collecting(errors):
-                await self._write_status(resource, policy, _matched(policy, pod_counts, namespaces))
+            with _collecting_failures(errors):
+                await self._write_status(
+                    resource, policy, _matched_pod_count(policy, pod_counts, namespaces)
+                )
 
     async def _pod_counts(self) -> Counter[tuple[str, tuple[tuple[str, str], ...]]]:
         """Count the cached pods by namespace and label set."""
@@ -106,7 +108,7 @@ class PolicyReconciler(AddOn):
                 yield item
 
 
-def _matched(
+def _matched_pod_count(
     policy: Document,
     pod_counts: Mapping[tuple[str, tuple[tuple[str, str], ...]], int],
     namespaces: Mapping[str, Labels],
@@ -131,7 +133,7 @@ def _selector(policy: Document, name: str) -> LabelSelector:
 
 
 @contextmanager
-def _collecting(errors: list[str]) -> Iterator[None]:
+def _collecting_failures(errors: list[str]) -> Iterator[None]:
     """Collect failures other than NotFound in ``errors`` and continue."""
     try:
         yield

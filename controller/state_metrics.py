@@ -15,7 +15,7 @@ from prometheus_client.registry import Collector
 
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
 from controller.eviction.packing import Compressed, summary_of
-from controller.eviction.planning.measurements import WaitingLabel, waiting
+from controller.eviction.planning.measurements import WaitingLabel, waiting_label
 from controller.eviction.view import View
 from controller.metrics import PREFIX
 from rules.api import ConditionType, Eviction, Intent, ResponderState
@@ -50,7 +50,7 @@ class StateCollector(Collector):
         yield self._watches()
         if self._leads():
             yield from self._queues()
-            yield self._stored()
+            yield self._stored_object_metrics()
             yield from self._evictions()
             yield from self._ages()
             yield self._intents()
@@ -68,10 +68,10 @@ class StateCollector(Collector):
 
     def _queues(self) -> Iterator[Metric]:
         ready, delayed = self._queue()
-        yield _family("queue_depth", "Due work queue items; from the leader.", ready)
-        yield _family("queue_delayed", "Delayed work queue items; from the leader.", delayed)
+        yield _metric_family("queue_depth", "Due work queue items; from the leader.", ready)
+        yield _metric_family("queue_delayed", "Delayed work queue items; from the leader.", delayed)
 
-    def _stored(self) -> Metric:
+    def _stored_object_metrics(self) -> Metric:
         view = self._view
         sizes = {
             PODS.name: len(view.pods),
@@ -79,7 +79,7 @@ class StateCollector(Collector):
             EVICTION_REQUESTS.name: len(view.requests),
         }
         text = "Objects in each replica's informer caches; from the leader."
-        return _tallied(f"{PREFIX}stored_objects", text, "resource", Tally(sizes))
+        return _counts_by_label(f"{PREFIX}stored_objects", text, "resource", Tally(sizes))
 
     def _evictions(self) -> Iterator[Metric]:
         outcomes: Tally[str] = Tally()
@@ -90,10 +90,10 @@ class StateCollector(Collector):
             outcomes[_OUTCOMES[summary.outcome]] += 1
             states.update(summary.states)
             responders += len(summary.states)
-        yield _tallied(
+        yield _counts_by_label(
             f"{PREFIX}evictions", "Evictions by state; from the leader.", "state", outcomes
         )
-        yield _tallied(
+        yield _counts_by_label(
             "evictionrequest_controller_responder_state",
             "Target responders of all Evictions by state; from the leader.",
             "state",
@@ -124,7 +124,7 @@ class StateCollector(Collector):
         yield oldest
         now = self._now()
         starts = filter(None, (_active_since(eviction) for _, eviction in active))
-        yield _family(
+        yield _metric_family(
             "oldest_active_responder_seconds",
             "Age of the longest-running responder turn; from the leader.",
             max(((now - start).total_seconds() for start in starts), default=0.0),
@@ -139,7 +139,7 @@ class StateCollector(Collector):
         for namespace, eviction in active:
             created = eviction.metadata.creation_timestamp
             if created is not None:
-                place = namespace, waiting(eviction)
+                place = namespace, waiting_label(eviction)
                 ages[place] = max(now - created, ages.get(place, timedelta()))
         return nlargest(MAX_OLDEST, ages.items(), key=lambda each: each[1])
 
@@ -150,7 +150,9 @@ class StateCollector(Collector):
             for entry in self._view.requests
         )
         name = "evictionrequest_controller_requester_intent"
-        return _tallied(name, "EvictionRequests by intent; from the leader.", "intent", intents)
+        return _counts_by_label(
+            name, "EvictionRequests by intent; from the leader.", "intent", intents
+        )
 
 
 def _active_since(eviction: Eviction) -> datetime | None:
@@ -171,11 +173,11 @@ _OUTCOMES: Final = {
 """The ``state`` label for each final condition type."""
 
 
-def _family(name: str, text: str, value: float) -> Metric:
+def _metric_family(name: str, text: str, value: float) -> Metric:
     return GaugeMetricFamily(PREFIX + name, text, value=value)
 
 
-def _tallied(name: str, text: str, label: str, tally: Tally[str]) -> Metric:
+def _counts_by_label(name: str, text: str, label: str, tally: Tally[str]) -> Metric:
     family = GaugeMetricFamily(name, text, labels=(label,))
     for value, count in tally.items():
         family.add_metric((str(value),), count)

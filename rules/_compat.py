@@ -37,6 +37,8 @@ ALIASES: dict[str, str] = {
     "rules.states:is_present": "rules.states:is_near_now",
     "rules.states:silent_until": "rules.states:heartbeat_deadline",
     "rules.states:present_detail": "rules.states:clock_skew_detail",
+    "rules.budgets:DisruptionBudget.wants_all": "never_allows_disruption",
+    "rules.rule:Rule.may_judge": "is_affected_by",
 }
 
 install(ALIASES)

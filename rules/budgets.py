@@ -52,7 +52,7 @@ class DisruptionBudget(ApiType):
     status: BudgetStatus = BudgetStatus()
 
     @property
-    def wants_all(self) -> bool:
+    def never_allows_disruption(self) -> bool:
         """Whether the PDB allows no disruption even when all its pods are healthy."""
         return self.status.desired_healthy >= self.status.expected_pods > 0
 

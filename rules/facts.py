@@ -44,12 +44,12 @@ class Permission(NamedTuple):
 
 def may_respond(name: str, namespace: str) -> Permission:
     """The permission to act as the responder ``name``."""
-    return Permission("respond", GROUP, "evictionresponders", namespace, _names(name))
+    return Permission("respond", GROUP, "evictionresponders", namespace, _resource_names(name))
 
 
 def may_request(name: str, namespace: str) -> Permission:
     """The permission to act as the requester ``name``."""
-    return Permission("request", GROUP, "evictionrequesters", namespace, _names(name))
+    return Permission("request", GROUP, "evictionrequesters", namespace, _resource_names(name))
 
 
 def may_evict(pod: str, namespace: str) -> Permission:
@@ -57,7 +57,7 @@ def may_evict(pod: str, namespace: str) -> Permission:
     return Permission("create", "", "pods", namespace, (pod,), "eviction")
 
 
-def _names(key: str) -> tuple[str, ...]:
+def _resource_names(key: str) -> tuple[str, ...]:
     domain, slash, _ = key.partition("/")
     return (key, f"{domain}/{EVERY_NAME}") if slash else (key,)
 

@@ -98,7 +98,7 @@ class Rule(Generic[ModelT_contra]):
     standing: bool = False
     """Whether the rule runs on every update, because Kubernetes validates unchanged values too."""
 
-    def may_judge(self, changed: AbstractSet[str]) -> bool:
+    def is_affected_by(self, changed: AbstractSet[str]) -> bool:
         """Whether the rule must run for an update that changes these fields."""
         return self.standing or not changed.isdisjoint(self.judges or self.reads)
 

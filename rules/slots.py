@@ -107,13 +107,13 @@ def _budget_blocker(
     if not pod.is_ready and allows_unhealthy_eviction(budget):
         return None
     ahead = tuple(each.name for each in holders if covers(budget, each.pod))
-    if len(ahead) < _slots(budget):
+    if len(ahead) < _slot_count(budget):
         return None
     # No counts in the message: it is stored, and each change would cost a write per queued pod.
     return Blocker(f"PodDisruptionBudget {names} allows no further disruption", ahead)
 
 
-def _slots(budget: DisruptionBudget) -> int:
+def _slot_count(budget: DisruptionBudget) -> int:
     status = budget.status
     if status.observed_generation < budget.metadata.generation:
         return 0

@@ -56,6 +56,15 @@ ALIASES |= {
     "webhook.metrics:Metrics": "webhook.metrics:WebhookMetrics",
     "webhook.serving:meanwhile": "webhook.serving:in_background",
     "webhook.settings:Settings": "webhook.settings:WebhookSettings",
+    "webhook.app:Shutdown.tell": "on_signal",
+    "webhook.bounds:IncompleteTransfers.is_too_much": "exceeds_limits",
+    "webhook.bounds:IncompleteTransfers.relieve": "shed_oldest",
+    "webhook.bounds:ConnectionLimiter.emptied": "wait_until_empty",
+    "webhook.bounds:ConnectionLimiter.place": "reserve_slot",
+    "webhook.health:SelfCheck.look": "find_problems",
+    "webhook.metrics:WebhookMetrics.judged": "record_validation",
+    "webhook.metrics:WebhookMetrics.revised": "record_mutation",
+    "webhook.recording.recorder:Recorder.beside": "write_in_background",
 }
 
 install(ALIASES)

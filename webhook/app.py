@@ -47,7 +47,7 @@ class Shutdown:
         self.begun = asyncio.Event()
         self.hurried = asyncio.Event()
 
-    def tell(self) -> None:
+    def on_signal(self) -> None:
         """Record a shutdown signal."""
         (self.hurried if self.begun.is_set() else self.begun).set()
 
@@ -94,9 +94,9 @@ class Server:
                 stop()
                 self._bounds.close_idle()
                 rest = self.settings.timeout + LINGER_SECONDS
-                await _wait_for_any(rest, self._bounds.emptied(), shutdown.hurried.wait())
+                await _wait_for_any(rest, self._bounds.wait_until_empty(), shutdown.hurried.wait())
                 self._bounds.abort()
-                await _wait_for_any(SHUTDOWN_SECONDS, self._bounds.emptied())
+                await _wait_for_any(SHUTDOWN_SECONDS, self._bounds.wait_until_empty())
 
     def _application(self, cluster: ClusterFacts | None) -> web.Application:
         finder: Finder = OfflineFinder()
@@ -116,7 +116,7 @@ class Server:
         )
         app = reviews.application()
         if self._recorder is not None:
-            app.cleanup_ctx.append(self._recorder.beside)
+            app.cleanup_ctx.append(self._recorder.write_in_background)
         self.status.trouble = gate.trouble
         app.cleanup_ctx.append(lambda _: in_background(gate.run()))
         periodic = (self._reload_certificate, self._log_overload)

@@ -68,13 +68,13 @@ class IncompleteTransfers(dict["Connection", tuple[float, int]]):
         return [each for each, (since, _) in self.items() if since < latest]
 
     @property
-    def is_too_much(self) -> bool:
+    def exceeds_limits(self) -> bool:
         """Whether the connection limit or the byte limit is exceeded."""
         return len(self) > self._max_connections or self._bytes > self._max_bytes
 
-    def relieve(self) -> None:
+    def shed_oldest(self) -> None:
         """Drop the oldest transfers until the rest fit the limits."""
-        while self.is_too_much:
+        while self.exceeds_limits:
             first = next(iter(self))
             self.remove(first)
             first.give_up()
@@ -122,7 +122,7 @@ class ConnectionLimiter:
         return len(self.bodies) + len(self.gate_bodies) + self.asking
 
     @contextmanager
-    def place(self, size: int) -> Iterator[None]:
+    def reserve_slot(self, size: int) -> Iterator[None]:
         """Reserve a slot for a request of ``size`` bytes to wait for the API server.
 
         Raises OverloadedError if none is free.
@@ -155,7 +155,7 @@ class ConnectionLimiter:
         connection, body = self.open[request.protocol], bytearray()
         try:
             async with asyncio.timeout(seconds) as connection.patience:
-                connection.bodies.relieve()
+                connection.bodies.shed_oldest()
                 # Empty aiohttp's buffer promptly: it has an overhead for every chunk.
                 while part := await request.content.readany():
                     body += part
@@ -240,7 +240,7 @@ class ConnectionLimiter:
             each.remove(connection)
         self._lost.set()
 
-    async def emptied(self) -> None:
+    async def wait_until_empty(self) -> None:
         """Wait until no connection is open."""
         while self.open:
             self._lost.clear()
@@ -300,11 +300,11 @@ class Connection(asyncio.Protocol):
             transfers = self.bodies if self._is_answering else bounds.heads
             transfers.add(self, len(data))
         self._protocol.data_received(data)
-        self.bodies.relieve()
-        if bounds.heads.is_too_much:
+        self.bodies.shed_oldest()
+        if bounds.heads.exceeds_limits:
             # aiohttp needs two more loop iterations to report headers that are already complete.
             later = asyncio.get_running_loop().call_soon
-            later(later, later, bounds.heads.relieve)
+            later(later, later, bounds.heads.shed_oldest)
 
     def pause_writing(self) -> None:
         self._bounds.unread.add(self)

@@ -58,9 +58,9 @@ class Validating:
 
     def _decide(self, review: Review, verdict: Verdict, began: float) -> bytes:
         answer = encode(review, verdict)
-        self._metrics.judged(review, verdict, perf_counter() - began)
+        self._metrics.record_validation(review, verdict, perf_counter() - began)
         if verdict.violations:
-            _log.info(**_verdict_line(review, verdict))
+            _log.info(**_verdict_log_fields(review, verdict))
         elif review.request is None:
             _log.debug("no rule applies", uid=review.uid, kind=review.kind, group=review.group)
         return answer
@@ -84,7 +84,7 @@ class Mutating:
 
     def _decide(self, review: Review, revision: MutationResult, began: float) -> bytes:
         answer = encode_revision(review, revision)
-        self._metrics.revised(review, revision, perf_counter() - began)
+        self._metrics.record_mutation(review, revision, perf_counter() - began)
         if revision.made:
             _log.info(
                 "mutated",
@@ -110,7 +110,7 @@ def review_log_fields(review: Review) -> dict[str, Any]:
     }
 
 
-def _verdict_line(review: Review, verdict: Verdict) -> dict[str, Any]:
+def _verdict_log_fields(review: Review, verdict: Verdict) -> dict[str, Any]:
     """Return the log fields for a review with violations."""
     decided = decision(verdict)
     shown = verdict.denied or verdict.violations

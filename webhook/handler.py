@@ -113,7 +113,7 @@ class ReviewHandlers:
             if facts is not None and work is None:
                 return facts
             seconds = deadline - perf_counter()
-            with self._bounds.place(size):
+            with self._bounds.reserve_slot(size):
                 async with asyncio.timeout(seconds):
                     if facts is None:
                         facts = await self._finder.find(review.user, pending.questions, seconds)

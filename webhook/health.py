@@ -49,7 +49,7 @@ class SelfCheck:
         self._checked_at = -inf
         self._lock = asyncio.Lock()
 
-    async def look(self) -> list[str]:
+    async def find_problems(self) -> list[str]:
         """Return the problems that a recent handshake found."""
         async with self._lock:  # concurrent probes share one handshake
             if monotonic() - self._checked_at >= REFRESH_SECONDS:
@@ -94,7 +94,7 @@ class ReadinessChecks:
 
     async def not_ready(self) -> list[str]:
         """Return the reasons for not being ready. The handshake runs only if all else passes."""
-        return self._local_problems() or await self.check.look()
+        return self._local_problems() or await self.check.find_problems()
 
     def _local_problems(self) -> list[str]:
         if self.status.is_draining:

@@ -63,7 +63,7 @@ async def _serve(
 ) -> None:
     shutdown = Shutdown()
     for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, shutdown.tell)
+        asyncio.get_running_loop().add_signal_handler(number, shutdown.on_signal)
     served = sockets[0].getsockname()[:2]
     await serve_health(server, health, served, server.serve(sockets, shutdown))
 

@@ -117,7 +117,7 @@ class WebhookMetrics:
     def _gauge(self, name: str, text: str) -> Gauge:
         return Gauge(_PREFIX + name, text, registry=self.registry)
 
-    def judged(self, review: Review, verdict: Verdict, seconds: float) -> None:
+    def record_validation(self, review: Review, verdict: Verdict, seconds: float) -> None:
         """Record a validation's result and latency."""
         self.answered(VALIDATING, review, decision(verdict), seconds)
         for violation in verdict.violations:
@@ -125,7 +125,7 @@ class WebhookMetrics:
         for guard in verdict.unanswered:
             _series(self._unanswered, guard).inc()
 
-    def revised(self, review: Review, revision: MutationResult, seconds: float) -> None:
+    def record_mutation(self, review: Review, revision: MutationResult, seconds: float) -> None:
         """Record a mutation's result and latency."""
         self.answered(MUTATING, review, "mutate" if revision.steps else "allow", seconds)
         for made in revision.made:

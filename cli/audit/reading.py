@@ -52,7 +52,7 @@ class _Pod(ApiType):
     status: PhaseStatus = PhaseStatus()
 
 
-class _Claim(NamedTuple):
+class _EvictedClaim(NamedTuple):
     """An object that reports its pod as evicted."""
 
     kind: _Kind
@@ -73,7 +73,7 @@ class ClusterAudit:
         self._terms = terms
         self._count = count
         self._found: defaultdict[_Kind, list[DocumentReport]] = defaultdict(list)
-        self._claims: defaultdict[str, list[_Claim]] = defaultdict(list)
+        self._claims: defaultdict[str, list[_EvictedClaim]] = defaultdict(list)
         """By pod UID. Pods are listed later, so a pod that still exists disproves the claim."""
 
     async def judge(self) -> list[FileReport]:
@@ -107,7 +107,7 @@ class ClusterAudit:
             return
         if uid := claimed_pod(manifest):
             key = Key(manifest.name.namespace, manifest.name.name)
-            self._claims[uid].append(_Claim(kind, key, len(self._found[kind])))
+            self._claims[uid].append(_EvictedClaim(kind, key, len(self._found[kind])))
         self._found[kind].append(report)
 
     async def _check_claims(self, pod: _Pod) -> None:

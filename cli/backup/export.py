@@ -48,13 +48,13 @@ async def _export(
         for resource, kind in _KINDS.items():
             async for page in cluster.pages(resource, namespace):
                 for document in page.items:
-                    output.write(msgspec.json.encode(_cleaned(kind, document)) + b"\n")
+                    output.write(msgspec.json.encode(_exportable(kind, document)) + b"\n")
                 counts[kind] += len(page.items)
                 count(advance=len(page.items))
     return counts
 
 
-def _cleaned(kind: str, document: Mapping[str, Any]) -> dict[str, Any]:
+def _exportable(kind: str, document: Mapping[str, Any]) -> dict[str, Any]:
     metadata = {key: value for key, value in document["metadata"].items() if key not in _DROPPED}
     # API servers leave version and kind out of the items of a list.
     return {**document, "apiVersion": API_VERSION, "kind": kind, "metadata": metadata}

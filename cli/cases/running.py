@@ -50,13 +50,13 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             user=with_implied_groups(User(case.user, case.groups)) if case.user else None,
             authorizer=authorizer,
             namespace=table.namespace,
-            stored=_stored(case, folder),
+            stored=_stored_objects(case, folder),
             patch=case.patch,
             field_manager=case.field_manager,
         )
         parts = list(_manifests(case.object, folder, nulls=case.patch == PatchType.MERGE))
         reports = [judge(part, terms, alone=len(parts) == 1) for part in parts]
-        yield Result(case.name, tuple(_faults(case, reports, terms)))
+        yield Result(case.name, tuple(_case_failures(case, reports, terms)))
 
 
 def _authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
@@ -71,7 +71,7 @@ def _authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
     return manifests.authorizer
 
 
-def _stored(case: Case, folder: Path) -> StoredObjects:
+def _stored_objects(case: Case, folder: Path) -> StoredObjects:
     parts = _manifests(case.old, folder, nulls=False) if case.old is not None else ()
     return StoredObjects(
         [StoredObject(part, sound=not report_malformed(part).findings) for part in parts]
@@ -92,7 +92,7 @@ def _manifests(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
             yield part
 
 
-def _faults(
+def _case_failures(
     case: Case, reports: Sequence[DocumentReport], terms: ValidationSettings
 ) -> Iterator[str]:
     findings = [finding for report in reports for finding in report.findings]

@@ -68,5 +68,5 @@ class LifetimeOptions(Options):
         if not 3 * self.wait < self.leaf_life <= self.ca_life:
             yield "--leaf-life must exceed three times --wait and must not exceed --ca-life"
 
-    def lives(self) -> Lifetimes:
+    def lifetimes(self) -> Lifetimes:
         return Lifetimes(self.ca_life, self.leaf_life, self.wait)

@@ -91,7 +91,7 @@ class StorageOptions(ClusterOptions):
         ),
     ] = ()
 
-    def place(self, *, retry: bool = True) -> StoreLocation:
+    def store_location(self, *, retry: bool = True) -> StoreLocation:
         """``retry`` honors Retry-After in the client. The agent has its own retry loop."""
         client = connect if retry else Cluster
         targets = (

@@ -9,7 +9,7 @@ from cli.clients import NamespaceOptions, connect, run
 from cli.conformance.output import as_json, as_junit, lines, summary
 from cli.conformance.running import ScenarioResult, run_scenarios
 from cli.conformance.sentences import PAGE
-from cli.conformance.stand_in import declared
+from cli.conformance.stand_in import responder_list
 from cli.conformance.trial import ResponderUnderTest
 from cli.durations import Duration
 from cli.exits import CLEAN, VIOLATIONS, InputError
@@ -64,7 +64,7 @@ def command(options: ConformanceOptions) -> int:
     times. This command acts as the controller, so run 'usher pause' first.
     """
     responder = options.responder
-    spec = PodSpec(eviction_responders=declared(responder))
+    spec = PodSpec(eviction_responders=responder_list(responder))
     if problem := broken_declaration(Pod(spec=spec), clock.now()):
         raise InputError(f"--responder {responder}: {problem}")
     options.configure_logs(quiet=True)

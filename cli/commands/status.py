@@ -92,9 +92,9 @@ async def _observe(kubeconfig: Kubeconfig | None, query: StatusQuery, show: Show
         observer = Observer(
             cluster, selection.namespace, query.leases, partial(decode, StatusPod), summarize_pod
         )
-        await observer.look()
+        await observer.list_once()
         for pod in selection.pods:
-            if not observer.is_pod(pod):
+            if not observer.pod_may_exist(pod):
                 raise InputError(f"there is no node '{pod.name}', and no pod {'/'.join(pod)}")
         await show(observer, selection)
         return CLEAN if observer.sees_evictions else INTERNAL

@@ -9,7 +9,7 @@ from functools import partial
 from itertools import pairwise
 from typing import Final
 
-from cli.conformance.judging import Version, faults
+from cli.conformance.judging import EvictionRevision, faults
 from cli.conformance.sentences import Fault
 from cluster.client import Cluster
 from cluster.informer import Informer
@@ -31,7 +31,7 @@ class Journal:
 
     def __init__(self, cluster: Cluster, namespace: str, responder: str) -> None:
         self._responder = responder
-        self._versions: defaultdict[Key, dict[int, Version]] = defaultdict(dict)
+        self._versions: defaultdict[Key, dict[int, EvictionRevision]] = defaultdict(dict)
         self._own_versions: set[int] = set()
         self._changed = asyncio.Event()
         self._watching: asyncio.Task[None] | None = None
@@ -50,7 +50,7 @@ class Journal:
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
         """Watch Evictions for the duration of the block. Raises ClusterFailure."""
-        await self._informer.look()
+        await self._informer.list_once()
         self._check_watch()
         self._watching = asyncio.create_task(self._informer.run())
         try:
@@ -69,7 +69,7 @@ class Journal:
         if self._watching is not None and self._watching.done():
             self._watching.result()  # do not blame the responder for a crashed watch
 
-    def learn(self, document: Encoded) -> None:
+    def record_own_write(self, document: Encoded) -> None:
         """Record the response to one of the test's own writes."""
         _, _, number = metadata_of(document).identity
         self._own_versions.add(number)
@@ -78,7 +78,7 @@ class Journal:
 
     def _record(self, document: Encoded) -> None:
         key, _, number = metadata_of(document).identity
-        self._versions[key][number] = Version.read(document)
+        self._versions[key][number] = EvictionRevision.read(document)
         self._changed.set()
 
     def report(self, eviction: Key) -> ResponderStatus:

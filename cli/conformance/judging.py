@@ -41,14 +41,14 @@ class _ManagedObject(ApiType):
     metadata: _Metadata = _Metadata()
 
 
-class Version(NamedTuple):
+class EvictionRevision(NamedTuple):
     """An Eviction as it was after one write."""
 
     eviction: Eviction
     managers: tuple[_ManagedFieldsEntry, ...]
 
     @classmethod
-    def read(cls, document: Encoded) -> "Version":
+    def read(cls, document: Encoded) -> "EvictionRevision":
         """Decode an Eviction and its managedFields. Raises DecodeError."""
         return cls(
             decode(Eviction, document), decode(_ManagedObject, document).metadata.managed_fields
@@ -63,7 +63,9 @@ class Version(NamedTuple):
         return max(filter(None, [manager.time for manager in self.managers]), default=None)
 
 
-def faults(responder: str, before: Version, after: Version, controller: str) -> Iterator[Fault]:
+def faults(
+    responder: str, before: EvictionRevision, after: EvictionRevision, controller: str
+) -> Iterator[Fault]:
     """Yield the protocol violations in the write from ``before`` to ``after``.
 
     ``controller`` is the field manager that must own every ``startTime``.

@@ -38,7 +38,7 @@ async def run_scenarios(
 ) -> list[ScenarioResult]:
     """Run all scenarios, passing each result to ``show``. Raises InputError or ClusterFailure."""
     journal = Journal(cluster, subject.namespace, subject.responder)
-    stand_in = SimulatedController(cluster, subject.responder, journal.learn)
+    stand_in = SimulatedController(cluster, subject.responder, journal.record_own_write)
     results: list[ScenarioResult] = []
     skip_reason = ""
     async with journal.running():
@@ -92,7 +92,7 @@ async def _check_pods(trial: Trial) -> None:
 async def _check_no_controller(cluster: Cluster, leases: Sequence[Key]) -> None:
     """Raise InputError if an active controller would also reconcile the test's Evictions."""
     other = OtherController(cluster, cluster.time.now)
-    await other.look()
+    await other.check_cluster_role()
     if other.reason() is not None:
         raise InputError(
             "the cluster's own controller is active and would evict the pods; use a test "

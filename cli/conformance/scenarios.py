@@ -17,9 +17,9 @@ async def turn(trial: Trial) -> None:
     """
     (pod,) = await trial.pods(1)
     eviction = await trial.begin(pod, waits=True)
-    await trial.be_quiet()
+    await trial.wait_settle_time()
     await trial.controller.hand_over(eviction)
-    await trial.wait_for_life(eviction)
+    await trial.wait_for_report(eviction)
     await trial.wait_for_end(eviction)
 
 
@@ -41,14 +41,14 @@ async def _stop_and_repeat(
 ) -> None:
     (pod,) = await trial.pods(1)
     first = await trial.begin(pod)
-    await trial.wait_for_life(first)
+    await trial.wait_for_report(first)
     await stop(first)
     # Check after stopping: until then, the responder may complete or delete the pod.
-    if trial.is_over(first) or not await trial.is_there(pod):
+    if trial.is_over(first) or not await trial.pod_exists(pod):
         raise Skipped(NOTHING_TO_STOP)
-    await trial.be_quiet()
+    await trial.wait_settle_time()
     second = await trial.begin(pod)
-    if not await trial.shows_life(second):
+    if not await trial.reports_in_time(second):
         found = f"no heartbeat in {second.name}; the responder may still be busy with {first.name}"
         raise Fault(sentence, found)
 
@@ -61,7 +61,7 @@ async def restarted(trial: Trial) -> None:
     trial.need_restart()
     (pod,) = await trial.pods(1)
     eviction = await trial.begin(pod)
-    await trial.wait_for_life(eviction)
+    await trial.wait_for_report(eviction)
     if trial.is_over(eviction):
         raise Skipped(NOTHING_TO_STOP)
     await trial.restart()
@@ -75,7 +75,7 @@ async def several(trial: Trial) -> None:
     """
     evictions = [await trial.begin(pod) for pod in await trial.pods(2)]
     for eviction in evictions:
-        if not await trial.shows_life(eviction):
+        if not await trial.reports_in_time(eviction):
             raise Fault(
                 ProtocolRequirement.SEVERAL, f"no heartbeat in {eviction.name} with two pods active"
             )

@@ -51,7 +51,7 @@ _DEFAULT_REQUEUE: Final = timedelta(seconds=1)
 """The requeue delay if the plan has none."""
 
 
-def declared(*responders: str) -> tuple[EvictionResponder, ...]:
+def responder_list(*responders: str) -> tuple[EvictionResponder, ...]:
     """Build a pod's ``evictionResponders`` list from responder names."""
     return tuple(
         EvictionResponder(name=name, priority=_PRIORITIES.get(name, _PRIORITY))
@@ -178,7 +178,7 @@ class SimulatedController:
         """Return a copy of ``pod`` that declares only the test's responders."""
         names = [name for name in (FIRST, self._responder) if name in eviction.metadata.labels]
         metadata = replace(pod.metadata, annotations={})
-        spec = replace(pod.spec, eviction_responders=declared(*names))
+        spec = replace(pod.spec, eviction_responders=responder_list(*names))
         return replace(pod, metadata=metadata, spec=spec)
 
     async def _get(self, key: Key) -> Eviction:

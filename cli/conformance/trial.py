@@ -90,7 +90,7 @@ class Trial:
         self._evictions.append(eviction)
         return eviction
 
-    async def shows_life(self, eviction: Key) -> bool:
+    async def reports_in_time(self, eviction: Key) -> bool:
         """Wait for a heartbeat or completion, and return whether one arrived in time."""
 
         def is_alive() -> bool:
@@ -99,9 +99,9 @@ class Trial:
 
         return await self._journal.until(is_alive, self._subject.life)
 
-    async def wait_for_life(self, eviction: Key) -> None:
+    async def wait_for_report(self, eviction: Key) -> None:
         """Wait for a heartbeat or completion. Raises NoHeartbeat on timeout."""
-        if not await self.shows_life(eviction):
+        if not await self.reports_in_time(eviction):
             span = format_duration(self._subject.life)
             found = f"no heartbeat within {span} of its turn in {eviction.name}"
             raise NoHeartbeat(ProtocolRequirement.LIFE, found)
@@ -118,11 +118,11 @@ class Trial:
         """Return whether the responder has reported completion."""
         return self._journal.report(eviction).completion_time is not None
 
-    async def be_quiet(self) -> None:
+    async def wait_settle_time(self) -> None:
         """Sleep for the settle time, during which the responder should write nothing."""
         await asyncio.sleep(self._subject.settle.total_seconds())
 
-    async def is_there(self, pod: PodReference) -> bool:
+    async def pod_exists(self, pod: PodReference) -> bool:
         """Return whether the pod exists and is not terminating."""
         try:
             found = await self._cluster.get(PODS, Key(self._subject.namespace, pod.name))
@@ -153,7 +153,7 @@ class Trial:
             else:
                 is_canceled |= await self.controller.cancel(eviction)
         if is_canceled:
-            await self.be_quiet()
+            await self.wait_settle_time()
 
     def faults(self) -> list[Fault]:
         """Return the violations in the recorded writes, one per requirement."""

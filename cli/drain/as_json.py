@@ -14,11 +14,11 @@ def preflight_json(outlooks: Sequence[PreflightResult]) -> dict[str, Any]:
     return {
         "isRefused": any(outlook.has(Effect.REFUSE) for outlook in outlooks),
         "isBlocked": any(outlook.has(Effect.BLOCK) for outlook in outlooks),
-        "pods": [_outlook(outlook) for outlook in outlooks],
+        "pods": [_preflight_result_json(outlook) for outlook in outlooks],
     }
 
 
-def left_json(left: Iterable[RemainingPod]) -> dict[str, Any]:
+def remaining_pods_json(left: Iterable[RemainingPod]) -> dict[str, Any]:
     """Build the last object of a drain, which lists the remaining pods."""
     return {
         "left": [
@@ -28,8 +28,8 @@ def left_json(left: Iterable[RemainingPod]) -> dict[str, Any]:
     }
 
 
-def _outlook(outlook: PreflightResult) -> dict[str, Any]:
-    return _pod(outlook.pod) | {
+def _preflight_result_json(outlook: PreflightResult) -> dict[str, Any]:
+    return _pod_json(outlook.pod) | {
         "stays": outlook.stays,
         "responders": list(outlook.responders),
         "longestSeconds": int(outlook.longest.total_seconds()),
@@ -47,5 +47,5 @@ def _outlook(outlook: PreflightResult) -> dict[str, Any]:
     }
 
 
-def _pod(pod: DrainedPod) -> dict[str, Any]:
+def _pod_json(pod: DrainedPod) -> dict[str, Any]:
     return {**pod.key._asdict(), "uid": pod.metadata.uid, "node": pod.spec.node_name}

@@ -108,7 +108,7 @@ def plan_drain(
             continue
         present.add(uid)
         request = requests.get(order.request_key(pod))
-        obstacles = _obstacles(outlook, request, evictions.get(uid), order, memory)
+        obstacles = _reasons_to_give_up(outlook, request, evictions.get(uid), order, memory)
         if deleted and order.skip_wait and now - deleted > order.skip_wait:
             skipped.add(uid)
         elif not deleted and (reason := next(obstacles, None)):
@@ -144,7 +144,7 @@ def _queue(standing: DrainState, order: DrainSpec, blockers: Mapping[str, str]) 
     return standing._replace(due=due, later=later, causes=causes)
 
 
-def _obstacles(
+def _reasons_to_give_up(
     outlook: PreflightResult,
     request: EvictionRequest | None,
     eviction: PodEviction | None,

@@ -55,10 +55,10 @@ class DrainRun:
             _summarize,
             pod_fields=_field_selectors(targets.nodes),
         )
-        await observer.look()
+        await observer.list_once()
         observer.check()
-        order = self._order(cluster, targets)
-        drain = Drain(cluster, observer, order, await self._surroundings(cluster, observer))
+        order = self._drain_spec(cluster, targets)
+        drain = Drain(cluster, observer, order, await self._preflight_context(cluster, observer))
         await drain.select_pods()
         outlooks = drain.outlooks()
         is_refused = any(outlook.has(Effect.REFUSE) for outlook in outlooks)
@@ -78,7 +78,7 @@ class DrainRun:
 
     async def withdraw(self, cluster: Cluster, targets: Targets) -> int:
         """Withdraw the requests for ``targets``. Return the exit code."""
-        order, dry_run = self._order(cluster, targets), self._settings.dry_run
+        order, dry_run = self._drain_spec(cluster, targets), self._settings.dry_run
         result = await withdraw_requests(cluster, order, self.namespace, dry_run)
         self._screen.withdrawal(result, is_dry_run=dry_run is not DryRun.NONE)
         return VIOLATIONS if result.left else CLEAN
@@ -96,7 +96,7 @@ class DrainRun:
         self._screen.end(progress)
         return VIOLATIONS if remaining(progress) else CLEAN
 
-    def _order(self, cluster: Cluster, targets: Targets) -> DrainSpec:
+    def _drain_spec(self, cluster: Cluster, targets: Targets) -> DrainSpec:
         now, span = cluster.time.now().replace(microsecond=0), self._settings.deadline
         return DrainSpec(
             *targets,
@@ -109,7 +109,7 @@ class DrainRun:
             skip_wait=self._settings.skip_wait,
         )
 
-    async def _surroundings(
+    async def _preflight_context(
         self, cluster: Cluster, observer: Observer[DrainedPod]
     ) -> PreflightContext:
         budgets = await list_budgets(cluster, self.namespace)

@@ -10,7 +10,7 @@ from rich.console import Console, RenderableType
 from rich.live import Live
 
 from cli.drain import preflight_text, progress_text
-from cli.drain.as_json import left_json, preflight_json
+from cli.drain.as_json import preflight_json, remaining_pods_json
 from cli.drain.drain import Show
 from cli.drain.planning import DrainProgress, remaining
 from cli.drain.withdrawal import Withdrawal
@@ -64,7 +64,7 @@ class Screen:
         """Print the summary and the remaining pods."""
         left = remaining(progress)
         if self._as_json:
-            click.echo(json.dumps(left_json(left)))
+            click.echo(json.dumps(remaining_pods_json(left)))
             return
         click.echo(progress_text.total(progress))
         if left:
@@ -77,7 +77,7 @@ class Screen:
         """Print what ``--withdraw`` did, and whose requests remain."""
         if self._as_json:
             done = {"withdrawn": result.count, "uncordoned": result.uncordoned}
-            click.echo(json.dumps(done | left_json(result.left)))
+            click.echo(json.dumps(done | remaining_pods_json(result.left)))
             return
         suffix = " (dry run)" if is_dry_run else ""
         for node in result.uncordoned:

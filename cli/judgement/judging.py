@@ -12,14 +12,14 @@ from cli.judgement.findings import DocumentReport, Finding, Severity
 from cli.judgement.kinds import misnamed
 from cli.judgement.placement import (
     Mention,
-    at,
     declared,
     inherited_annotations,
     mentions,
     misplaced,
+    pod_at,
     pod_roots,
 )
-from cli.judgement.reporting import broken_at, finding_at, json_problems, report_on
+from cli.judgement.reporting import finding_at, input_error_at, json_problems, report_on
 from cli.judgement.skipped_guards import NEEDS, USER
 from cli.judgement.stored_status import validate_stored_status
 from cli.judgement.suppressions import suppress
@@ -99,9 +99,9 @@ def judge(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> Docu
             )
         return _validate(manifest, terms, alone=alone)
     except NoSingleMatch as error:
-        return report_on(manifest, [broken_at(manifest, checks.STORED_OBJECT, str(error))])
+        return report_on(manifest, [input_error_at(manifest, checks.STORED_OBJECT, str(error))])
     except PatchError as error:
-        return report_on(manifest, [broken_at(manifest, checks.FITTING_PATCH, str(error))])
+        return report_on(manifest, [input_error_at(manifest, checks.FITTING_PATCH, str(error))])
 
 
 def _validate(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> DocumentReport:
@@ -110,7 +110,7 @@ def _validate(manifest: Manifest, terms: ValidationSettings, *, alone: bool) -> 
     if terms.is_namespace_given and manifest.name.namespace not in ("", terms.namespace):
         message = f"must be '{terms.namespace}' to match --namespace"
         path = Path("metadata.namespace")
-        findings.append(broken_at(manifest, checks.GIVEN_NAMESPACE, message, path))
+        findings.append(input_error_at(manifest, checks.GIVEN_NAMESPACE, message, path))
     if findings:
         return report_on(manifest, findings)
     if manifest.shape is None:
@@ -170,7 +170,7 @@ def _validate_other_kind(manifest: Manifest, terms: ValidationSettings) -> Docum
     judged = False
     for root in pod_roots(manifest) if findings or mentions(manifest.value) else ():
         try:
-            pod = decode_model(Pod, at(manifest.value, root), root)
+            pod = decode_model(Pod, pod_at(manifest.value, root), root)
         except DecodeError as error:
             findings.append(_wrong_type(manifest, error))
             continue
@@ -235,7 +235,7 @@ def _wrong_type(manifest: Manifest, error: DecodeError) -> Finding:
         hint = ' that holds the list as JSON: \'[{"name": …, "priority": …}]\''
     elif "string" in error.detail:
         hint = "; put numbers, yes, no and the like in quotes"
-    return broken_at(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
+    return input_error_at(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
 
 
 def _has_responders(judged: ValidatedObject) -> bool:

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from cli.judgement import checks
 from cli.judgement.findings import Finding
-from cli.judgement.reporting import broken_at
+from cli.judgement.reporting import input_error_at
 from cli.manifests.objects import Manifest
 from cli.suggestions import nearest
 from rules.api import API_VERSION, GROUP
@@ -31,32 +31,32 @@ def misnamed(manifest: Manifest) -> Iterator[Finding]:
         yield from _not_an_object(manifest)
     elif kind == "List" and manifest.item is not None:
         message = "must be an object: kubectl reads no List inside a List"
-        yield broken_at(manifest, checks.JSON_VALUES, message)
+        yield input_error_at(manifest, checks.JSON_VALUES, message)
     elif not manifest.name.api_version:
         versions = [f"{g}/{v}".removeprefix("/") for g, v, k in SHAPES if k == kind]
         # Helm values often have a bare "kind: DaemonSet".
         if versions and ("metadata" in manifest.value or "spec" in manifest.value):
             message = f"apiVersion must be set, for example to '{versions[0]}'"
-            yield broken_at(manifest, checks.KNOWN_KIND, message)
+            yield input_error_at(manifest, checks.KNOWN_KIND, message)
     elif group in _API_VERSIONS:
-        yield _unknown_in(manifest, group)
+        yield _unknown_version_or_kind(manifest, group)
     elif meant := _meant_group(group, kind):
         message = f"must be '{_API_VERSIONS[meant]}' for {kind}, which no other group has"
-        yield broken_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        yield input_error_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
 
 
-def _unknown_in(manifest: Manifest, group: str) -> Finding:
+def _unknown_version_or_kind(manifest: Manifest, group: str) -> Finding:
     """Report an unknown version or kind in one of Usher's API groups."""
     if manifest.name.api_version != _API_VERSIONS[group]:
         message = f"must be '{_API_VERSIONS[group]}', the only supported version"
-        return broken_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        return input_error_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     kind = manifest.name.kind
     kinds = [known for of, _, known in SHAPES if of == group]
     if not kind:
         message = f"must be set: to one of {', '.join(kinds)}"
     else:
         message = f"must be one of {', '.join(kinds)}; not '{kind}'{nearest(kind, kinds)}"
-    return broken_at(manifest, checks.KNOWN_KIND, message, Path("kind"))
+    return input_error_at(manifest, checks.KNOWN_KIND, message, Path("kind"))
 
 
 def _meant_group(group: str, kind: str) -> str:
@@ -70,10 +70,12 @@ def _meant_group(group: str, kind: str) -> str:
 def _not_an_object(manifest: Manifest) -> Iterator[Finding]:
     """Reject invalid List items and plain lists of objects. Other values are not manifests."""
     if manifest.item is not None:
-        yield broken_at(manifest, checks.JSON_VALUES, "must be an object")
+        yield input_error_at(manifest, checks.JSON_VALUES, "must be an object")
     elif isinstance(manifest.value, list) and any(map(_is_kubernetes_object, manifest.value)):
         message = "must be an object, not a list; write {kind: List, apiVersion: v1, items: […]}"
-        yield broken_at(manifest, checks.JSON_VALUES, f"{message}, or a document for each item")
+        yield input_error_at(
+            manifest, checks.JSON_VALUES, f"{message}, or a document for each item"
+        )
 
 
 def _is_kubernetes_object(item: Any) -> bool:

@@ -157,13 +157,13 @@ def misplaced(manifest: Manifest, *, mode: str, strict: bool) -> Iterator[Findin
 def declared(value: Any, root: Path) -> Iterator[tuple[Path, list[Any]]]:
     """Yield the parseable responder lists of the pod or template at ``root``."""
     try:
-        pod = at(value, root)
+        pod = pod_at(value, root)
     except KeyError:
         return
-    native = _member(pod, "spec", FIELD)
+    native = _nested_value(pod, "spec", FIELD)
     if isinstance(native, list) and native:
         yield root.child(NATIVE), native
-    text = _member(pod, "metadata", "annotations", RESPONDERS_ANNOTATION)
+    text = _nested_value(pod, "metadata", "annotations", RESPONDERS_ANNOTATION)
     if isinstance(text, str):
         try:
             annotated = load(text.encode())
@@ -173,7 +173,7 @@ def declared(value: Any, root: Path) -> Iterator[tuple[Path, list[Any]]]:
             yield annotation_path(root), annotated
 
 
-def _member(value: Any, *keys: str) -> Any:
+def _nested_value(value: Any, *keys: str) -> Any:
     """Return a nested value, or None if it is missing."""
     for name in keys:
         value = value.get(name) if isinstance(value, dict) else None
@@ -228,12 +228,12 @@ def _is_typo(mention: Mention, roots: tuple[Path, ...]) -> bool:
     if key in (RESPONDERS_ANNOTATION, FIELD, *_ANNOTATIONS):
         return False
     if mention.is_annotation:
-        return _is_alike(key, RESPONDERS_ANNOTATION)
+        return _is_similar(key, RESPONDERS_ANNOTATION)
     in_pod = any(mention.parent == root.child("spec") for root in roots)
-    return _is_alike(key, FIELD) or (in_pod and "respond" in key.lower())
+    return _is_similar(key, FIELD) or (in_pod and "respond" in key.lower())
 
 
-def _is_alike(key: str, name: str) -> bool:
+def _is_similar(key: str, name: str) -> bool:
     return SequenceMatcher(None, key.lower(), name.lower()).ratio() >= _TYPO_SIMILARITY
 
 
@@ -268,7 +268,7 @@ def _outside_pods(
     )
 
 
-def at(value: Any, path: Path) -> Mapping[str, Any]:
+def pod_at(value: Any, path: Path) -> Mapping[str, Any]:
     """Return the pod or template at a path from :func:`pod_roots`."""
     for step in path.steps if isinstance(path, _TemplatePath) else filter(None, path.split(".")):
         value = value[step]

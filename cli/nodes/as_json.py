@@ -45,8 +45,8 @@ def _simulation(course: SimulationResult) -> dict[str, Any]:
             {"time": format_time(change.time), **_zone(change.zone), **_status(change.status)}
             for change in course.zone_changes
         ],
-        "evictions": [_departure(item) for item in course.departures],
-        "withdrawals": [_departure(item) for item in course.withdrawals],
+        "evictions": [_eviction_json(item) for item in course.departures],
+        "withdrawals": [_eviction_json(item) for item in course.withdrawals],
     }
 
 
@@ -68,7 +68,7 @@ def _waiting(item: WaitingNode) -> dict[str, Any]:
     return {"node": item.node, "since": format_time(item.since)}
 
 
-def _departure(item: SimulatedEviction) -> dict[str, Any]:
+def _eviction_json(item: SimulatedEviction) -> dict[str, Any]:
     return {
         "time": format_time(item.time),
         **_zone(item.zone),

@@ -15,7 +15,7 @@ class LabelledMeta(NodePodMeta):
     labels: dict[str, str] = {}
 
 
-class GuardedObject(PodObject):
+class BudgetCheckPod(PodObject):
     """A pod, with the labels and conditions that a PDB check needs."""
 
     metadata: LabelledMeta = LabelledMeta()

@@ -66,7 +66,7 @@ async def _read(kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[
                 "to have it: usher crds | kubectl apply --server-side -f -"
             )
         await _disruption_budgets(cluster, found)
-        state = await _budgets(cluster, leases)
+        state = await _read_rate_limit_state(cluster, leases)
         return LiveState(found.live(state), cluster.time.now())
 
 
@@ -91,7 +91,7 @@ async def _disruption_budgets(cluster: Cluster, found: ObjectCollector) -> None:
         _warn(f"cannot check PodDisruptionBudgets: {explain_failure(denied, page=_PAGE)}")
 
 
-async def _budgets(cluster: Cluster, leases: Sequence[Key]) -> StoredBudgets | None:
+async def _read_rate_limit_state(cluster: Cluster, leases: Sequence[Key]) -> StoredBudgets | None:
     """Return the zones' rate limit state from the controller's Lease, or None if unknown."""
     try:
         key, lease = await find_lease(cluster, leases)

@@ -8,7 +8,7 @@ from typing import Any, Final
 from cli.exits import InputError
 from cli.manifests.objects import valid_manifests
 from cli.manifests.sources import Source, find_sources
-from cli.nodes.budgets import GuardedObject, Refusal, refusals
+from cli.nodes.budgets import BudgetCheckPod, Refusal, refusals
 from cli.progress import track
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_ELEMENTS
@@ -59,7 +59,7 @@ class ObjectCollector:
 
     def pod(self, value: Any) -> None:
         """Add a pod."""
-        pod = decode_model(GuardedObject, value)
+        pod = decode_model(BudgetCheckPod, value)
         place = NodePod.of(pod)
         self._pods.append(place)
         self._guarded.append((place, pod.guarded))

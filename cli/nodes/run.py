@@ -76,7 +76,7 @@ def show_nodes(options: NodesOptions) -> None:
     dump, present = _read(options)
     try:
         start = options.now or timeline.start or present
-        outlook = _outlook(dump, timeline, start, options)
+        outlook = _forecast(dump, timeline, start, options)
     except TimelineError as error:
         raise InputError(printable(f"{simulate}: {error}")) from None
     if output == "json":
@@ -100,7 +100,7 @@ def _read(options: NodesOptions) -> tuple[ClusterState, datetime]:
     return live.dump, live.now
 
 
-def _outlook(
+def _forecast(
     dump: ClusterState, timeline: Timeline, start: datetime, options: NodesOptions
 ) -> NodeForecast:
     """Plan for ``start``, and simulate the timeline from there. Raises TimelineError."""

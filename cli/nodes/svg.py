@@ -95,13 +95,13 @@ def _legend() -> Iterator[str]:
 
 def _panel(course: SimulationResult, zone: Zone, top: float) -> Iterator[str]:
     changes = [change for change in course.zone_changes if change.zone == zone]
-    asked = (count for _, count in _evicted(course, zone))
+    asked = (count for _, count in _evicted_node_counts(course, zone))
     most = max(1, *(change.status.nodes for change in changes), *asked)
     span = max(course.end - course.start, timedelta(seconds=1))
     scale = _Scale(course.start, span, top, most)
     yield _text(_LEFT, top - 6, printable(str(zone)), font_weight="bold")
     yield _text(_WIDTH - _RIGHT, top - 6, _total(course, zone), anchor="end", quiet=True)
-    yield from _bands(changes, course.end, scale)
+    yield from _zone_state_bands(changes, course.end, scale)
     for tick in range(_TICKS + 1):
         time = course.start + span * tick / _TICKS
         x = scale.x(time)
@@ -112,20 +112,20 @@ def _panel(course: SimulationResult, zone: Zone, top: float) -> Iterator[str]:
     for count in (0, most):
         yield _text(_LEFT - 6, scale.y(count) + 4, str(count), anchor="end", quiet=True)
     yield _text(_LEFT - 6, scale.y(0) - _PANEL / 2 + 4, "nodes", anchor="end", quiet=True)
-    yield _area(_evicted(course, zone), scale)
+    yield _area(_evicted_node_counts(course, zone), scale)
     unhealthy = [(change.time, change.status.unhealthy) for change in changes]
-    line = _steps([*unhealthy, (course.end, unhealthy[-1][1])], scale)
+    line = _step_line([*unhealthy, (course.end, unhealthy[-1][1])], scale)
     yield f'<path class="{_UNHEALTHY}" d="{line}"/>'
 
 
 def _total(course: SimulationResult, zone: Zone) -> str:
     turns = [item.pods for item in course.departures if item.zone == zone]
     spared = sum(item.pods for item in course.withdrawals if item.zone == zone)
-    asked = f"{counted(sum(turns), 'pod')} asked to leave in {counted(len(turns), 'turn')}"
-    return f"{asked}, {spared} no longer"
+    asked = f"{counted(sum(turns), 'eviction')} requested in {counted(len(turns), 'round')}"
+    return f"{asked}, {spared} withdrawn"
 
 
-def _evicted(course: SimulationResult, zone: Zone) -> Iterator[tuple[datetime, int]]:
+def _evicted_node_counts(course: SimulationResult, zone: Zone) -> Iterator[tuple[datetime, int]]:
     """Yield the number of nodes with requested evictions, over time."""
     happenings = [(item.time, item.node, True) for item in course.departures if item.zone == zone]
     happenings += [
@@ -142,7 +142,7 @@ def _evicted(course: SimulationResult, zone: Zone) -> Iterator[tuple[datetime, i
     yield course.end, len(evicted)
 
 
-def _bands(changes: list[ZoneChange], end: datetime, scale: _Scale) -> Iterator[str]:
+def _zone_state_bands(changes: list[ZoneChange], end: datetime, scale: _Scale) -> Iterator[str]:
     """Draw the zone state as background bands, merging changes that only affect the node count."""
     last = ZoneChange(end, changes[-1].zone, changes[-1].status)
     bands: list[ZoneChange] = []
@@ -167,7 +167,7 @@ def _state_and_rate(status: ZoneStatus) -> tuple[ZoneState, float]:
     return status.state, status.rate
 
 
-def _steps(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
+def _step_line(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
     """Return a step line through ``points``."""
     parts: list[str] = []
     for time, count in points:
@@ -178,7 +178,7 @@ def _steps(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
 
 def _area(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
     """Draw the area below a step line that starts at zero."""
-    return f'<path class="{_EVICTED}" d="{_steps(points, scale)}V{scale.y(0)}Z"/>'
+    return f'<path class="{_EVICTED}" d="{_step_line(points, scale)}V{scale.y(0)}Z"/>'
 
 
 def _text(

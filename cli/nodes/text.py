@@ -34,7 +34,7 @@ def render(outlook: NodeForecast) -> Iterator[str]:
         yield from _summary(outlook.course)
     else:
         yield from _table(outlook)
-        yield from _refused(outlook.refusals or ())
+        yield from _budget_refusal_lines(outlook.refusals or ())
         yield from _next_evictions(outlook.course)
 
 
@@ -72,7 +72,7 @@ def _table(outlook: NodeForecast) -> Iterator[str]:
         yield "No node is healthy: it may be the control plane that is cut off. Nothing is evicted."
 
 
-def _refused(refusals: Sequence[Refusal]) -> Iterator[str]:
+def _budget_refusal_lines(refusals: Sequence[Refusal]) -> Iterator[str]:
     if not refusals:
         return
     yield ""
@@ -92,19 +92,19 @@ def _next_evictions(course: SimulationResult) -> Iterator[str]:
         return
     yield click.style(f"Would be evicted until {until}, if nothing changes:", bold=True)
     for departure in course.departures[:_SHOWN]:
-        yield f"  {_line(departure, 'asked to leave')}"
+        yield f"  {_node_line(departure, 'to evict')}"
     if len(course.departures) > _SHOWN:
         yield f"  and {len(course.departures) - _SHOWN} more nodes"
 
 
 def _timeline(course: SimulationResult) -> Iterator[str]:
-    lines = [(change.time, 0, _change(change)) for change in course.zone_changes]
-    lines += [(item.time, 1, _line(item, "no longer asked")) for item in course.withdrawals]
-    lines += [(item.time, 2, _line(item, "asked to leave")) for item in course.departures]
+    lines = [(change.time, 0, _zone_change_line(change)) for change in course.zone_changes]
+    lines += [(item.time, 1, _node_line(item, "no longer to evict")) for item in course.withdrawals]
+    lines += [(item.time, 2, _node_line(item, "to evict")) for item in course.departures]
     yield from (line for _, _, line in sorted(lines))
 
 
-def _change(change: ZoneChange) -> str:
+def _zone_change_line(change: ZoneChange) -> str:
     status = change.status
     state = click.style(status.state, fg=_COLOURS[status.state])
     share = f"{status.unhealthy} of {status.nodes} nodes unhealthy"
@@ -118,12 +118,13 @@ def _summary(course: SimulationResult) -> Iterator[str]:
         pods = sum(item.pods for item in asked)
         spared = sum(item.pods for item in course.withdrawals if item.zone == zone)
         yield (
-            f"  {printable(str(zone))}: {counted(pods, 'pod')} of {counted(len(asked), 'turn')} "
-            f"asked to leave, {spared} no longer; {counted(course.waiting[zone], 'node')} waiting"
+            f"  {printable(str(zone))}: {counted(pods, 'eviction')} requested "
+            f"in {counted(len(asked), 'round')}, {spared} withdrawn; "
+            f"{counted(course.waiting[zone], 'node')} waiting"
         )
 
 
-def _line(departure: SimulatedEviction, what: str) -> str:
+def _node_line(departure: SimulatedEviction, what: str) -> str:
     pods = counted(departure.pods, "pod")
     place = _line_prefix(departure.time, departure.zone)
     return f"{place}  {printable(departure.node)}: {pods} {what}"

@@ -24,19 +24,19 @@ def render(report: Report) -> Iterator[str]:
         if place.line:
             line, column = str(place.line), str(place.column)
             properties = {"file": place.file, "line": line, "col": column} | properties
-        listed = ",".join(f"{name}={_property(value)}" for name, value in properties.items())
+        listed = ",".join(f"{name}={_escape_property(value)}" for name, value in properties.items())
         text = finding.text
         command = "error" if report.is_failure(finding) else _COMMANDS[finding.severity]
         if finding.suppressed is not None:
             command, text = "notice", f"{text} (suppressed: {finding.suppressed})"
-        yield f"::{command} {listed}::{_data(text)}"
+        yield f"::{command} {listed}::{_escape_data(text)}"
     for notice in report.notices:
-        yield f"::{'warning' if notice.is_warning else 'notice'}::{_data(notice.message)}"
+        yield f"::{'warning' if notice.is_warning else 'notice'}::{_escape_data(notice.message)}"
 
 
-def _data(text: str) -> str:
+def _escape_data(text: str) -> str:
     return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
 
 
-def _property(text: str) -> str:
-    return _data(text).replace(":", "%3A").replace(",", "%2C")
+def _escape_property(text: str) -> str:
+    return _escape_data(text).replace(":", "%3A").replace(",", "%2C")

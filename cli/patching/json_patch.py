@@ -30,7 +30,7 @@ def merge(stored: Any, patch: Any) -> Any:
     return merged
 
 
-def follow(stored: Any, steps: Sequence[Any]) -> Any:
+def apply_json_patch(stored: Any, steps: Sequence[Any]) -> Any:
     """Return a copy of ``stored`` with a JSON patch applied. Raises PatchError."""
     document = _copy(stored)
     copied = 0

@@ -7,7 +7,7 @@ from typing import Any, Final
 from cli.manifests.objects import Manifest
 from cli.manifests.stored import NoSingleMatch, StoredObjects
 from cli.patching import PatchError, PatchType
-from cli.patching.json_patch import follow, merge
+from cli.patching.json_patch import apply_json_patch, merge
 from cli.patching.server_side_apply import apply
 from cluster.files.documents import Document
 from cluster.files.places import Place
@@ -35,7 +35,7 @@ def patched(
     if type_ == PatchType.JSON:
         if not isinstance(patch, list):
             raise PatchError("must be a list of steps: [{op: replace, path: …, value: …}]")
-        value = follow(old, patch)
+        value = apply_json_patch(old, patch)
     elif not isinstance(patch, dict):
         raise PatchError("must be an object")
     elif type_ == PatchType.MERGE:

@@ -167,12 +167,12 @@ def _allows(rule: PolicyRule, permission: Permission) -> bool:
     return (
         not {_ALL, permission.verb}.isdisjoint(rule.verbs)
         and not {_ALL, permission.group}.isdisjoint(rule.api_groups)
-        and not _resources(permission).isdisjoint(rule.resources)
+        and not _resource_patterns(permission).isdisjoint(rule.resources)
         and (not rule.resource_names or not set(permission.names).isdisjoint(rule.resource_names))
     )
 
 
-def _resources(permission: Permission) -> set[str]:
+def _resource_patterns(permission: Permission) -> set[str]:
     """Return the patterns that match the resource: ``*/eviction`` does, ``pods/*`` does not."""
     if not permission.subresource:
         return {_ALL, permission.resource}
@@ -187,11 +187,11 @@ def _aggregates(aggregation: AggregationRule, role: ClusterRole) -> bool:
 
 def _selects(selector: ClusterRoleSelector, labels: Mapping[str, str]) -> bool:
     return selector.match_labels.items() <= labels.items() and all(
-        _meets(requirement, labels) for requirement in selector.match_expressions
+        _meets_requirement(requirement, labels) for requirement in selector.match_expressions
     )
 
 
-def _meets(requirement: Requirement, labels: Mapping[str, str]) -> bool:
+def _meets_requirement(requirement: Requirement, labels: Mapping[str, str]) -> bool:
     value = labels.get(requirement.key)
     match requirement.operator:
         case "In":

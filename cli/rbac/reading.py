@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from cli.judgement import checks
 from cli.judgement.findings import DocumentReport, FileReport, Finding
-from cli.judgement.reporting import broken_at, json_problems, report_on, report_unreadable
+from cli.judgement.reporting import input_error_at, json_problems, report_on, report_unreadable
 from cli.manifests.objects import Manifest, read_parts
 from cli.manifests.sources import Source
 from cli.rbac.authorizer import Authorizer
@@ -106,10 +106,10 @@ class RbacManifests:
         try:
             item = decode_model(kind, manifest.value)
         except DecodeError as error:
-            yield broken_at(manifest, checks.FIELD_TYPES, error.detail, error.path)
+            yield input_error_at(manifest, checks.FIELD_TYPES, error.detail, error.path)
             return
         found = [
-            broken_at(manifest, checks.SOUND_RBAC, text, path)
+            input_error_at(manifest, checks.SOUND_RBAC, text, path)
             for path, text in validation_errors(item)
         ]
         yield from found
@@ -123,7 +123,7 @@ class RbacManifests:
         if first is not entry:
             place = f"{first.file}:{first.manifest.locate('metadata.name').line}"
             message = f"is already defined in {place}; keep one"
-            yield broken_at(entry.manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
+            yield input_error_at(entry.manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
 
 
 def _with_namespace(item: RbacObject, namespace: str) -> RbacObject:
@@ -137,9 +137,9 @@ def _misnamed(manifest: Manifest) -> Finding:
     kind = manifest.name.kind
     if kind in KINDS:
         message = f"must be '{GROUP}/{VERSION}', the only supported version"
-        return broken_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        return input_error_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     message = f"must be one of {', '.join(KINDS)}; not '{kind}'{nearest(kind, KINDS)}"
-    return broken_at(manifest, checks.KNOWN_KIND, message, Path("kind"))
+    return input_error_at(manifest, checks.KNOWN_KIND, message, Path("kind"))
 
 
 def _missing(manifest: Manifest, binding: Binding) -> str:

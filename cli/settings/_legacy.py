@@ -110,11 +110,11 @@ def names_of(flags: dict[str, Any], *, needed: bool = True) -> tuple[str, ...]:
 
 
 def lives_of(flags: dict[str, Any]) -> Lifetimes:
-    return _take(LifetimeOptions, dict(flags)).lives()
+    return _take(LifetimeOptions, dict(flags)).lifetimes()
 
 
 def place_of(flags: dict[str, Any]) -> StoreLocation:
-    return _take(StorageOptions, dict(flags)).place()
+    return _take(StorageOptions, dict(flags)).store_location()
 
 
 def health_options(hosts: Sequence[str], port: int | None) -> Callable[[CommandT], CommandT]:

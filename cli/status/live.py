@@ -98,9 +98,9 @@ class Observer(Generic[PodT]):
     def _informers(self) -> tuple[Informer[Any], ...]:
         return *self._pods, self._evictions, self._requests
 
-    async def look(self) -> None:
+    async def list_once(self) -> None:
         """List everything once. Raises ClusterFailure if the API server is unavailable."""
-        await asyncio.gather(*(informer.look() for informer in self._informers))
+        await asyncio.gather(*(informer.list_once() for informer in self._informers))
         await self._read_lease()
 
     @asynccontextmanager
@@ -157,7 +157,7 @@ class Observer(Generic[PodT]):
             trouble = f"controller state: {error.message}"
         else:
             leadership = leadership_of(key, lease, self._cluster.time.now())
-            await self._other.look()
+            await self._other.check_cluster_role()
             leadership = leadership._replace(stood_down=self._other.reason() or "")
         self._leadership, self._lease_error = leadership, trouble
 
@@ -166,7 +166,7 @@ class Observer(Generic[PodT]):
         """Whether Evictions were listed successfully."""
         return self._evictions.synced.is_set()
 
-    def is_pod(self, key: Key) -> bool:
+    def pod_may_exist(self, key: Key) -> bool:
         """Return False only if the pod is known not to exist."""
         is_known = key.namespace and all(informer.trouble is None for informer in self._pods)
         return not is_known or any(informer.store.get(key) for informer in self._pods)

@@ -29,7 +29,7 @@ def restart_delay(crashes: int) -> int:
     return min(int(_INITIAL_BACKOFF * 2**doublings), _MAX_BACKOFF) if crashes > 1 else 0
 
 
-def fault(silence: float, used: int, limit: float) -> str:
+def kill_reason(silence: float, used: int, limit: float) -> str:
     """Return the reason to kill a running process, or an empty string.
 
     ``silence`` is the seconds since its last successful probe. ``used`` and ``limit`` are the

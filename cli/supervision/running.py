@@ -10,7 +10,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Final
 
-from cli.supervision.restarts import crashes_after, fault, restart_delay
+from cli.supervision.restarts import crashes_after, kill_reason, restart_delay
 
 Report = Callable[[str, float, int], None]
 """Called after each exit with the reason, the lifetime and the backoff in seconds."""
@@ -97,7 +97,7 @@ class _Child:
                 os.kill(self._pid, event.si_signo)
             elif not self.fault and not self.is_stopped:
                 silence = time.monotonic() - max(self._began, probe.last_success)
-                self.fault = fault(
+                self.fault = kill_reason(
                     silence, _anonymous_memory(self._pid) + _anonymous_memory(os.getpid()), _limit()
                 )
                 if self.fault:

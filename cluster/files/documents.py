@@ -14,7 +14,13 @@ from cluster.files.content import BOM, MAX_BYTES, FileError, encoding_of, too_la
 from cluster.files.places import Place, json_places
 from cluster.files.plain_yaml import read_values
 from cluster.files.scalars import resolve
-from cluster.files.yaml_values import ALIAS_LIMIT, DEPTH_LIMIT, MAX_VALUES, Problem, read_carefully
+from cluster.files.yaml_values import (
+    ALIAS_LIMIT,
+    DEPTH_LIMIT,
+    MAX_VALUES,
+    Problem,
+    read_with_positions,
+)
 from rules.decode import DecodeError, load
 from rules.texts import counted
 
@@ -261,7 +267,7 @@ def _read_yaml(text: str, *, nulls: bool, as_text: bool = False) -> Iterator[Doc
         )
         text = _not_yaml.sub("\ufffd", text)
     templates = _templates(text)
-    read = partial(read_carefully, as_text=True) if as_text else read_values
+    read = partial(read_with_positions, as_text=True) if as_text else read_values
     number, offset, lines, expanded, failed_at = 0, 0, 0, 0, -1
     for _ in range(MAX_UNREADABLE):
         try:

@@ -21,7 +21,7 @@ from yaml.events import (
 
 from cluster.files.places import Place
 from cluster.files.scalars import resolve
-from cluster.files.yaml_values import MERGE, Value, read_carefully
+from cluster.files.yaml_values import MERGE, Value, read_with_positions
 from rules.decode import MAX_DEPTH
 
 _STARTS: Final = (MappingStartEvent, SequenceStartEvent)
@@ -61,7 +61,7 @@ def read_values(text: str, lines_before: int = 0, *, nulls: bool = False) -> Ite
 def _read_again(
     text: str, start: int, end: int, lines_before: int, *, nulls: bool
 ) -> Iterator[Value]:
-    return read_carefully(text[start:end], lines_before, nulls=nulls)
+    return read_with_positions(text[start:end], lines_before, nulls=nulls)
 
 
 def _places(again: Callable[[], Iterator[Value]]) -> Place:

@@ -93,7 +93,7 @@ class _Abort(Exception):  # noqa: N818 - a signal, caught where the document beg
     """The document exceeds a limit or cannot be represented as JSON."""
 
 
-def read_carefully(
+def read_with_positions(
     text: str, lines_before: int = 0, *, nulls: bool = False, as_text: bool = False
 ) -> Iterator[Value]:
     """Yield each non-empty document, adding ``lines_before`` to its line numbers.

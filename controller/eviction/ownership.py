@@ -17,12 +17,12 @@ NODE_HEALTH_MANAGER: Final = "usher-node-health"
 """The field manager of node health, which writes as a requester."""
 
 
-class _Nothing(ApiType):
+class _IgnoredValue(ApiType):
     """A value that is ignored: only its key matters."""
 
 
 class _MetaFields(ApiType):
-    labels: dict[str, _Nothing] = field(name="f:labels", default_factory=dict)
+    labels: dict[str, _IgnoredValue] = field(name="f:labels", default_factory=dict)
 
 
 class _Fields(ApiType):

@@ -133,7 +133,11 @@ class Router:
                     self._view.settled.pop(new.uid, None)
                     yield _item(Sync.EVICTION, new)
                 yield from self._evictor(new)
-            if self._lacks_members(new) if old is None else _membership(old) != _membership(new):
+            if (
+                self._lacks_label_or_owner(new)
+                if old is None
+                else _labels_and_owners(old) != _labels_and_owners(new)
+            ):
                 yield _item(Sync.METADATA, new)
         entry = new or old
         if entry is None:
@@ -186,9 +190,9 @@ class Router:
         if self._removes_requests or not is_done(entry.value):
             yield _item(Sync.REQUEST, entry)
 
-    def _lacks_members(self, entry: Entry[Eviction]) -> bool:
+    def _lacks_label_or_owner(self, entry: Entry[Eviction]) -> bool:
         """Whether a new Eviction lacks a label or an owner, as after a concurrent request."""
-        labels, owners = _membership(entry)
+        labels, owners = _labels_and_owners(entry)
         owning = {owner.uid for owner in owners}
         return EVICTOR_NAME not in labels or any(
             request.uid not in owning or request.value.spec.requester not in labels
@@ -196,7 +200,9 @@ class Router:
         )
 
 
-def _membership(entry: Entry[Eviction]) -> tuple[Mapping[str, str], Sequence[OwnerReference]]:
+def _labels_and_owners(
+    entry: Entry[Eviction],
+) -> tuple[Mapping[str, str], Sequence[OwnerReference]]:
     return entry.value.metadata.labels, entry.value.metadata.owner_references
 
 

@@ -44,19 +44,19 @@ class Verifier:
         if (hindrance := self._lateness()) is not None:
             raise LateViewError(hindrance)
         for claim in claims:
-            if not await self._holds(namespace, claim):
+            if not await self._is_claim_true(namespace, claim):
                 raise LateViewError(f"not true: {claim}")
 
-    async def _holds(self, namespace: str, claim: Claim) -> bool:
+    async def _is_claim_true(self, namespace: str, claim: Claim) -> bool:
         match claim:
             case PodIsGone(pod):
-                return await self._is_gone(namespace, pod)
+                return await self._is_pod_gone(namespace, pod)
             case RequestIsInactive():
-                return await self._is_void(namespace, claim)
+                return await self._is_request_inactive(namespace, claim)
             case NoActiveRequest(pod):
                 return await self._has_no_active_request(namespace, pod)
 
-    async def _is_gone(self, namespace: str, pod: PodReference) -> bool:
+    async def _is_pod_gone(self, namespace: str, pod: PodReference) -> bool:
         if self._view.pods.was_deleted(pod.uid):
             return True
         try:
@@ -66,7 +66,7 @@ class Verifier:
         self._learn[PODS.name](document)
         return bool(document["metadata"]["uid"] != pod.uid)
 
-    async def _is_void(self, namespace: str, claim: RequestIsInactive) -> bool:
+    async def _is_request_inactive(self, namespace: str, claim: RequestIsInactive) -> bool:
         if self._view.requests.was_deleted(claim.uid):
             return True
         key = Key(namespace, claim.name)

@@ -89,9 +89,9 @@ class View:
     def __init__(self) -> None:
         self.pods: Store[KnownPod] = Store(uid=Index(_uid_of))
         self.evictions: Store[Eviction] = Store(
-            target=Index(_target_of), stem=Index(_stem_of), evicting=Index(_namespace_if_evicting)
+            target=Index(_target_of), stem=Index(_name_stem), evicting=Index(_namespace_if_evicting)
         )
-        self.requests: Store[EvictionRequest] = Store(target=Index(_target_of, _rank_of))
+        self.requests: Store[EvictionRequest] = Store(target=Index(_target_of, _request_sort_key))
         self.budgets: Store[DisruptionBudget] = Store(namespace=Index(attrgetter("key.namespace")))
         self.settled: dict[str, EvictionStatus] = {}
         """By Eviction UID, the status that the controller last wrote and need not react to."""
@@ -154,7 +154,7 @@ def _target_of(entry: Entry[Eviction] | Entry[EvictionRequest]) -> tuple[str, st
     return (entry.key.namespace, sys.intern(pod.uid)) if pod else None
 
 
-def _rank_of(entry: Entry[EvictionRequest]) -> tuple[int, datetime, Key]:
+def _request_sort_key(entry: Entry[EvictionRequest]) -> tuple[int, datetime, Key]:
     """Order requests: active, then finished, then withdrawn."""
     kept = entry.kept
     if isinstance(kept, Compressed):
@@ -168,7 +168,7 @@ def _namespace_if_evicting(entry: Entry[Eviction]) -> str | None:
     return entry.key.namespace if is_evicting else None
 
 
-def _stem_of(entry: Entry[Eviction]) -> tuple[str, str] | None:
+def _name_stem(entry: Entry[Eviction]) -> tuple[str, str] | None:
     found = _named_after(entry.key.name)
     return (entry.key.namespace, found[1][:_STEM]) if found else None
 

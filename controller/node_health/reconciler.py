@@ -149,7 +149,7 @@ class NodeReconciler:
     @property
     def plan(self) -> NodeHealthPlan | None:
         """The last plan with up-to-date token buckets, or None on a standby."""
-        return replace(self._plan, budgets=self._budgets.present()) if self._plan else None
+        return replace(self._plan, budgets=self._budgets.refilled()) if self._plan else None
 
     def stored_budgets(self) -> str | None:
         """Encode the token buckets for the Lease. None keeps the stored value."""
@@ -164,7 +164,7 @@ class NodeReconciler:
             # Never evict a pod based on a cache that may be stale.
             return timedelta(seconds=BLIND_SECONDS)
         plan = self._new_plan()
-        self._requests.end_turns(plan)
+        self._requests.drop_superseded_batches(plan)
         self._budgets.after(plan.budgets, plan.outage)
         planned, tainted = plan.turns, self._requests.unscheduled(plan.tainted)
         turns, verified = await self._spend_tokens(planned, tainted)
@@ -232,7 +232,7 @@ class NodeReconciler:
         """Cancel the batches and refund their tokens."""
         self._close(turns)
         for turn in turns:
-            self._budgets.give_back(turn.node.zone, turn.node.name)
+            self._budgets.refund_token(turn.node.zone, turn.node.name)
 
     def _close(self, turns: Iterable[NodeBatch]) -> None:
         """Stop counting the batches as in flight. Their requests now count individually."""

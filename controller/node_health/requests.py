@@ -33,7 +33,7 @@ _MAY_HAVE_WORKED: Final = (Unreachable, ServerFailure)
 """The failures after which a write may still have been applied."""
 
 
-class _Task(NamedTuple):
+class _PendingWrite(NamedTuple):
     """A pending write to one EvictionRequest."""
 
     intent: Intent | None
@@ -44,7 +44,7 @@ class _Task(NamedTuple):
     """Whether the write counts against the zone's rate limit."""
 
 
-class _Refusal(NamedTuple):
+class _RejectedRequest(NamedTuple):
     """A rejected request that waits for its retry."""
 
     until: float
@@ -75,11 +75,11 @@ class NodeRequests:
 
     def clear(self) -> None:
         """Reset the state. No item may be in progress."""
-        self._tasks: dict[Item, _Task] = {}
+        self._tasks: dict[Item, _PendingWrite] = {}
         self._in_flight: dict[Item, Zone] = {}
         """The items that :class:`ZoneBudgets` counts as in flight."""
         self._sending: set[Item] = set()
-        self._refused: dict[str, _Refusal] = {}
+        self._refused: dict[str, _RejectedRequest] = {}
         self._deleted: set[str] = set()
         """The UIDs of deleted requests that are still in the cache."""
         self._is_down = False
@@ -99,7 +99,7 @@ class NodeRequests:
         until = min((each.until for each in self._refused.values()), default=None)
         return timedelta(seconds=max(until - monotonic(), 0.0)) if until is not None else None
 
-    def end_turns(self, plan: NodeHealthPlan) -> None:
+    def drop_superseded_batches(self, plan: NodeHealthPlan) -> None:
         """Drop the unsent requests of earlier batches in each zone that starts a new batch.
 
         A total outage drops them in all zones, because tolerations restart afterwards.
@@ -146,10 +146,10 @@ class NodeRequests:
         task = self._tasks.get(Item(NODE_REQUEST, own.key, own.pod_uid))
         return task.intent if task is not None else None
 
-    def _planned_tasks(self, plan: NodeHealthPlan) -> Iterator[tuple[Item, _Task]]:
+    def _planned_tasks(self, plan: NodeHealthPlan) -> Iterator[tuple[Item, _PendingWrite]]:
         for own in plan.withdrawals:
             node = self._nodes.node_of(own.pod_uid)
-            task = _Task(Intent.WITHDRAWN, own.pod_name, node.zone if node else Zone())
+            task = _PendingWrite(Intent.WITHDRAWN, own.pod_name, node.zone if node else Zone())
             yield Item(NODE_REQUEST, own.key, own.pod_uid), task
         deletions = [self._view.requests.get(key) for key in plan.deletions]
         self._deleted &= {entry.uid for entry in deletions if entry}
@@ -158,7 +158,7 @@ class NodeRequests:
                 yield Item(NODE_REQUEST, entry.key, target_uid(entry.value)), _DELETE
         for turn in plan.turns:
             for pod in turn.pods:
-                task = _Task(Intent.EVICTION, pod.key.name, turn.node.zone)
+                task = _PendingWrite(Intent.EVICTION, pod.key.name, turn.node.zone)
                 yield Item(NODE_REQUEST, request_key(pod), pod.uid), task
         for node, pods in plan.tainted:
             for pod in pods:
@@ -182,7 +182,9 @@ class NodeRequests:
         if self._tasks.get(item) is task:
             self._finish(item)
 
-    async def _create(self, item: Item, task: _Task, entry: Entry[EvictionRequest] | None) -> None:
+    async def _create(
+        self, item: Item, task: _PendingWrite, entry: Entry[EvictionRequest] | None
+    ) -> None:
         node = self._nodes.node_of(item.target)
         if node is None or self._is_down or not self._nodes.has_to_leave(item.target):
             return  # the node recovered while the item was queued
@@ -217,12 +219,12 @@ class NodeRequests:
             await self._writer.delete(EVICTION_REQUESTS, entry.key, entry.value.metadata)
         self._deleted.add(entry.uid)
 
-    def _defer_rejected(self, item: Item, task: _Task) -> None:
+    def _defer_rejected(self, item: Item, task: _PendingWrite) -> None:
         placeholder = NodeRequest(item.key, item.target, task.pod_name, is_deleted=True)
-        self._refused[item.target] = _Refusal(monotonic() + REFUSED_SECONDS, placeholder)
+        self._refused[item.target] = _RejectedRequest(monotonic() + REFUSED_SECONDS, placeholder)
         self._finish(item)
 
-    def _begin_write(self, item: Item, task: _Task) -> None:
+    def _begin_write(self, item: Item, task: _PendingWrite) -> None:
         if item not in self._in_flight and task.is_limited:
             self._in_flight[item] = task.zone
             self._budgets.open(task.zone)
@@ -239,11 +241,11 @@ class NodeRequests:
             self._end_write(item, has_arrived=False)
 
 
-_DELETE: Final = _Task(None, "", Zone())
+_DELETE: Final = _PendingWrite(None, "", Zone())
 
 
-def _taint_task(pod: NodePod, node: Node) -> _Task:
-    return _Task(Intent.EVICTION, pod.key.name, node.zone, is_limited=False)
+def _taint_task(pod: NodePod, node: Node) -> _PendingWrite:
+    return _PendingWrite(Intent.EVICTION, pod.key.name, node.zone, is_limited=False)
 
 
 class DryRunRequests:
@@ -267,7 +269,7 @@ class DryRunRequests:
     def next_release(self) -> None:
         """Return None: simulated requests are never rejected."""
 
-    def end_turns(self, plan: NodeHealthPlan) -> None:
+    def drop_superseded_batches(self, plan: NodeHealthPlan) -> None:
         """Do nothing: a dry run has no unsent requests."""
 
     def unscheduled(self, turns: Iterable[NodeBatch]) -> tuple[NodeBatch, ...]:

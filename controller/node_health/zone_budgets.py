@@ -78,7 +78,7 @@ class ZoneBudgets:
         self._budgets, self._updated_at = dict(budgets), monotonic()
         self.outage = outage
 
-    def give_back(self, zone: Zone, node: str) -> None:
+    def refund_token(self, zone: Zone, node: str) -> None:
         """Refund the token of a node whose batch was cancelled."""
         budget = self._budgets[zone]
         turns = {name: time for name, time in budget.turns.items() if name != node}
@@ -91,12 +91,12 @@ class ZoneBudgets:
     def close(self, zone: Zone, *, has_arrived: bool) -> None:
         """End an in-flight request. ``has_arrived`` means that it may have been applied."""
         if has_arrived:
-            self.after(self.present(), self.outage)
+            self.after(self.refilled(), self.outage)
             if zone in self._budgets:
                 self._budgets[zone] = replace(self._budgets[zone], tokens=0.0)
         self._in_flight[zone] -= 1
 
-    def present(self) -> dict[Zone, Budget]:
+    def refilled(self) -> dict[Zone, Budget]:
         """Return the buckets refilled up to now at their current rates."""
         now, elapsed = self.now(), self.elapsed
         budgets = {
@@ -112,7 +112,7 @@ class ZoneBudgets:
         later = self.now() + self._margin
         budgets = {
             zone: replace(budget, time=later) if self._in_flight[zone] > 0 else budget
-            for zone, budget in self.present().items()
+            for zone, budget in self.refilled().items()
         }
         return msgspec.json.encode(as_document(stored(budgets, self.outage))).decode()
 

@@ -14,7 +14,7 @@ class PhaseChange(NamedTuple):
     event: Event
 
 
-def steps(before: Surge | None, after: Surge | None) -> Iterator[PhaseChange]:
+def phase_changes(before: Surge | None, after: Surge | None) -> Iterator[PhaseChange]:
     """Yield the replacements that started or became ready between two stored states."""
     phases = {each.pod: each.phase for each in before.replacements} if before else {}
     for each in after.replacements if after else ():

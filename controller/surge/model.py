@@ -128,7 +128,7 @@ class Surge(ApiType):
         baseline = self.baseline
         return not baseline or (pod.created >= baseline.created and pod.uid not in baseline.pods)
 
-    def having(self, *phases: ReplacementPhase) -> list[Replacement]:
+    def in_phases(self, *phases: ReplacementPhase) -> list[Replacement]:
         """The replacements in one of these phases."""
         return [each for each in self.replacements if each.phase in phases]
 

@@ -64,12 +64,12 @@ def plan(
     if surge is None and not turns:
         return SurgePlan(None)
     requested = [turn.pod for turn in turns]
-    before = _observe(surge, deployment)
-    after = _carry_over(before, deployment, requested)
-    after = _start(after, deployment, requested, now)
+    before = _adopt_live_counts(surge, deployment)
+    after = _drop_obsolete_replacements(before, deployment, requested)
+    after = _start_replacements(after, deployment, requested, now)
     after = _give_up(after, deployment, now, patience)
     after = _mark_surplus(before, after, deployment, now)
-    after = _release(after, deployment)
+    after = _release_replaced_pods(after, deployment)
     after = _set_counts(after, deployment, requested)
     return SurgePlan(
         next(_writes(surge, after, deployment), None),
@@ -78,19 +78,21 @@ def plan(
     )
 
 
-def _observe(surge: Surge | None, deployment: Deployment) -> Surge:
+def _adopt_live_counts(surge: Surge | None, deployment: Deployment) -> Surge:
     """Adopt the replica counts that other clients have set, and renew an idle surge's baseline."""
     surge = surge or Surge(ManagedCount.of(deployment.replicas))
     minimum = surge.minimum
     if scaler := deployment.autoscaler:
         minimum = minimum.seen(scaler.minimum) if minimum else ManagedCount.of(scaler.minimum)
     replicas = surge.replicas.seen(deployment.replicas)
-    is_idle = not surge.having(*_MARKED) and replicas.users == deployment.replicas
+    is_idle = not surge.in_phases(*_MARKED) and replicas.users == deployment.replicas
     baseline = Baseline.of(deployment.pods) if is_idle else surge.baseline
     return replace(surge, replicas=replicas, minimum=minimum, baseline=baseline)
 
 
-def _carry_over(surge: Surge, deployment: Deployment, requested: Collection[str]) -> Surge:
+def _drop_obsolete_replacements(
+    surge: Surge, deployment: Deployment, requested: Collection[str]
+) -> Surge:
     """Drop the replacements of pods that are gone or no longer requested."""
     existing = {pod.uid for pod in deployment.pods}
     # A pod that survived the scale-down needs another round: an unready pod was deleted instead.
@@ -106,13 +108,19 @@ def _carry_over(surge: Surge, deployment: Deployment, requested: Collection[str]
     return replace(surge, replacements=kept)
 
 
-def _start(surge: Surge, deployment: Deployment, requested: Sequence[str], now: datetime) -> Surge:
+def _start_replacements(
+    surge: Surge, deployment: Deployment, requested: Sequence[str], now: datetime
+) -> Surge:
     """Start the replacements that fit, or give up on all waiting pods if none can succeed."""
     pods = {pod.uid: pod for pod in deployment.pods}
     unstarted = pods.keys() - {each.pod for each in surge.replacements}
     waiting = [pods[uid] for uid in requested if uid in unstarted]
     started = _add_replacements(
-        surge, [_new_replacement(pod, now) for pod in _admitted(surge, deployment, waiting)]
+        surge,
+        [
+            _new_replacement(pod, now)
+            for pod in _pods_within_surge_limit(surge, deployment, waiting)
+        ],
     )
     scaler, obstacle = deployment.autoscaler, deployment.obstacle
     if scaler and scaler.maximum <= surge.replicas.users:
@@ -120,20 +128,20 @@ def _start(surge: Surge, deployment: Deployment, requested: Sequence[str], now: 
         obstacle = ReplacementProblem(reason=FailureReason.AUTOSCALER, message=message)
     if obstacle := obstacle or _unready_sibling(started, deployment):
         return _add_replacements(
-            surge, [_failed(_new_replacement(pod, now), obstacle) for pod in waiting]
+            surge, [_failed_replacement(_new_replacement(pod, now), obstacle) for pod in waiting]
         )
     return started
 
 
-def _admitted(
+def _pods_within_surge_limit(
     surge: Surge, deployment: Deployment, waiting: Sequence[Replica]
 ) -> Iterator[Replica]:
     """Yield the waiting pods that ``maxSurge`` and the autoscaler leave room for."""
-    if deployment.rollout or surge.having(ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS):
+    if deployment.rollout or surge.in_phases(ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS):
         return  # a scale-up would cancel the scale-down that is in progress
     users, scaler = surge.replicas.users, deployment.autoscaler
     limit = _max_surge(deployment.max_surge, users)
-    adding = len(surge.having(ReplacementPhase.ADDING))
+    adding = len(surge.in_phases(ReplacementPhase.ADDING))
     for pod in sorted(waiting, key=lambda pod: pod.is_ready):
         # An unready pod cannot wait for a slot, because the pods that hold the slots wait for it.
         has_slot = adding < (limit if pod.is_ready else 2 * limit)
@@ -151,7 +159,7 @@ def _max_surge(value: int | str, replicas: int) -> int:
 
 def _give_up(surge: Surge, deployment: Deployment, now: datetime, timeout: timedelta) -> Surge:
     """Give up on the replacements that cannot succeed or have timed out."""
-    adding = surge.having(ReplacementPhase.ADDING)
+    adding = surge.in_phases(ReplacementPhase.ADDING)
     # Each new pod that cannot be placed or created ends one replacement, the latest first.
     lost = list(_placement_conflicts(surge, deployment))
     if deployment.trouble and all(now - each.since >= _CREATION_TIMEOUT for each in adding):
@@ -167,7 +175,7 @@ def _give_up(surge: Surge, deployment: Deployment, now: datetime, timeout: timed
     }
     causes |= {each.pod: cause for each, cause in zip(reversed(adding), lost, strict=False)}
     replacements = tuple(
-        _failed(each, causes[each.pod]) if each.pod in causes else each
+        _failed_replacement(each, causes[each.pod]) if each.pod in causes else each
         for each in surge.replacements
     )
     return replace(surge, replacements=replacements)
@@ -194,7 +202,7 @@ def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProble
 
     The scheduler still counted the requested pods, so only their domains need another check.
     """
-    marked = {each.pod for each in surge.having(*_MARKED)}
+    marked = {each.pod for each in surge.in_phases(*_MARKED)}
     staying = _pods_to_keep(surge, deployment)
     for spread in deployment.spreads:
         if len(staying) < surge.replicas.users or spread.has_unscheduled_pods:
@@ -203,7 +211,7 @@ def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProble
         counts = Counter(domain for uid, domain in domains.items() if uid not in marked)
         vacated = [
             domains[each.pod]
-            for each in surge.having(ReplacementPhase.ADDING)
+            for each in surge.in_phases(ReplacementPhase.ADDING)
             if each.pod in domains
         ]
         for pod in filter(surge.is_new, staying):
@@ -238,11 +246,11 @@ def _mark_surplus(before: Surge, after: Surge, deployment: Deployment, now: date
     """
     pods = deployment.pods
     replacing = {
-        each.pod for each in after.having(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
+        each.pod for each in after.in_phases(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
     }
     excess = len(pods) - after.replicas.users - len(replacing)
     # A rollout also has excess pods. Count only those that this surge is responsible for.
-    abandoned = {each.pod for each in before.having(*_MARKED)} & {pod.uid for pod in pods}
+    abandoned = {each.pod for each in before.in_phases(*_MARKED)} & {pod.uid for pod in pods}
     added = deployment.replicas - after.replicas.users - len(replacing)
     count = max(min(excess, max(len(abandoned - replacing), added)), 0)
     candidates = sorted(
@@ -259,14 +267,14 @@ def _mark_surplus(before: Surge, after: Surge, deployment: Deployment, now: date
         )
         for pod in candidates[:count]
     }
-    kept = after.having(
+    kept = after.in_phases(
         ReplacementPhase.ADDING, ReplacementPhase.LEAVING, ReplacementPhase.GIVEN_UP
     )
     kept = [each for each in kept if each.pod not in surplus]
     return replace(after, replacements=(*kept, *surplus.values()))
 
 
-def _release(surge: Surge, deployment: Deployment) -> Surge:
+def _release_replaced_pods(surge: Surge, deployment: Deployment) -> Surge:
     """Let the requested pods leave together once enough other pods exist and all are available."""
     staying = _pods_to_keep(surge, deployment)
     if len(staying) < surge.replicas.users or not all(pod.is_available for pod in staying):
@@ -282,7 +290,7 @@ def _release(surge: Surge, deployment: Deployment) -> Surge:
 
 def _set_counts(surge: Surge, deployment: Deployment, requested: Collection[str]) -> Surge:
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
-    adding = len(surge.having(ReplacementPhase.ADDING))
+    adding = len(surge.in_phases(ReplacementPhase.ADDING))
     needed = surge.replicas.users + adding
     wanted = max(needed, min(deployment.replicas, _safe_replicas(surge, deployment, requested)))
     minimum = surge.minimum
@@ -299,7 +307,7 @@ def _safe_replicas(surge: Surge, deployment: Deployment, requested: Collection[s
     unready = [pod for pod in deployment.pods if not pod.is_ready]
     if all(surge.is_new(pod) or pod.uid in requested for pod in unready):
         return 0
-    marked = {each.pod for each in surge.having(*_MARKED)}
+    marked = {each.pod for each in surge.in_phases(*_MARKED)}
     return len(deployment.pods) - sum(pod.uid in marked for pod in unready)
 
 
@@ -307,7 +315,7 @@ def _handovers(
     surge: Surge, deployment: Deployment, requested: Collection[str], now: datetime
 ) -> dict[str, ReplacementProblem]:
     """Return the pods to hand over to the next responder now, with the cause."""
-    surplus = surge.having(ReplacementPhase.SURPLUS)
+    surplus = surge.in_phases(ReplacementPhase.SURPLUS)
     is_scaling_down = len(deployment.pods) > surge.replicas.wanted
     if is_scaling_down and any(now - each.since < _SCALE_DOWN_TIMEOUT for each in surplus):
         return {}  # an eviction before the scale-down would let a misplaced pod survive
@@ -320,7 +328,7 @@ def _handovers(
 def _writes(before: Surge | None, after: Surge, deployment: Deployment) -> Iterator[Write]:
     """Yield the outstanding writes in order."""
     pods = {pod.uid: pod for pod in deployment.pods}
-    marked = {each.pod for each in after.having(*_MARKED)}
+    marked = {each.pod for each in after.in_phases(*_MARKED)}
     for each in before.replacements if before else ():
         pod = pods.get(each.pod)
         if pod and pod.uid not in marked and pod.cost == FIRST_TO_GO != each.cost:
@@ -381,7 +389,7 @@ def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
 
 def _pods_to_keep(surge: Surge, deployment: Deployment) -> list[Replica]:
     """Return the pods that the next scale-down must keep."""
-    marked = {each.pod for each in surge.having(*_MARKED)}
+    marked = {each.pod for each in surge.in_phases(*_MARKED)}
     return [pod for pod in deployment.pods if pod.uid not in marked]
 
 
@@ -393,5 +401,5 @@ def _new_replacement(pod: Replica, now: datetime) -> Replacement:
     return Replacement(pod=pod.uid, name=pod.name, since=now, cost=pod.cost)
 
 
-def _failed(replacement: Replacement, cause: ReplacementProblem) -> Replacement:
+def _failed_replacement(replacement: Replacement, cause: ReplacementProblem) -> Replacement:
     return replace(replacement, phase=ReplacementPhase.GIVEN_UP, trouble=cause)

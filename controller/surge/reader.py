@@ -67,7 +67,7 @@ class Reader:
         found = await self._cluster.get(DEPLOYMENTS, Key(pod.namespace, owner.name))
         return obstacle(decode(DeploymentObject, found)) or owner
 
-    async def look(self, key: Key, uid: str) -> ObservedDeployment | None:
+    async def read_deployment(self, key: Key, uid: str) -> ObservedDeployment | None:
         """Read the Deployment, or return None if it was deleted."""
         try:
             live = await self._cluster.get(DEPLOYMENTS, key)

@@ -25,7 +25,7 @@ from controller.eviction.routing import SURGE, Item
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
 from controller.surge.deployments import PartialObject, controller_of
-from controller.surge.events import given_up, replicas_taken, steps
+from controller.surge.events import given_up, phase_changes, replicas_taken
 from controller.surge.memory import SurgeStore
 from controller.surge.metrics import SurgeMetrics
 from controller.surge.model import (
@@ -247,7 +247,7 @@ class SurgeReconciler:
     async def _step(self, item: Item) -> bool:
         """Read, plan and make the next write. Return False if there is none."""
         surge = self._memory.get(item.target)
-        seen = await self._reader.look(item.key, item.target)
+        seen = await self._reader.read_deployment(item.key, item.target)
         if seen is None:
             for waiter in self._waiters_of(item):
                 waiter.finish()
@@ -302,7 +302,7 @@ class SurgeReconciler:
         await self._memory.save(item.target, item.key, after)
         self._metrics.running.set(len(tuple(self._memory)))
         deployment = _reference("apps/v1", "Deployment", item.key, item.target)
-        for replacement, event in steps(before, after):
+        for replacement, event in phase_changes(before, after):
             pod = Key(item.key.namespace, replacement.name)
             self._record(event, [deployment, _reference("v1", "Pod", pod, replacement.pod)])
             if replacement.phase is ReplacementPhase.LEAVING:

@@ -211,7 +211,7 @@ _ACTIVE_REPORTS: Final = CelRule(
 )
 
 
-def _after_start(rule_name: str, name: str) -> CelRule:
+def _not_before_start_rule(rule_name: str, name: str) -> CelRule:
     """A rule that a changed timestamp is not before ``startTime``."""
     return CelRule(
         name=rule_name,
@@ -258,9 +258,9 @@ BEHAVIOURS: Final[Mapping[type[ApiType], Sequence[CelRule]]] = {
     TargetResponder: (_PRIORITY_BAND,),
     ResponderStatus: (
         _HEARTBEAT,
-        _after_start("heartbeat-times", "heartbeatTime"),
-        _after_start("expected-completion-times", "expectedCompletionTime"),
-        _after_start("completion-times", "completionTime"),
+        _not_before_start_rule("heartbeat-times", "heartbeatTime"),
+        _not_before_start_rule("expected-completion-times", "expectedCompletionTime"),
+        _not_before_start_rule("completion-times", "completionTime"),
     ),
 }
 LIST_BEHAVIOURS: Final[Mapping[tuple[type[ApiType], str], Sequence[CelRule]]] = {

@@ -28,7 +28,7 @@ _BANNED_OWNERS: Final = (("v1", "Event"), ("/v1", "Event"))
 _IMMUTABLE: Final = ("name", "namespace")
 
 
-def _create(new: _Object, *, old: None, context: Context) -> Iterator[FieldError]:
+def _check_create(new: _Object, *, old: None, context: Context) -> Iterator[FieldError]:
     meta = new.metadata
     if not meta.name and not meta.generate_name:
         yield required(_FIELD.child("name"), "name or generateName is required")
@@ -39,7 +39,7 @@ def _create(new: _Object, *, old: None, context: Context) -> Iterator[FieldError
     yield from _validate_content(meta)
 
 
-def _update(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldError]:
+def _check_update(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldError]:
     meta, stored = new.metadata, old.metadata
     yield from _validate_kept_fields(meta, stored)
     if stored.deletion_timestamp is None:
@@ -52,7 +52,7 @@ def _update(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldEr
         yield forbidden(_FIELD.child("finalizers"), detail)
 
 
-def _update_status(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldError]:
+def _check_status_update(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldError]:
     # A status write takes everything else in metadata from the stored object.
     yield from _validate_kept_fields(new.metadata, old.metadata)
 
@@ -145,7 +145,7 @@ RULE: Rule[_Object] = Rule(
         "metadata.finalizers",
     ),
     standing=True,
-    create=_create,
-    update=_update,
-    update_status=_update_status,
+    create=_check_create,
+    update=_check_update,
+    update_status=_check_status_update,
 )

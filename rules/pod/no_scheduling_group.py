@@ -15,14 +15,16 @@ from rules.rule import Context, Rule
 
 
 def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldError]:
-    if _has_both(new, context.root) and not _has_both(old, context.root):
+    if _has_responders_and_group(new, context.root) and not _has_responders_and_group(
+        old, context.root
+    ):
         yield forbidden(
             context.root.child("spec.schedulingGroup"),
             "may not be set when the pod has eviction responders",
         )
 
 
-def _has_both(pod: Pod | None, root: Path) -> bool:
+def _has_responders_and_group(pod: Pod | None, root: Path) -> bool:
     return (
         pod is not None
         and pod.spec.scheduling_group is not None

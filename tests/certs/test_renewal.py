@@ -11,7 +11,7 @@ from cryptography import x509
 
 from certs.holdings import CA_KEY, CERTIFICATE, KEY, Holdings, decode, encode, issued_at
 from certs.issue import AUTHORITY_LIFETIME, CLOCK_SLACK, LEAF_LIFETIME
-from certs.renewal import RENEW_AT, WAIT, Lives, Step, after, decide, renewal_time
+from certs.renewal import RENEW_AT, WAIT, Lives, Step, apply_step, decide, renewal_time
 from tests.certs.world import NAMES, START
 
 _LONG: Final = timedelta(days=1)
@@ -24,7 +24,7 @@ def _at(days: float) -> datetime:
 
 def _take(holdings: Holdings, now: datetime, *steps: Step) -> Holdings:
     for step in steps:
-        holdings = after(step, holdings, now, names=NAMES)
+        holdings = apply_step(step, holdings, now, names=NAMES)
     return holdings
 
 
@@ -149,7 +149,7 @@ def test_an_expired_authority_is_replaced() -> None:
 
 def test_what_clients_trust_stays_trusted_when_the_store_is_lost() -> None:
     trusted = [*_FRESH.authorities, *_FRESH.authorities, _foreign()]
-    holdings = after(Step.ADD_AUTHORITY, Holdings(), START, names=NAMES, trusted=trusted)
+    holdings = apply_step(Step.ADD_AUTHORITY, Holdings(), START, names=NAMES, trusted=trusted)
     assert holdings.authorities[1:] == _FRESH.authorities
 
 

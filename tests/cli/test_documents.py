@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from cluster.files.documents import MAX_BYTES, MAX_UNREADABLE, Document, Unreadable, read_documents
 from cluster.files.plain_yaml import read_values
-from cluster.files.yaml_values import read_carefully
+from cluster.files.yaml_values import read_with_positions
 from rules.decode import load
 
 
@@ -77,7 +77,7 @@ def _all_values(read: Any, text: str) -> Any:
 @given(_YAML)
 def test_what_is_read_quickly_is_read_as_carefully(parts: list[str]) -> None:
     text = "".join(parts)
-    assert _all_values(read_values, text) == _all_values(read_carefully, text)
+    assert _all_values(read_values, text) == _all_values(read_with_positions, text)
 
 
 def test_documents_are_told_apart() -> None:

@@ -101,7 +101,7 @@ def test_the_picture_shows_who_is_evicted(usher: Usher, folder: Path) -> None:
     panels = [float(e.get("y", "0")) for e in root.iter() if e.get("height") == "110"]
     assert len(areas) == 1 + 3  # the legend has one, too
     assert areas[-1].endswith(f"V{panels[-1] + 110 * 15 / 20}V{panels[-1] + 110}Z")
-    assert "30 pods asked to leave in 15 turns, 20 no longer" in run.stdout
+    assert "30 evictions requested in 15 rounds, 20 withdrawn" in run.stdout
 
 
 def test_help_mentions_every_option_and_its_timeline_is_one(usher: Usher, folder: Path) -> None:
@@ -158,7 +158,7 @@ def test_withdrawals_are_told(usher: Usher, folder: Path) -> None:
     content = shown(usher, "cluster.json", "--simulate", "outage.yaml")
     assert len(content["withdrawals"]) == 10
     text = usher("nodes", "cluster.json", "--simulate", "outage.yaml").stdout
-    assert "2026-07-01T12:06:40Z  eu-1/c  c-00: 2 pods no longer asked\n" in text
+    assert "2026-07-01T12:06:40Z  eu-1/c  c-00: 2 pods no longer to evict\n" in text
     assert "12:00:00Z  eu-1/c  full disruption: 20 of 20 nodes unhealthy; 1 node in 10 s\n" in text
 
 

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cli.patching import PatchError
-from cli.patching.json_patch import follow, merge
+from cli.patching.json_patch import apply_json_patch, merge
 from cli.patching.patched import schema_of
 from cli.patching.server_side_apply import apply
 from tests.cli.conftest import Run, Usher
@@ -143,8 +143,10 @@ def test_a_merge_patch_of_everything_makes_everything(stored: Any, wanted: Any) 
 def test_json_patches_change_a_copy_or_say_why_not(stored: Any, path: str, value: Any) -> None:
     before = json.dumps(stored)
     try:
-        changed = follow(stored, [{"op": "add", "path": path, "value": value}])
-        changed = follow(changed, [{"op": "test", "path": path.replace("-", "0"), "value": value}])
+        changed = apply_json_patch(stored, [{"op": "add", "path": path, "value": value}])
+        changed = apply_json_patch(
+            changed, [{"op": "test", "path": path.replace("-", "0"), "value": value}]
+        )
     except PatchError:
         pass
     assert json.dumps(stored) == before

@@ -30,7 +30,7 @@ class Clocks:
         self.go_on(there)
         date = format_datetime(self.server, usegmt=True)
         self.go_on(back)
-        return self.time.heard(date, asked, self.passed)
+        return self.time.record_date_header(date, asked, self.passed)
 
     def error(self) -> float:
         return (self.time.now() - self.server).total_seconds()
@@ -46,7 +46,11 @@ def test_until_it_is_known_the_machines_clock_has_to_do(clocks: Clocks) -> None:
     assert not clocks.time.is_known
     assert not clocks.time.is_settled
     assert clocks.time.now() == START + timedelta(minutes=25)
-    assert clocks.time.heard("", 0, 0) == clocks.time.heard("yesterday", 0, 0) == timedelta()
+    assert (
+        clocks.time.record_date_header("", 0, 0)
+        == clocks.time.record_date_header("yesterday", 0, 0)
+        == timedelta()
+    )
     assert not clocks.time.is_known
 
 

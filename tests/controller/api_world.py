@@ -267,7 +267,7 @@ class Link:
             await asyncio.sleep(chance.choice([0.001, 0.02, 0.3]))
             if is_lost or world.seconds < self.cut_until:
                 raise Unreachable("the answer was lost")
-            self.time.heard(date, asked, world.seconds)
+            self.time.record_date_header(date, asked, world.seconds)
 
     async def _hang_while_cut(self, asked: float) -> None:
         left = self.cut_until - self._world.seconds

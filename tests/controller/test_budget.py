@@ -165,8 +165,8 @@ def test_whoever_had_a_turn_in_vain_goes_to_the_end() -> None:
     ]
     budget = Budget(START + 5 * SECOND, CAPACITY, 0.1).spent("a")
     assert [item.node for item in budget.queue(waiting)] == ["b", "a", "c"]
-    assert budget.remembering(waiting[1:]).turns == {}
-    assert budget.remembering(waiting).turns == {"a": START + 5 * SECOND}
+    assert budget.with_history_of(waiting[1:]).turns == {}
+    assert budget.with_history_of(waiting).turns == {"a": START + 5 * SECOND}
 
 
 def test_whoever_fails_anew_after_a_turn_has_the_place_of_then() -> None:

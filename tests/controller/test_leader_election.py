@@ -286,7 +286,9 @@ class Listener:
 
     def hear(self, ahead: timedelta = timedelta()) -> ServerTime:
         date = NOW + timedelta(seconds=self._clock.now) + ahead
-        self.time.heard(format_datetime(date, usegmt=True), self._clock.now, self._clock.now)
+        self.time.record_date_header(
+            format_datetime(date, usegmt=True), self._clock.now, self._clock.now
+        )
         return self.time
 
 

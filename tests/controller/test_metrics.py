@@ -18,7 +18,7 @@ from controller.eviction.plan import Sync
 from controller.eviction.planning import conditions
 from controller.eviction.planning.admission import as_request
 from controller.eviction.planning.extras import Extras
-from controller.eviction.planning.measurements import REASONS, WaitingLabel, waiting
+from controller.eviction.planning.measurements import REASONS, WaitingLabel, waiting_label
 from controller.eviction.routing import Item as RoutedItem
 from controller.eviction.view import View, keep_eviction, read_pod
 from controller.metrics import MAX_OLDEST, Metrics, StateCollector
@@ -190,16 +190,16 @@ def test_no_name_becomes_a_label() -> None:
 
 def test_what_an_eviction_waits_for() -> None:
     scene = Scene(FIRST)
-    assert waiting(scene.eviction()) is WaitingLabel.START
+    assert waiting_label(scene.eviction()) is WaitingLabel.START
     scene.sync()
-    assert waiting(scene.eviction()) is WaitingLabel.RESPONDER
+    assert waiting_label(scene.eviction()) is WaitingLabel.RESPONDER
     scene.complete(FIRST)
     scene.sync()
-    assert waiting(scene.eviction()) is WaitingLabel.EVICTOR
+    assert waiting_label(scene.eviction()) is WaitingLabel.EVICTOR
     scene.store.now += MINUTE
     refusal = "Attempt 3 to evict the pod was refused: no"
     scene.report(EVICTOR, heartbeatTime=format_time(scene.store.now), message=refusal)
-    assert waiting(scene.eviction()) is WaitingLabel.REFUSED
+    assert waiting_label(scene.eviction()) is WaitingLabel.REFUSED
 
 
 # --- the leader's figures -------------------------------------------------------------------------

@@ -10,7 +10,7 @@ import pytest
 from cluster.failures import Busy
 from cluster.key import Key
 from controller.node_health.planning.plan import NodeHealthPlan, plan_node_health
-from controller.node_health.planning.pods import NodePod, PodObject, Tolerance
+from controller.node_health.planning.pods import CompactToleration, NodePod, PodObject
 from controller.node_health.planning.simulation import NodeChange, simulate
 from controller.node_health.planning.zones import Health, Node, OtherTaint
 from controller.node_health.reconciler import NodeHealthSettings
@@ -85,7 +85,7 @@ def test_the_toleration_decides(tolerations: list[Any], seconds: int | None) -> 
 )
 def test_numbers_are_compared(operator: str, value: str, *, matches: bool) -> None:
     """The taint has 7."""
-    assert Tolerance(KEY, operator, value, None).matches(KEY, "7") == matches
+    assert CompactToleration(KEY, operator, value, None).matches(KEY, "7") == matches
 
 
 def test_of_several_taints_the_first_that_is_over_counts() -> None:

@@ -43,38 +43,38 @@ def eviction(manager: str, ago: timedelta = timedelta(), **status: Any) -> dict[
 async def test_the_role_is_a_reason_where_the_api_is_native() -> None:
     found, server = other_controller(None)
     assert found.reason() is None
-    await found.look()
+    await found.check_cluster_role()
     assert "ClusterRole" in str(found.reason())
     server.failure = Unreachable("no answer")
-    await found.look()
+    await found.check_cluster_role()
     assert found.reason() is not None  # nothing new is known
     server.failure = Missing("no such role")
-    await found.leave()
+    await found.wait_until_gone()
     assert found.reason() is None
 
 
 async def test_a_role_that_is_left_over_is_none() -> None:
     found, server = other_controller(None, is_native=False)
-    await found.look()
+    await found.check_cluster_role()
     assert found.reason() is None
     server.is_native = True  # the cluster has come to serve the API itself
-    await found.look()
+    await found.check_cluster_role()
     assert found.reason() is not None
 
 
 async def test_who_may_not_look_goes_on() -> None:
     found, _ = other_controller(Denied("no", "get clusterroles"))
-    await found.look()
+    await found.check_cluster_role()
     assert found.reason() is None
 
 
 async def test_a_fresh_trace_is_a_reason_until_it_is_old() -> None:
     found, server = other_controller(Missing("no such role"))
-    found.saw(eviction("kubectl"))
-    found.saw(eviction(MANAGER, conditions=[{"type": "Failed", "status": "True"}]))
+    found.check_eviction(eviction("kubectl"))
+    found.check_eviction(eviction(MANAGER, conditions=[{"type": "Failed", "status": "True"}]))
     assert found.reason() is None
-    found.saw(eviction(MANAGER))
-    await found.appear()
+    found.check_eviction(eviction(MANAGER))
+    await found.wait_until_detected()
     assert MANAGER in str(found.reason())
     server.now += TRACE_AGE
     assert found.reason() is None
@@ -84,13 +84,13 @@ async def test_a_fresh_trace_is_a_reason_until_it_is_old() -> None:
 def test_an_entry_without_a_time_says_nothing(time: str | None) -> None:
     found, _ = other_controller(Missing("no such role"))
     entry = {"manager": MANAGER, "time": time}
-    found.saw({"metadata": {"managedFields": [entry]}})
+    found.check_eviction({"metadata": {"managedFields": [entry]}})
     assert found.reason() is None
 
 
 def test_an_old_entry_stays_old_however_often_others_write() -> None:
     found, server = other_controller(Missing("no such role"))
     for _ in range(480):  # a heartbeat every three minutes for a day
-        found.saw(eviction(MANAGER, ago=timedelta(days=31)))
+        found.check_eviction(eviction(MANAGER, ago=timedelta(days=31)))
         assert found.reason() is None
         server.now += timedelta(minutes=3)

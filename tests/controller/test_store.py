@@ -54,7 +54,7 @@ def test_a_list_that_comes_late_takes_no_own_write_back() -> None:
     known.learn(entry(15, name="c"))
     assert known.replace([entry(1)], 13) == [Change(entry(2, name="b"), None)]
     assert known.get(KEY) == entry(14)
-    known.saw(20)  # the watch has told of both
+    known.advance_version(20)  # the watch has told of both
     assert known.replace([], 21) == [Change(entry(14), None), Change(entry(15, name="c"), None)]
 
 
@@ -63,7 +63,7 @@ def test_an_answer_that_comes_late_is_no_news() -> None:
     known.put(entry(11))
     known.delete(KEY, "1", 13)
     assert known.learn(entry(12)) == []
-    known.saw(20)
+    known.advance_version(20)
     assert known.learn(entry(20, name="b")) == []
     assert list(known) == []
 
@@ -114,7 +114,7 @@ def test_what_was_deleted_is_remembered_for_a_while(monkeypatch: pytest.MonkeyPa
 
 def test_a_list_of_a_restored_cluster_counts() -> None:
     known = store(entry(100, "new"), entry(101, "later", uid="2", name="b"))
-    known.saw(120)
+    known.advance_version(120)
     known.learn(entry(130, "own", uid="3", name="c"))
     changes = known.replace([entry(50, "old")], 60)
     assert {e.new.value if e.new else None for e in changes} == {None, "old"}

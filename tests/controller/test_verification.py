@@ -58,7 +58,7 @@ class Scene:
     def __init__(self, server: Server) -> None:
         self.view = View()
         self.server: Any = server
-        self.view.requests.saw(5)
+        self.view.requests.advance_version(5)
         learn = {PODS.name: lambda _: None, EVICTION_REQUESTS.name: self.learn}
         self._verifier = Verifier(self.server, self.view, learn, lambda: None)
 

@@ -52,24 +52,24 @@ def inherited(budgets: ZoneBudgets, clocks: Clocks) -> ZoneBudgets:
 
 def test_time_goes_by(budgets: ZoneBudgets, clocks: Clocks) -> None:
     clocks.pass_by(5)
-    assert budgets.present()[A].tokens == pytest.approx(0.5)
+    assert budgets.refilled()[A].tokens == pytest.approx(0.5)
 
 
 def test_a_clock_that_jumps_earns_what_has_elapsed(budgets: ZoneBudgets, clocks: Clocks) -> None:
     clocks.pass_by(5)
     clocks.time += timedelta(hours=1)
-    assert budgets.present()[A].tokens == pytest.approx(0.5)
+    assert budgets.refilled()[A].tokens == pytest.approx(0.5)
 
 
 def test_what_is_on_its_way_stops_one_zone(budgets: ZoneBudgets, clocks: Clocks) -> None:
     budgets.open(A)
     clocks.pass_by(5)
     assert budgets.before(clocks.now())[A] == Budget(clocks.now(), 0, RATE)
-    found = budgets.present()
+    found = budgets.refilled()
     assert (found[A].tokens, found[B].tokens) == (0, pytest.approx(0.5))
     budgets.close(A, has_arrived=True)
     clocks.pass_by(2)
-    found = budgets.present()
+    found = budgets.refilled()
     assert (found[A].tokens, found[B].tokens) == (pytest.approx(0.2), pytest.approx(0.7))
 
 
@@ -77,12 +77,12 @@ def test_what_has_not_arrived_costs_nothing(budgets: ZoneBudgets, clocks: Clocks
     clocks.pass_by(5)
     budgets.open(A)
     budgets.close(A, has_arrived=False)
-    assert budgets.present()[A].tokens == pytest.approx(0.5)
+    assert budgets.refilled()[A].tokens == pytest.approx(0.5)
 
 
 def test_a_turn_that_did_not_come_to_be_is_given_back(budgets: ZoneBudgets) -> None:
     budgets.after({A: Budget(START, CAPACITY, RATE, {"n1": START}).spent("n2")}, None)
-    budgets.give_back(A, "n2")
+    budgets.refund_token(A, "n2")
     assert budgets.before(START)[A] == Budget(START, CAPACITY, RATE, {"n1": START})
 
 
@@ -110,7 +110,7 @@ def test_the_next_leader_knows_of_the_last_outage(
 ) -> None:
     """In whole seconds, of which the later one is the careful one."""
     seen = START + timedelta(milliseconds=1)
-    budgets.after(budgets.present(), Outage(seen=seen, is_over=is_over))
+    budgets.after(budgets.refilled(), Outage(seen=seen, is_over=is_over))
     assert inherited(budgets, clocks).outage == Outage(seen=START + SECOND, is_over=is_over)
 
 

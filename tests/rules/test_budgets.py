@@ -121,9 +121,9 @@ def test_two_budgets_refuse_whatever_they_allow() -> None:
 
 
 def test_a_budget_that_wants_all_pods_never_allows_one() -> None:
-    assert budget(desiredHealthy=3).wants_all
-    assert not budget().wants_all
-    assert not budget(desiredHealthy=0, expectedPods=0).wants_all
+    assert budget(desiredHealthy=3).never_allows_disruption
+    assert not budget().never_allows_disruption
+    assert not budget(desiredHealthy=0, expectedPods=0).never_allows_disruption
 
 
 @given(st.booleans(), st.integers(-2, 3), st.integers(0, 3), st.integers(0, 3))

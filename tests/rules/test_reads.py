@@ -122,7 +122,7 @@ def test_a_rule_has_nothing_to_say_about_what_it_does_not_judge(rule: Rule[Any])
             continue
         parts = [part for part in PARTS if hasattr(new, part)]
         changed = frozenset().union(*(changed_fields(new, old, part) for part in parts))
-        if not rule.may_judge(changed):
+        if not rule.is_affected_by(changed):
             assert look.found(rule) == [], look.request
 
 

@@ -216,7 +216,7 @@ def running(
 
         def tell() -> None:
             with suppress(RuntimeError):  # told before, it may have ended by now
-                loop.call_soon_threadsafe(shutdown.tell)
+                loop.call_soon_threadsafe(shutdown.on_signal)
 
         told.append(tell)
         begun.set()

@@ -58,9 +58,9 @@ async def test_another_certificate_than_the_loaded_one_is_noticed(
     monkeypatch.setattr(health, "REFRESH_SECONDS", 0)
     loaded = Loaded()
     check = check_of((HOST, site.port), loaded)
-    assert await check.look() == ["the HTTPS port does not serve the loaded certificate"]
+    assert await check.find_problems() == ["the HTTPS port does not serve the loaded certificate"]
     loaded.content = looks[0]
-    assert await check.look() == []
+    assert await check.find_problems() == []
 
 
 async def test_a_port_that_is_silent_or_closed_is_noticed(
@@ -70,17 +70,17 @@ async def test_a_port_that_is_silent_or_closed_is_noticed(
     monkeypatch.setattr(health, "HANDSHAKE_SECONDS", 0.2)
     with socket.create_server((HOST, 0)) as silent:
         check = check_of(silent.getsockname())
-        (reason,) = await check.look()
+        (reason,) = await check.find_problems()
         assert reason.startswith("TLS handshake with the HTTPS port failed: timed out after ")
-    (reason,) = await check.look()
+    (reason,) = await check.find_problems()
     assert "Connect call failed" in reason
 
 
 async def test_many_that_ask_share_one_handshake(site: Running, looks: list[bytes]) -> None:
     check = check_of((HOST, site.port))
-    found = await asyncio.gather(*(check.look() for _ in range(20)))
+    found = await asyncio.gather(*(check.find_problems() for _ in range(20)))
     assert len(looks) == 1
-    assert found == [await check.look()] * 20
+    assert found == [await check.find_problems()] * 20
     assert len(looks) == 1
 
 
@@ -88,10 +88,13 @@ async def test_who_hangs_up_leaves_the_others_their_answer(
     site: Running, looks: list[bytes]
 ) -> None:
     check = check_of((HOST, site.port))
-    first, second = asyncio.create_task(check.look()), asyncio.create_task(check.look())
+    first, second = (
+        asyncio.create_task(check.find_problems()),
+        asyncio.create_task(check.find_problems()),
+    )
     await asyncio.sleep(0)
     first.cancel()
-    assert await second == await check.look()
+    assert await second == await check.find_problems()
     assert len(looks) == 1
 
 

@@ -58,7 +58,7 @@ class Recorder:
         self._exchanges.append(exchange)
 
     @asynccontextmanager
-    async def beside(self, _: web.Application) -> AsyncIterator[None]:
+    async def write_in_background(self, _: web.Application) -> AsyncIterator[None]:
         """Write in the background while the application runs, and flush when it stops."""
         task = asyncio.create_task(self._write_all())
         try:

@@ -64,8 +64,8 @@ def command(options: AgentOptions) -> None:
     Secret and copy the key pair to --dir for 'usher serve'. Without it, --dir is the only store.
     /readyz succeeds once the key pair exists.
     """
-    place = options.place(retry=False)
-    settings = AgentSettings(options.subject_names(), options.lives(), options.served)
+    place = options.store_location(retry=False)
+    settings = AgentSettings(options.subject_names(), options.lifetimes(), options.served)
     options.configure_logs()
 
     async def work() -> None:

@@ -52,7 +52,7 @@ def command(options: InspectOptions) -> int:
     Reports remaining lifetimes and whether the caBundles match. It inspects a Secret or a
     directory, a served address, or both.
     """
-    place = options.place()
+    place = options.store_location()
     wanted = options.subject_names(required=False)
     options.configure_logs()
     report = run(_inspection(place, wanted, options.address, options.ca))
@@ -77,23 +77,23 @@ async def _inspection(
             now = at.wall()
     report = InspectionReport(now)
     if holdings is not None:
-        report.add_holdings(holdings, names)
+        report.add_store(holdings, names)
     report.add_bundles(injected, holdings)
     report.add_missing(place.targets, injected)
     if address is not None:
-        trusted = _trusted(ca, holdings)
+        trusted = _trusted_cas(ca, holdings)
         try:
             shown = await fetch_certificate(address, trusted, names[0] if names else "")
         except OSError as error:
             reason = str(error) or "no answer"
             raise ClusterError(f"{address}: {reason}. Is 'usher serve' running there?") from None
-        report.add_shown(shown, names)
+        report.add_presented(shown, names)
         if holdings is not None:
             report.compare(holdings, shown)
     return report
 
 
-def _trusted(ca: Path | None, holdings: StoreContents | None) -> bytes:
+def _trusted_cas(ca: Path | None, holdings: StoreContents | None) -> bytes:
     if ca is None:
         return bundle(holdings.authorities) if holdings else b""
     try:

@@ -27,8 +27,8 @@ def command(options: IssueOptions) -> None:
     They are stored in a Secret or a directory, and the CA is added to the caBundles of the named
     webhook configurations. Valid certificates are kept, so the command is safe to repeat.
     """
-    place = options.place()
-    settings = AgentSettings(options.subject_names(), options.lives())
+    place = options.store_location()
+    settings = AgentSettings(options.subject_names(), options.lifetimes())
     options.configure_logs()
 
     async def work() -> None:

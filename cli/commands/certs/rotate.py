@@ -64,8 +64,8 @@ def command(options: RotateOptions) -> None:
     before it signs anything. With only --dir, the new CA is added to ca.crt. Distribute that file,
     then run the command again with --leaf.
     """
-    place = options.place()
-    lives = options.lives()
+    place = options.store_location()
+    lives = options.lifetimes()
     has_agents = place.secret is not None and not place.targets
     options.configure_logs()
 

@@ -25,7 +25,7 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     problem = f"is held by the PodDisruptionBudget {budget.metadata.name}: {refusal.reason}"
     if _surge_unblocks(pod, budget):
         return Remark(Effect.WARN, f"{problem}; surge will try to start a replacement first")
-    if budget.wants_all:
+    if budget.never_allows_disruption:
         return Remark(Effect.BLOCK, f"{problem}; add a replica or change the PDB")
     return Remark(Effect.BLOCK, f"{problem}; the drain waits until it allows a disruption")
 

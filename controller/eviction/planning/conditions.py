@@ -105,12 +105,15 @@ def outcome_for_requests(conditions: Iterable[Condition]) -> Outcome:
     """Return an Eviction's outcome for its requests. Missing conditions are AwaitingEviction."""
     conditions = tuple(conditions)
     return Outcome(
-        _value_of(conditions, ConditionType.TARGET_EVICTED) or AWAITING_EVICTION.target_evicted,
-        _value_of(conditions, ConditionType.FAILED) or AWAITING_EVICTION.failed,
+        _condition_value(conditions, ConditionType.TARGET_EVICTED)
+        or AWAITING_EVICTION.target_evicted,
+        _condition_value(conditions, ConditionType.FAILED) or AWAITING_EVICTION.failed,
     )
 
 
-def _value_of(conditions: Iterable[Condition], type_: ConditionType) -> ConditionValue | None:
+def _condition_value(
+    conditions: Iterable[Condition], type_: ConditionType
+) -> ConditionValue | None:
     condition = condition_of(conditions, type_)
     if condition is None:
         return None
@@ -151,7 +154,7 @@ def are_changed(planned: Iterable[Condition], stored: Iterable[Condition]) -> bo
     """Whether the conditions differ in anything but their times."""
     stored = tuple(stored)
     return any(
-        _value_of((condition,), ConditionType(condition.type))
-        != _value_of(stored, ConditionType(condition.type))
+        _condition_value((condition,), ConditionType(condition.type))
+        != _condition_value(stored, ConditionType(condition.type))
         for condition in planned
     )

@@ -43,20 +43,20 @@ def plan_eviction(
         return Plan()
     reference = eviction.spec.target.pod
     if reference is None:
-        return _refuse(key, eviction, UNSUPPORTED, now)
+        return _plan_invalid(key, eviction, UNSUPPORTED, now)
     target = ResolvedTarget.find(snapshot, key.namespace, reference)
     requests = snapshot.requests_of(key.namespace, reference)
     inputs = _Inputs(key, eviction, target, requests, now, counts_silence)
     relevant = relevant_eviction(snapshot.evictions_of(key.namespace, reference))
-    refusal = _refusal(inputs, relevant)
+    refusal = _invalid_reason(inputs, relevant)
     if refusal is None:
-        return _proceed(inputs, snapshot.terminal_time(eviction))
-    plan = _refuse(key, eviction, refusal, now)
+        return _plan_progress(inputs, snapshot.terminal_time(eviction))
+    plan = _plan_invalid(key, eviction, refusal, now)
     if refusal != _DUPLICATE or target.is_in_pod_group:
         return plan
     # The test vectors requeue a duplicate at its responder's timeout. It has ended by then, so this
     # causes no write.
-    again = _proceed(inputs, snapshot.terminal_time(eviction)).requeue_after
+    again = _plan_progress(inputs, snapshot.terminal_time(eviction)).requeue_after
     return Plan(plan.writes, again)
 
 
@@ -74,7 +74,7 @@ class _Inputs(NamedTuple):
 _DUPLICATE: Final = "Active Eviction already exists for the same target."
 
 
-def _refusal(inputs: _Inputs, relevant: Eviction | None) -> str | None:
+def _invalid_reason(inputs: _Inputs, relevant: Eviction | None) -> str | None:
     """Return why the Eviction is invalid, or None."""
     eviction, target = inputs.eviction, inputs.target
     if relevant is not None and not has_ended(relevant) and relevant is not eviction:
@@ -89,7 +89,7 @@ def _refusal(inputs: _Inputs, relevant: Eviction | None) -> str | None:
     return None
 
 
-def _refuse(key: Key, eviction: Eviction, message: str, now: datetime) -> Plan:
+def _plan_invalid(key: Key, eviction: Eviction, message: str, now: datetime) -> Plan:
     """Fail an invalid Eviction, keeping the rest of its status."""
     stored = eviction.status
     responders = end_active_turn(
@@ -100,7 +100,7 @@ def _refuse(key: Key, eviction: Eviction, message: str, now: datetime) -> Plan:
     return Plan((eviction_status_write(key, status),))
 
 
-def _proceed(inputs: _Inputs, remembered: datetime | None) -> Plan:
+def _plan_progress(inputs: _Inputs, remembered: datetime | None) -> Plan:
     key, eviction, target, requests, now, counts_silence = inputs
     stored = eviction.status
     situation = _situation(target, requests)

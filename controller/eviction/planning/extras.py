@@ -62,11 +62,13 @@ def with_extensions(
     if sync == Sync.REQUEST:
         plan = without_repetition(plan, key, snapshot)
     if sync == Sync.REQUEST and extras.damping > _OFF:
-        plan = damped(plan, key, snapshot, now, extras.damping)
+        plan = with_retry_delay(plan, key, snapshot, now, extras.damping)
     return plan
 
 
-def damped(plan: Plan, key: Key, snapshot: Snapshot, now: datetime, damping: timedelta) -> Plan:
+def with_retry_delay(
+    plan: Plan, key: Key, snapshot: Snapshot, now: datetime, damping: timedelta
+) -> Plan:
     """Delay the creation of an Eviction after the last one failed with NoFurtherResponder."""
     creations = [write for write in plan.writes if write.resource == EVICTIONS]
     request = snapshot.eviction_request(key)
@@ -95,7 +97,7 @@ def expiry(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras: Extr
 def _ttl_expiry(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras: Extras) -> Expiry:
     if sync == Sync.REQUEST and extras.request_ttl > _OFF:
         request = snapshot.eviction_request(key)
-        if request and _is_over(request, snapshot, key.namespace):
+        if request and _is_request_finished(request, snapshot, key.namespace):
             # The gate needs its request to keep a retry from hitting the pod's successor.
             minimum = RETRY_WINDOW if request.spec.requester == GATE_REQUESTER else _OFF
             return _expiry(
@@ -108,7 +110,7 @@ def _ttl_expiry(sync: Sync, key: Key, snapshot: Snapshot, now: datetime, extras:
     return Expiry()
 
 
-def _is_over(request: EvictionRequest, snapshot: Snapshot, namespace: str) -> bool:
+def _is_request_finished(request: EvictionRequest, snapshot: Snapshot, namespace: str) -> bool:
     """Whether a request is finished. A withdrawn one can be renewed while its pod exists."""
     if request.metadata.deletion_timestamp is not None:
         return False

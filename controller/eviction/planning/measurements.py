@@ -76,14 +76,14 @@ REASONS: Final = (
 """Every reason with which the controller ends an Eviction."""
 
 
-def end(before: Eviction, after: Eviction) -> FinishedEviction | None:
+def measure_eviction(before: Eviction, after: Eviction) -> FinishedEviction | None:
     """Return the measurement if this update ended the Eviction, or None."""
     if is_final(before.status.conditions, ()):
         return None
     for condition in after.status.conditions:
         if condition.status != ConditionStatus.TRUE or condition.type not in _OUTCOMES:
             continue
-        took = _span(before.metadata.creation_timestamp, condition.last_transition_time)
+        took = _duration(before.metadata.creation_timestamp, condition.last_transition_time)
         is_canceled = condition.reason == conditions.CANCELED.failed.reason
         outcome = OutcomeLabel.CANCELED if is_canceled else _OUTCOMES[condition.type]
         return FinishedEviction(outcome, condition.reason, took)
@@ -96,7 +96,9 @@ _OUTCOMES: Final[dict[str, OutcomeLabel]] = {
 }
 
 
-def turns(before: EvictionStatus, after: EvictionStatus, now: datetime) -> Iterator[FinishedTurn]:
+def measure_turns(
+    before: EvictionStatus, after: EvictionStatus, now: datetime
+) -> Iterator[FinishedTurn]:
     """The turns that a write at ``now`` has ended."""
     states = {responder.name: responder.state for responder in before.target_responders}
     starts = {report.name: report.start_time for report in before.responders}
@@ -104,10 +106,10 @@ def turns(before: EvictionStatus, after: EvictionStatus, now: datetime) -> Itera
         was = states.get(responder.name)
         if was == ResponderState.ACTIVE and responder.state in PROCESSED:
             kind = ResponderLabel.EVICTOR if responder.name == EVICTOR else ResponderLabel.OTHER
-            yield FinishedTurn(kind, responder.state, _span(starts.get(responder.name), now))
+            yield FinishedTurn(kind, responder.state, _duration(starts.get(responder.name), now))
 
 
-def _span(start: datetime | None, end: datetime | None) -> timedelta | None:
+def _duration(start: datetime | None, end: datetime | None) -> timedelta | None:
     """Return the duration. It is never negative, even with skewed clocks."""
     return max(end - start, timedelta()) if start and end else None
 
@@ -120,6 +122,6 @@ _WAITING: Final = {
 }
 
 
-def waiting(eviction: Eviction) -> WaitingLabel:
+def waiting_label(eviction: Eviction) -> WaitingLabel:
     """Return the metric label for what an unfinished Eviction waits for."""
     return _WAITING.get(classify(eviction).stage, WaitingLabel.START)

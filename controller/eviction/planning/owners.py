@@ -22,7 +22,7 @@ def with_bounded_owners(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
     """Limit the owners in a metadata plan, and drop writes that then change nothing."""
     eviction = snapshot.eviction(key)
     bounded = (bounded_owners(write, snapshot) for write in plan.writes)
-    return replace(plan, writes=tuple(w for w in bounded if not _is_idle(w, eviction)))
+    return replace(plan, writes=tuple(w for w in bounded if not _is_no_op(w, eviction)))
 
 
 def bounded_owners(write: Write, snapshot: Snapshot) -> Write:
@@ -44,7 +44,7 @@ def bounded_owners(write: Write, snapshot: Snapshot) -> Write:
     return replace(write, apply={**write.apply, "metadata": {**bare, **named}})
 
 
-def _is_idle(write: Write, eviction: Eviction | None) -> bool:
+def _is_no_op(write: Write, eviction: Eviction | None) -> bool:
     """Whether the write would change nothing."""
     if eviction is None:
         return False

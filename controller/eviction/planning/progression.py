@@ -78,7 +78,7 @@ def progressed(
         return Progression(_with_state(responders, active, ResponderState.CANCELED))
     report = reports.get(responders[active].name)
     ended = terminal_time if terminal_time is not None else now
-    return _conclude(responders, active, report, left=COMPLETION_GRACE - (now - ended))
+    return _end_turn_when_due(responders, active, report, left=COMPLETION_GRACE - (now - ended))
 
 
 def _take_turn(
@@ -110,7 +110,7 @@ def _take_turn(
     return Progression(_with_state(responders, turn + 1, ResponderState.ACTIVE), HEARTBEAT_DEADLINE)
 
 
-def _conclude(
+def _end_turn_when_due(
     responders: tuple[TargetResponder, ...],
     active: int,
     report: ResponderStatus | None,

@@ -43,15 +43,15 @@ def plan_request(key: Key, snapshot: Snapshot, now: datetime) -> Plan:
         return Plan()
     pod = request.spec.target.pod
     if pod is None:
-        return _report(key, request, conditions.invalid(UNSUPPORTED), now)
+        return _plan_status(key, request, conditions.invalid(UNSUPPORTED), now)
     target = ResolvedTarget.find(snapshot, key.namespace, pod)
     evictions = snapshot.evictions_of(key.namespace, pod)
-    wait = _wait(request, target, evictions, now)
+    wait = _time_left_for_pod(request, target, evictions, now)
     if wait is not None:
-        return _report(key, request, conditions.AWAITING_TARGET, now, wait=wait)
-    refusal = _refusal(target, evictions, now)
+        return _plan_status(key, request, conditions.AWAITING_TARGET, now, wait=wait)
+    refusal = _invalid_target_reason(target, evictions, now)
     if refusal is not None:
-        return _report(key, request, conditions.invalid(refusal), now)
+        return _plan_status(key, request, conditions.invalid(refusal), now)
     if is_queued(request) and not target.is_evicted:
         return _report_queued(key, request, now)
     return _follow_eviction(key, request, pod, snapshot, now)
@@ -61,7 +61,7 @@ def _report_queued(key: Key, request: EvictionRequest, now: datetime) -> Plan:
     """Show why a gate request has no slot. An earlier write would conflict with the grant."""
     if not (blocker := blocker_of(request)):
         return Plan()
-    return _report(key, request, conditions.awaiting(f"Queued: {blocker}."), now)
+    return _plan_status(key, request, conditions.awaiting(f"Queued: {blocker}."), now)
 
 
 def _follow_eviction(
@@ -70,11 +70,11 @@ def _follow_eviction(
     """Copy the conditions of the pod's Eviction, and create a new Eviction if one is needed."""
     relevant = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
     outcome = conditions.outcome_for_requests(relevant.status.conditions if relevant else ())
-    plan = _report(key, request, outcome, now)
+    plan = _plan_status(key, request, outcome, now)
     requests = snapshot.requests_of(key.namespace, pod)
-    if _needs_new(relevant) and any(wants_eviction(other) for other in requests):
+    if _needs_new_eviction(relevant) and any(wants_eviction(other) for other in requests):
         # Create the Eviction first, because the request's status refers to it.
-        return Plan((_creation(key, request, pod, snapshot), *plan.writes))
+        return Plan((_eviction_creation(key, request, pod, snapshot), *plan.writes))
     return plan
 
 
@@ -91,7 +91,7 @@ def is_done(request: EvictionRequest) -> bool:
     return has_ended and status.observed_generation == request.metadata.generation
 
 
-def _wait(
+def _time_left_for_pod(
     request: EvictionRequest, target: ResolvedTarget, evictions: Sequence[Eviction], now: datetime
 ) -> timedelta | None:
     """How long the pod may still take to appear; None where it need not be waited for."""
@@ -101,7 +101,9 @@ def _wait(
     return left if left > timedelta() else None
 
 
-def _refusal(target: ResolvedTarget, evictions: Sequence[Eviction], now: datetime) -> str | None:
+def _invalid_target_reason(
+    target: ResolvedTarget, evictions: Sequence[Eviction], now: datetime
+) -> str | None:
     """Why the target can't be evicted, as a message; None if it can."""
     if target.mismatch is not None:
         return target.mismatch
@@ -115,11 +117,11 @@ def _refusal(target: ResolvedTarget, evictions: Sequence[Eviction], now: datetim
     return None if evictions else target.broken_declaration(now)
 
 
-def _needs_new(relevant: Eviction | None) -> bool:
+def _needs_new_eviction(relevant: Eviction | None) -> bool:
     return relevant is None or (has_ended(relevant) and not has_succeeded(relevant))
 
 
-def _report(
+def _plan_status(
     key: Key,
     request: EvictionRequest,
     outcome: Outcome,
@@ -137,7 +139,9 @@ def _report(
     return Plan((request_status_write(key, settled, generation),), wait)
 
 
-def _creation(key: Key, request: EvictionRequest, pod: PodReference, snapshot: Snapshot) -> Write:
+def _eviction_creation(
+    key: Key, request: EvictionRequest, pod: PodReference, snapshot: Snapshot
+) -> Write:
     name = new_eviction_name(pod.name, snapshot.eviction_names(key.namespace))
     # The metadata sync adds the other requesters, and the responders.
     labels = {request.spec.requester: ParticipantRole.REQUESTER}

@@ -102,16 +102,16 @@ def _finish_time(pod: TargetPod) -> datetime | None:
 
     Restartable init containers count, because they outlive the others.
     """
-    finish = _latest(pod.status.container_statuses)
+    finish = _latest_finish_time(pod.status.container_statuses)
     names = {c.name for c in pod.spec.init_containers if c.restart_policy == _RESTARTABLE}
     sidecars = [status for status in pod.status.init_container_statuses if status.name in names]
     if not sidecars:
         return finish
-    last = _latest(sidecars)
+    last = _latest_finish_time(sidecars)
     return max(finish, last) if finish and last else last
 
 
-def _latest(statuses: Iterable[ContainerStatus]) -> datetime | None:
+def _latest_finish_time(statuses: Iterable[ContainerStatus]) -> datetime | None:
     """The latest finish among ``statuses``; None if there are none, or one of them is unknown."""
     times = []
     for status in statuses:

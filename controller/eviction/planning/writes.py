@@ -67,21 +67,21 @@ class Plan:
 def eviction_status_write(key: Key, status: EvictionStatus) -> Write:
     """Apply ``status``; of the responders only what the controller sets: name and startTime."""
     document: dict[str, Any] = {
-        "conditions": [_condition(condition) for condition in status.conditions],
+        "conditions": [_condition_json(condition) for condition in status.conditions],
         "observedGeneration": status.observed_generation,
     }
     if status.requesters:
-        document["requesters"] = [_requester(requester) for requester in status.requesters]
+        document["requesters"] = [_requester_json(requester) for requester in status.requesters]
     if status.target_responders:
         document["targetResponders"] = [_target(target) for target in status.target_responders]
-        document["responders"] = [_report(report) for report in status.responders]
+        document["responders"] = [_report_json(report) for report in status.responders]
     return _write(EVICTIONS, key, {"status": document}, subresource=STATUS)
 
 
 def request_status_write(key: Key, conditions: Iterable[Condition], generation: int) -> Write:
     """Apply the status of an EvictionRequest."""
     document = {
-        "conditions": [_condition(condition) for condition in conditions],
+        "conditions": [_condition_json(condition) for condition in conditions],
         "observedGeneration": generation,
     }
     return _write(EVICTION_REQUESTS, key, {"status": document}, subresource=STATUS)
@@ -148,14 +148,14 @@ def _write(
     return Write(resource, key, document, subresource)
 
 
-def _condition(condition: Condition) -> dict[str, Any]:
+def _condition_json(condition: Condition) -> dict[str, Any]:
     document = {"type": str(condition.type), "status": str(condition.status)}
     if condition.last_transition_time is not None:
         document["lastTransitionTime"] = format_time(condition.last_transition_time)
     return document | {"reason": condition.reason, "message": condition.message}
 
 
-def _requester(requester: Requester) -> dict[str, Any]:
+def _requester_json(requester: Requester) -> dict[str, Any]:
     return {"name": requester.name, "intent": str(requester.intent)}
 
 
@@ -164,6 +164,6 @@ def _target(target: TargetResponder) -> dict[str, Any]:
     return {"name": target.name, **priority, "state": str(target.state)}
 
 
-def _report(report: ResponderStatus) -> dict[str, Any]:
+def _report_json(report: ResponderStatus) -> dict[str, Any]:
     start = {"startTime": format_time(report.start_time)} if report.start_time else {}
     return {"name": report.name, **start}

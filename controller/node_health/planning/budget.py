@@ -100,7 +100,7 @@ class Budget:
 
         return sorted(waiting, key=sort_key)
 
-    def remembering(self, waiting: Collection[WaitingNode]) -> "Budget":
+    def with_history_of(self, waiting: Collection[WaitingNode]) -> "Budget":
         """Drop the history of the nodes that no longer wait."""
         if not self.turns:
             return self

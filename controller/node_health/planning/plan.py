@@ -132,7 +132,7 @@ def plan_node_health(
     turns, queues, budgets = [], {}, {}
     for zone, zone_status in status.zones.items():
         waiting = found.waiting[zone]
-        budget = snapshot.budgets.get(zone, Budget(now)).remembering(waiting)
+        budget = snapshot.budgets.get(zone, Budget(now)).with_history_of(waiting)
         budget = budget.advanced(zone_status.rate, now, snapshot.elapsed)
         queue = budget.queue(waiting)
         if queue and budget.allows:
@@ -142,7 +142,7 @@ def plan_node_health(
         queues[zone], budgets[zone] = tuple(queue), budget
     withdrawals, deletions = _obsolete_requests(snapshot, status, requested)
     outstanding = [own for own in snapshot.requests.values() if _is_outstanding(own, snapshot)]
-    overdue, next_overdue = _overdue(outstanding, snapshot, status, now, timing.deadline)
+    overdue, next_overdue = _overdue_requests(outstanding, snapshot, status, now, timing.deadline)
     return NodeHealthPlan(
         status,
         tuple(turns),
@@ -154,7 +154,7 @@ def plan_node_health(
         queues,
         budgets,
         outage,
-        _requeue((found.next_due, next_tainted, next_overdue), queues, budgets),
+        _requeue_delay((found.next_due, next_tainted, next_overdue), queues, budgets),
     )
 
 
@@ -277,7 +277,7 @@ def _is_outstanding(request: NodeRequest, snapshot: NodeHealthSnapshot) -> bool:
     return pod is not None and not pod.stays and request.wants_eviction and not is_over
 
 
-def _overdue(
+def _overdue_requests(
     outstanding: Iterable[NodeRequest],
     snapshot: NodeHealthSnapshot,
     status: ClusterStatus,
@@ -310,7 +310,7 @@ def _may_stay(pod: NodePod, node: Node | None) -> bool:
     return node is not None and not has_to_leave(pod, node)
 
 
-def _requeue(
+def _requeue_delay(
     due: tuple[timedelta | None, ...],
     queues: Mapping[Zone, tuple[WaitingNode, ...]],
     budgets: Mapping[Zone, Budget],

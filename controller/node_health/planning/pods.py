@@ -49,7 +49,7 @@ class Toleration(ApiType):
     toleration_seconds: Int64 | None = None
 
 
-class Tolerance(NamedTuple):
+class CompactToleration(NamedTuple):
     """A toleration of NoExecute taints, cut down so that many pods can share it."""
 
     key: str
@@ -100,7 +100,7 @@ class NodePod:
     """How long the pod tolerates an unreachable node. None means forever."""
     stays: bool = False
     """Whether the pod is exempt from node health evictions, see :func:`_is_exempt`."""
-    tolerances: tuple[Tolerance, ...] = ()
+    tolerances: tuple[CompactToleration, ...] = ()
     """The pod's tolerations of all other NoExecute taints."""
     has_responders: bool = False
 
@@ -108,7 +108,7 @@ class NodePod:
     def of(cls, pod: PodObject, mode: Mode = Mode.AUTO) -> "NodePod":
         """Summarize an API pod. ``mode`` says where its responders are listed."""
         stays = _is_exempt(pod)
-        tolerances = _tolerances(pod.spec.tolerations)
+        tolerances = _compact_tolerations(pod.spec.tolerations)
         grace = {
             health: None if stays else grace_for(tolerances, health.taint)
             for health in (Health.NOT_READY, Health.UNREACHABLE)
@@ -186,7 +186,9 @@ GRACE: Final[Mapping[Health, Callable[[NodePod], timedelta | None]]] = {
 """For each node health, the getter of a pod's toleration. Faster than a method in the hot loop."""
 
 
-def grace_for(tolerances: Iterable[Tolerance], key: str, value: str = "") -> timedelta | None:
+def grace_for(
+    tolerances: Iterable[CompactToleration], key: str, value: str = ""
+) -> timedelta | None:
     """How long the NoExecute taint of that key and value is tolerated; None: for ever.
 
     The first toleration that matches decides.
@@ -230,9 +232,9 @@ def _has_responders(pod: PodObject, mode: Mode) -> bool:
     return in_field or (annotation not in ("", "[]") and mode is not Mode.NATIVE)
 
 
-def _tolerances(tolerations: Iterable[Toleration]) -> list[Tolerance]:
+def _compact_tolerations(tolerations: Iterable[Toleration]) -> list[CompactToleration]:
     return [
-        Tolerance(each.key, each.operator, each.value, _grace(each.toleration_seconds))
+        CompactToleration(each.key, each.operator, each.value, _grace(each.toleration_seconds))
         for each in tolerations
         if each.effect in ("", NO_EXECUTE)
     ]
@@ -245,7 +247,7 @@ def _grace(seconds: int | None) -> timedelta | None:
 
 
 @lru_cache(maxsize=1024)
-def _interned(tolerances: tuple[Tolerance, ...]) -> tuple[Tolerance, ...]:
+def _interned(tolerances: tuple[CompactToleration, ...]) -> tuple[CompactToleration, ...]:
     """Intern ``tolerances``, which many pods have in common."""
     return tolerances
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import pytest
 
-from cli.conformance.judging import Version, faults
+from cli.conformance.judging import EvictionRevision, faults
 from cli.conformance.sentences import Sentence
 
 NAME, OTHER = "db.acme.io/failover", "mesh.example.com/drain"
@@ -42,7 +42,7 @@ def judged(change: Callable[[dict[str, Any]], object]) -> set[Sentence]:
     manager = {"manager": NAME, "operation": "Apply", "time": "2026-07-01T12:01:01Z"}
     written["metadata"]["managedFields"].append(manager)
     change(written)
-    versions = Version.read(_STORED), Version.read(written)
+    versions = EvictionRevision.read(_STORED), EvictionRevision.read(written)
     return {fault.sentence for fault in faults(NAME, *versions, _OURS)}
 
 

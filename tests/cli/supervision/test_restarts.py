@@ -1,7 +1,7 @@
 import math
 from itertools import accumulate
 
-from cli.supervision.restarts import SILENCE, crashes_after, fault, restart_delay
+from cli.supervision.restarts import SILENCE, crashes_after, kill_reason, restart_delay
 
 _MEBI = 1024**2
 
@@ -26,15 +26,15 @@ def test_who_crashes_for_years_is_still_started_again() -> None:
 
 
 def test_what_works_within_its_memory_is_left_alone() -> None:
-    assert fault(SILENCE, 230 * _MEBI, 256 * _MEBI) == ""
-    assert fault(0, 10**12, math.inf) == ""
+    assert kill_reason(SILENCE, 230 * _MEBI, 256 * _MEBI) == ""
+    assert kill_reason(0, 10**12, math.inf) == ""
 
 
 def test_who_is_about_to_run_out_of_memory_is_told_what_to_raise() -> None:
-    assert fault(0, 231 * _MEBI, 256 * _MEBI) == (
+    assert kill_reason(0, 231 * _MEBI, 256 * _MEBI) == (
         "out of memory: 231 MiB of 256 MiB are taken; raise the container's resources.limits.memory"
     )
 
 
 def test_who_is_silent_for_too_long_hangs() -> None:
-    assert fault(SILENCE + 1, 0, math.inf) == "hangs: no good answer at /livez for 120 s"
+    assert kill_reason(SILENCE + 1, 0, math.inf) == "hangs: no good answer at /livez for 120 s"
