@@ -53,8 +53,6 @@ _ISSUED_LABELS: Final = {RenewalStep.ADD_AUTHORITY: CA, RenewalStep.ISSUE_LEAF: 
 
 @dataclass(frozen=True, slots=True)
 class AgentSettings:
-    """The certificates that an agent maintains."""
-
     names: tuple[str, ...]
     """DNS names and IP addresses of the serving certificate."""
     lives: Lifetimes = DEFAULT_LIVES

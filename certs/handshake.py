@@ -12,8 +12,6 @@ _TIMEOUT_SECONDS: Final = 5.0
 
 
 class Address(NamedTuple):
-    """A server's host and port."""
-
     host: str
     port: int
 
@@ -33,8 +31,6 @@ class Address(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class PresentedCertificate:
-    """The certificate that a server presented."""
-
     leaf: x509.Certificate
     problem: str = ""
     """Why verification failed. Empty if it succeeded or was not requested."""

@@ -29,8 +29,6 @@ Files = Mapping[str, bytes]
 
 @dataclass(frozen=True, slots=True)
 class ServingKeyPair:
-    """A serving certificate with its matching key."""
-
     pair: Pair
     leaf: x509.Certificate
 
@@ -121,7 +119,6 @@ def issued_at(certificate: x509.Certificate) -> datetime:
 
 
 def is_valid(certificate: x509.Certificate, now: datetime) -> bool:
-    """Return whether ``now`` is within the certificate's validity period."""
     return certificate.not_valid_before_utc <= now < certificate.not_valid_after_utc
 
 

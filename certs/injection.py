@@ -62,7 +62,7 @@ class Bundles:
     """Access to the caBundles of named configurations. Needs ``get`` and ``patch`` on each."""
 
     def __init__(self, cluster: Cluster | None, targets: Iterable[ConfigurationRef]) -> None:
-        """``cluster`` may be None where there are no targets."""
+        """Manage the caBundles of ``targets``. Without any, ``cluster`` may be None."""
         self._cluster = cluster
         self._targets = tuple(targets)
 

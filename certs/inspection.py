@@ -43,7 +43,6 @@ class InspectionReport:
             self._require_names(holdings.serving.leaf, names)
 
     def add_presented(self, shown: PresentedCertificate, names: Sequence[str] = ()) -> None:
-        """Check the certificate that a server presents."""
         self._add(shown.leaf, "served certificate")
         self._require_names(shown.leaf, names)
         if shown.problem:
@@ -83,7 +82,6 @@ class InspectionReport:
         self.problems += [f"{target}: does not exist" for target in targets if target not in found]
 
     def json(self) -> dict[str, Any]:
-        """Return the report for JSON output."""
         return {
             "now": format_time(self._now),
             "certificates": self._certificates,
@@ -92,7 +90,6 @@ class InspectionReport:
         }
 
     def lines(self) -> Iterator[str]:
-        """Yield the report as lines of text."""
         for each in self._certificates:
             left = f"{each['daysLeft']:.1f} days ({each['lifeLeft']:.0%}) left"
             yield f"{each['role']}: valid until {each['notAfter']}, {left}"

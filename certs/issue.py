@@ -35,8 +35,6 @@ class Pair:
 
 @dataclass(frozen=True, slots=True)
 class Authority:
-    """A CA certificate and its signing key."""
-
     certificate: x509.Certificate
     key: ec.EllipticCurvePrivateKey
 

@@ -15,8 +15,6 @@ LEAF: Final = "leaf"
 
 
 class AgentMetrics:
-    """One agent's metrics and their registry."""
-
     def __init__(self, *, has_server: bool) -> None:
         """Export ``leaf_served`` only if the agent ``has_server`` to check."""
         # The *_created series are unused.

@@ -134,7 +134,6 @@ def apply_step(
 
 
 def renewal_time(certificate: x509.Certificate) -> datetime:
-    """Return when a certificate is due for renewal."""
     issued = issued_at(certificate)
     return issued + (certificate.not_valid_after_utc - issued) * float(RENEW_AT)
 

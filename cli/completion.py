@@ -8,7 +8,7 @@ import sys
 from typing import Final
 
 import click
-from click.shell_completion import CompletionItem, ShellComplete, get_completion_class
+from click.shell_completion import ShellComplete, get_completion_class
 
 from cli.exits import InputError
 from cli.main import COMPLETION_VARIABLE, usher
@@ -20,7 +20,6 @@ _DIRECTIVES: Final = {"plain": 4, "file": 0, "dir": 16}
 
 
 def script(shell: str) -> str:
-    """Return the completion script for ``shell``."""
     kind = get_completion_class(shell)
     if kind is None:
         raise InputError(f"no completion for {shell}")
@@ -35,9 +34,5 @@ def complete_for_kubectl() -> None:
     )
     for item in items:
         if item.type == "plain":
-            click.echo(_line(item))
+            click.echo(f"{item.value}\t{item.help}" if item.help else str(item.value))
     click.echo(f":{_DIRECTIVES[items[0].type if items else 'plain']}")
-
-
-def _line(item: CompletionItem) -> str:
-    return f"{item.value}\t{item.help}" if item.help else str(item.value)

@@ -141,8 +141,6 @@ def _one_line(text: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class _Declaration:
-    """A constraint declared on a field."""
-
     kind: str
     path: Path
     limit: Constraint

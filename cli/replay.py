@@ -82,8 +82,6 @@ def replay(options: ReplayOptions) -> int:
 
 @dataclass(slots=True)
 class _Tally:
-    """The counters of one run."""
-
     answered: int = 0
     denied: int = 0
     bad: int = 0
@@ -123,8 +121,6 @@ def _read_rbac(paths: Iterable[str], namespace: str) -> Authorizer:
 
 
 class _ReplayedLine(NamedTuple):
-    """The output for one input line."""
-
     line: Line
     content: dict[str, Any]
     """An AdmissionReview, or the error."""

@@ -36,8 +36,6 @@ ItemT = TypeVar("ItemT")
 
 
 class Page(NamedTuple, Generic[ItemT]):
-    """One page of a list."""
-
     items: list[ItemT]
     version: str
     """The resource version of the whole list, from which a watch can start."""

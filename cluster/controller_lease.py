@@ -165,7 +165,7 @@ class Elector(LeaderElector):
         budgets: Callable[[], str | None] = lambda: None,
         annotations: Callable[[], Mapping[str, str]] = dict,
     ) -> None:
-        """``annotations`` returns the state to write with each renewal and with the release.
+        """Create a candidate that writes ``annotations()`` with each renewal and the release.
 
         ``budgets`` does the same for :data:`BUDGETS` alone; None keeps the stored value.
         """

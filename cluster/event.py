@@ -23,8 +23,6 @@ class Level(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """The reason, message and type of a Kubernetes Event."""
-
     reason: str
     """In CamelCase, for machines."""
     message: str

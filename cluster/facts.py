@@ -93,8 +93,6 @@ class _AccessReviewKey(NamedTuple):
 
 
 class _AccessReview(NamedTuple):
-    """One SubjectAccessReview."""
-
     user: User
     permission: Permission
     name: str

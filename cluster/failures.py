@@ -56,8 +56,6 @@ class Unauthenticated(Denied):
 
 
 class BusySource(StrEnum):
-    """The origin of a 429 response."""
-
     BUDGET = auto()
     """A PodDisruptionBudget refuses an eviction."""
     ADMISSION = auto()

@@ -43,7 +43,6 @@ async def serving(
 def application(
     *, not_live: Reasons, not_ready: Reasons, registry: CollectorRegistry
 ) -> web.Application:
-    """Build the application for /livez, /readyz and /metrics."""
     app = web.Application()
     app.router.add_get("/livez", _probe_handler(not_live))
     app.router.add_get("/readyz", _probe_handler(not_ready))

@@ -4,8 +4,6 @@ from typing import NamedTuple
 
 
 class Key(NamedTuple):
-    """An object's namespace and name."""
-
     namespace: str
     name: str
 

@@ -45,8 +45,6 @@ class ElectionTimings:
 
 
 class LeaseObservation(NamedTuple):
-    """A candidate's last observation of the Lease."""
-
     holder: str = ""
     """Empty if the Lease is free."""
     version: str = ""
@@ -93,8 +91,6 @@ def format_micro_time(instant: datetime) -> str:
 
 
 class LeaderElector:
-    """One candidate in a leader election."""
-
     def __init__(
         self,
         cluster: Cluster,
@@ -103,7 +99,7 @@ class LeaderElector:
         terms: ElectionTimings,
         changed: Callable[[bool], None],
     ) -> None:
-        """``key`` names the Lease. ``changed`` is called when this candidate wins or loses it."""
+        """Create a candidate for the Lease ``key`` that calls ``changed`` on a win or a loss."""
         self._cluster = cluster
         self._key = key
         self._identity = identity

@@ -54,7 +54,7 @@ class EventRecorder:
     """Filters Events by level, deduplicates them and sends them."""
 
     def __init__(self, cluster: Cluster, level: Level, counter: Counter, component: str) -> None:
-        """``counter`` has one label, the result of sending. ``component`` is the Events' source."""
+        """Record Events from the source ``component``, counting them by result in ``counter``."""
         self._cluster = cluster
         self._level = level
         self._counter = counter

@@ -11,8 +11,6 @@ from rules.policies import POLICY_GROUP, POLICY_VERSION
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """An API resource's group, version and plural name."""
-
     group: str
     """Empty for the core group."""
     version: str
@@ -28,11 +26,9 @@ class Resource:
 
     @property
     def discovery_endpoint(self) -> "Resource":
-        """The discovery endpoint of this resource's group and version."""
         return Resource(self.group, self.version, "")
 
     def path_of(self, key: Key, subresource: str = "") -> str:
-        """The URL path of the object ``key``, or of its subresource."""
         return self.path(key.namespace, key.name, subresource)
 
     def __str__(self) -> str:

@@ -52,7 +52,6 @@ class Call(NamedTuple):
 
     @property
     def name(self) -> str:
-        """The resource with its subresource."""
         return "/".join(filter(None, (self.resource.name, self.subresource)))
 
     def __str__(self) -> str:

@@ -33,7 +33,7 @@ class ServerTime:
     """Estimates the API server's time from Date headers and detects clock jumps."""
 
     def __init__(self, steady: Callable[[], float] = monotonic) -> None:
-        """``steady`` is a monotonic clock in seconds."""
+        """Base the estimate on ``steady``, a monotonic clock in seconds."""
         self._monotonic = steady
         self._offset: _Offset | None = None
         self._text: str | None = None

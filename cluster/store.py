@@ -29,7 +29,6 @@ class Packed(Generic[ValueT]):
     __slots__ = ()
 
     def unpack(self) -> ValueT:
-        """Return the original value."""
         raise NotImplementedError
 
 
@@ -148,7 +147,7 @@ class Store(Generic[ValueT]):
     """Caches the latest state of each object of one resource."""
 
     def __init__(self, **indexes: Index[ValueT]) -> None:
-        """The keyword of each index is its name in :meth:`find`."""
+        """Create an empty cache. The keyword of each index is its name in :meth:`find`."""
         self._entries: dict[Key, Entry[ValueT]] = {}
         self._indexes = indexes
         self._seen = -1

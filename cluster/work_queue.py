@@ -100,7 +100,7 @@ class Schedule(Generic[ItemT]):
     """
 
     def __init__(self, shares: Mapping[str, int] = MappingProxyType({})) -> None:
-        """``shares`` limits how many of each pool's workers one namespace may occupy."""
+        """Create a schedule in which a namespace may occupy ``shares`` of each pool's workers."""
         self._shares = shares
         self._numbers = itertools.count()
         self._due: dict[ItemT, float] = {}

@@ -22,7 +22,7 @@ class LeaderLifecycle:
     def __init__(
         self, lead: LeaderRole, work: Callable[[], Coroutine[Any, Any, None]], paused: Gauge
     ) -> None:
-        """``work`` starts afresh after each election won and each resume, and is cancelled."""
+        """Start ``work`` afresh after each election won and each resume; cancel it in between."""
         self._lead = lead
         self._work = work
         self._paused = paused

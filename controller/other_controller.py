@@ -53,7 +53,7 @@ class OtherController:
     """Collects the signs of the upstream controller."""
 
     def __init__(self, cluster: Cluster, now: Callable[[], datetime]) -> None:
-        """``now`` returns the API server's time, which ``managedFields`` entries use."""
+        """Compare ``managedFields`` times with ``now``, which must be the API server's time."""
         self._cluster = cluster
         self._now = now
         self._has_role = False
@@ -88,7 +88,6 @@ class OtherController:
             self._appeared.set()
 
     async def check_cluster_role(self) -> None:
-        """Check for the upstream controller's ClusterRole."""
         try:
             await self._cluster.get(CLUSTER_ROLES, Key("", ROLE))
             self._has_role = await self._cluster.is_built_in(EVICTIONS)
@@ -102,7 +101,6 @@ class OtherController:
             pass  # keep the previous result
 
     async def wait_until_detected(self) -> None:
-        """Wait until the upstream controller is detected."""
         while self.reason() is None:
             self._appeared.clear()
             await self._wait_for_next_check()

@@ -52,7 +52,6 @@ class Settings:
 
 
 def add_ons(settings: Settings, core: Core) -> Iterator[AddOn]:
-    """Create the add-ons that ``settings`` enable."""
     yield PolicyReconciler(core.cluster, core.view.pods)
     yield WaitAddOn(settings.wait, core)
     yield GateAddOn(settings.gate_patience, core)

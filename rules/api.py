@@ -216,8 +216,6 @@ class EvictionSpec(ApiType):
 
 
 class Requester(ApiType):
-    """A requester of an Eviction and its current intent."""
-
     name: Annotated[str, Required(), PrefixedKey()] = ""
     intent: Annotated[str, Required(), OneOf(tuple(Intent))] = ""
 

@@ -22,8 +22,6 @@ _at: Final = lru_cache(maxsize=1024)(Path.at)
 
 
 class ConstraintViolation(Struct, frozen=True, gc=False):
-    """A field error with the rule id of the violated constraint."""
-
     rule: str
     error: FieldError
 

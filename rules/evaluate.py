@@ -47,8 +47,6 @@ class Policy:
 
 
 class Violation(Struct, frozen=True, gc=False):
-    """A field error with its rule and enforcement."""
-
     rule: str
     error: FieldError
     enforcement: Enforcement
@@ -63,12 +61,10 @@ class Verdict(Struct, frozen=True, gc=False):
     """The guards that were skipped because the cluster state they need is unavailable."""
 
     def enforced(self, enforcement: Enforcement) -> tuple[Violation, ...]:
-        """The violations with the given enforcement."""
         return tuple([v for v in self.violations if v.enforcement == enforcement])
 
     @property
     def denied(self) -> tuple[Violation, ...]:
-        """The violations that deny the request."""
         return self.enforced(Enforcement.DENY)
 
     @property

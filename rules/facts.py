@@ -181,8 +181,6 @@ CLUSTER_POLICIES: Final = Policies()
 
 @dataclass(frozen=True, slots=True)
 class NamespaceLabels:
-    """Looks up a namespace's labels."""
-
     namespace: str
 
 

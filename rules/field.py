@@ -50,11 +50,9 @@ class Path(str):
         return Path(f"{self}.{name}" if self else name)
 
     def at(self, position: int) -> "Path":
-        """The path of the list item at ``position``."""
         return Path(f"{self}[{position}]")
 
     def key(self, key: str) -> "Path":
-        """The path of the map entry ``key``."""
         return Path(f"{self}[{key}]")
 
 

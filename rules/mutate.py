@@ -23,8 +23,6 @@ MUTATIONS: Final[dict[str, Mutation[Any]]] = {mutation.name: mutation for mutati
 
 @dataclass(frozen=True, slots=True)
 class MutationPolicy:
-    """The mutation settings."""
-
     on: AbstractSet[str] = frozenset(MUTATIONS)
     """The ids of the enabled mutations."""
     mode: Mode = Mode.AUTO

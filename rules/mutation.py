@@ -62,8 +62,6 @@ class MutationLookups(Protocol[ModelT_contra]):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mutation(Generic[ModelT]):
-    """A mutation and the requests that it applies to."""
-
     name: str
     doc: str
     """The text for ``usher explain``."""

@@ -10,8 +10,6 @@ _KARPENTER_TAINTS: Final = frozenset({"karpenter.sh/disrupted", "karpenter.sh/di
 
 
 class NodeDrain(Enum):
-    """Whether a node is being drained."""
-
     NONE = auto()
     CORDONED = auto()
     """It is cordoned, tainted by Karpenter, or being deleted."""

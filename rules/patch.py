@@ -38,7 +38,6 @@ def _escaped(name: str) -> str:
 
 
 def render(steps: Sequence[PatchOperation]) -> bytes:
-    """``steps`` as a JSON Patch document."""
     return as_text([{"op": "add", "path": path, "value": value} for path, value in steps]).encode()
 
 

@@ -4,8 +4,6 @@ from rules.api import ApiType, Condition, PodSpec, Time
 
 
 class BasePodMeta(ApiType):
-    """A pod's identity, deletion timestamp and annotations."""
-
     name: str = ""
     namespace: str = ""
     uid: str = ""

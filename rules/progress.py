@@ -42,8 +42,6 @@ class Stage(Enum):
 
 
 class EvictionProgress(NamedTuple):
-    """The stage of an Eviction, with the details that explain it."""
-
     stage: Stage
     turn: ActiveResponder | None = None
     """The active responder's turn, which may be the evictor's."""
@@ -65,7 +63,6 @@ _REJECTIONS: Final = {
 
 
 def classify(eviction: Eviction) -> EvictionProgress:
-    """Return the progress that the status of ``eviction`` shows."""
     conditions = eviction.status.conditions
     if is_true(conditions, ConditionType.TARGET_EVICTED):
         return EvictionProgress(Stage.SUCCEEDED)

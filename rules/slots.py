@@ -38,8 +38,6 @@ _TEMPLATE_HASH: Final = "pod-template-hash"
 
 
 class SlotPod(NamedTuple):
-    """A pod that holds or wants a slot."""
-
     name: str
     pod: GuardedPod
     responders: tuple[str, ...]

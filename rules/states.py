@@ -85,7 +85,6 @@ def condition_of(conditions: Iterable[Condition], type_: str) -> Condition | Non
 
 
 def is_true(conditions: Iterable[Condition], type_: str) -> bool:
-    """Whether the condition of that type is True."""
     condition = condition_of(conditions, type_)
     return condition is not None and condition.status == ConditionStatus.TRUE
 
@@ -158,8 +157,6 @@ def expected_states(
 
 
 class ResponderStep(Struct, frozen=True, gc=False):
-    """One responder's state in a write, with its report and its allowed states."""
-
     place: int
     """The index in ``status.targetResponders``."""
     responder: TargetResponder

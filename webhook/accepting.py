@@ -41,7 +41,7 @@ class Acceptor:
         protocol: Callable[[], asyncio.Protocol],
         context: ssl.SSLContext | None = None,
     ) -> None:
-        """``protocol`` creates each connection's handler. A ``context`` enables TLS."""
+        """Handle each connection with a new ``protocol()``, over TLS if there is a ``context``."""
         self._bounds = bounds
         self._protocol = protocol
         self._context = context

@@ -48,7 +48,6 @@ class Shutdown:
         self.hurried = asyncio.Event()
 
     def on_signal(self) -> None:
-        """Record a shutdown signal."""
         (self.hurried if self.begun.is_set() else self.begun).set()
 
 

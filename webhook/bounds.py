@@ -69,7 +69,6 @@ class IncompleteTransfers(dict["Connection", tuple[float, int]]):
 
     @property
     def exceeds_limits(self) -> bool:
-        """Whether the connection limit or the byte limit is exceeded."""
         return len(self) > self._max_connections or self._bytes > self._max_bytes
 
     def shed_oldest(self) -> None:
@@ -241,7 +240,6 @@ class ConnectionLimiter:
         self._lost.set()
 
     async def wait_until_empty(self) -> None:
-        """Wait until no connection is open."""
         while self.open:
             self._lost.clear()
             await self._lost.wait()

@@ -41,8 +41,6 @@ class PendingReview(NamedTuple):
 
 
 class Validating:
-    """The /validate endpoint."""
-
     def __init__(self, policy: Policy, metrics: WebhookMetrics) -> None:
         self._policy = policy
         self._metrics = metrics
@@ -111,7 +109,6 @@ def review_log_fields(review: Review) -> dict[str, Any]:
 
 
 def _verdict_log_fields(review: Review, verdict: Verdict) -> dict[str, Any]:
-    """Return the log fields for a review with violations."""
     decided = decision(verdict)
     shown = verdict.denied or verdict.violations
     return {

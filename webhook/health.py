@@ -84,8 +84,6 @@ async def _served_certificate(host: str, port: int) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class ReadinessChecks:
-    """Combines the checks behind /readyz."""
-
     status: Status
     certificate: ServingCertificate
     clock: Callable[[], datetime]

@@ -43,8 +43,6 @@ MetricT = TypeVar("MetricT", Counter, Histogram)
 
 
 class WebhookMetrics:
-    """The webhook's metrics and their registry."""
-
     def __init__(self) -> None:
         # The *_created series would double the output.
         disable_created_metrics()  # type: ignore[no-untyped-call]
@@ -118,7 +116,6 @@ class WebhookMetrics:
         return Gauge(_PREFIX + name, text, registry=self.registry)
 
     def record_validation(self, review: Review, verdict: Verdict, seconds: float) -> None:
-        """Record a validation's result and latency."""
         self.answered(VALIDATING, review, decision(verdict), seconds)
         for violation in verdict.violations:
             _series(self._violations, violation.rule, violation.enforcement).inc()
@@ -126,7 +123,6 @@ class WebhookMetrics:
             _series(self._unanswered, guard).inc()
 
     def record_mutation(self, review: Review, revision: MutationResult, seconds: float) -> None:
-        """Record a mutation's result and latency."""
         self.answered(MUTATING, review, "mutate" if revision.steps else "allow", seconds)
         for made in revision.made:
             _series(self._mutations, made.mutation).inc()

@@ -15,7 +15,6 @@ from cluster.resources import Resource
 from rules.texts import cut
 
 NAME: Final = "usher-audit"
-"""The name of every report."""
 LABELS: Final = {"app.kubernetes.io/managed-by": NAME}
 """Labels that select the reports of earlier runs."""
 MAX_RESULTS: Final = 500
@@ -26,8 +25,6 @@ _SOURCE: Final = "usher"
 
 
 class ReportApi(NamedTuple):
-    """The resources and kinds of one report API."""
-
     namespaced: Resource
     namespaced_kind: str
     cluster_wide: Resource
@@ -50,8 +47,6 @@ APIS: Final = (
 
 
 class ReportWrite(NamedTuple):
-    """A report to be applied."""
-
     resource: Resource
     key: Key
     document: dict[str, Any]
@@ -83,7 +78,6 @@ def _summary(documents: Sequence[DocumentReport]) -> dict[str, int]:
 
 
 def _unsuppressed(documents: Sequence[DocumentReport]) -> Iterator[tuple[DocumentReport, Finding]]:
-    """Yield the findings that are not suppressed."""
     for document in documents:
         for finding in document.findings:
             if finding.suppressed is None:

@@ -67,7 +67,7 @@ class ClusterAudit:
     def __init__(
         self, cluster: Cluster, namespace: str, terms: ValidationSettings, count: Count
     ) -> None:
-        """``count`` receives progress updates."""
+        """Prepare an audit that reports its progress to ``count``."""
         self._cluster = cluster
         self._namespace = namespace
         self._terms = terms

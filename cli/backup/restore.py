@@ -30,8 +30,6 @@ from rules.texts import printable
 
 
 class RestoreOutcome(StrEnum):
-    """The result of restoring one object."""
-
     CREATED = "created"
     EXISTS = "exists"
     LEFT_OUT = "leftOut"

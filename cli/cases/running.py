@@ -28,8 +28,6 @@ from rules.request import User
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The result of one case."""
-
     name: str
     faults: tuple[str, ...]
     """The unmet expectations. Empty if the case passed."""

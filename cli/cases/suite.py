@@ -54,5 +54,4 @@ def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
 
 
 def _totals(results: Sequence[Result]) -> tuple[int, int]:
-    """Return the total number of cases and the number of failures."""
     return len(results), sum(bool(result.faults) for result in results)

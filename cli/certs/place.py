@@ -51,8 +51,6 @@ class StoreLocation:
 
 @dataclass(frozen=True, slots=True)
 class OpenStore:
-    """An open certificate store with its caBundles."""
-
     store: CertificateStore
     bundles: Bundles
     wall: Callable[[], datetime]
@@ -92,7 +90,7 @@ class StorageOptions(ClusterOptions):
     ] = ()
 
     def store_location(self, *, retry: bool = True) -> StoreLocation:
-        """``retry`` honors Retry-After in the client. The agent has its own retry loop."""
+        """Locate the store. ``retry`` honors Retry-After; the agent has its own retry loop."""
         client = connect if retry else Cluster
         targets = (
             *(ConfigurationRef(VALIDATING_CONFIGURATIONS, name) for name in self.validating),

@@ -70,7 +70,6 @@ class Journal:
             self._watching.result()  # do not blame the responder for a crashed watch
 
     def record_own_write(self, document: Encoded) -> None:
-        """Record the response to one of the test's own writes."""
         _, _, number = metadata_of(document).identity
         self._own_versions.add(number)
         self._informer.learn(document)

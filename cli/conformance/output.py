@@ -33,7 +33,6 @@ def summary(results: Sequence[ScenarioResult]) -> str:
 
 
 def as_json(responder: str, results: Sequence[ScenarioResult]) -> str:
-    """Format all results as one JSON object."""
     scenarios = [
         {
             "name": result.name,

@@ -19,8 +19,6 @@ from controller.other_controller import OtherController
 
 
 class ScenarioResult(NamedTuple):
-    """The result of one scenario."""
-
     name: str
     title: str
     """The expected behavior, in one line."""

@@ -26,7 +26,7 @@ class Fault(Exception):  # noqa: N818 - a test result, not an error
     """A protocol violation by the responder under test."""
 
     def __init__(self, sentence: ProtocolRequirement, found: str) -> None:
-        """``sentence`` is the violated requirement, and ``found`` is the observed behavior."""
+        """Describe how the observed behavior, ``found``, violates the requirement ``sentence``."""
         super().__init__(found)
         self.sentence = sentence
         self.found = found

@@ -52,7 +52,6 @@ _DEFAULT_REQUEUE: Final = timedelta(seconds=1)
 
 
 def responder_list(*responders: str) -> tuple[EvictionResponder, ...]:
-    """Build a pod's ``evictionResponders`` list from responder names."""
     return tuple(
         EvictionResponder(name=name, priority=_PRIORITIES.get(name, _PRIORITY))
         for name in responders
@@ -60,10 +59,8 @@ def responder_list(*responders: str) -> tuple[EvictionResponder, ...]:
 
 
 class SimulatedController:
-    """A simulated controller for the Evictions of one responder."""
-
     def __init__(self, cluster: Cluster, responder: str, learn: Callable[[Encoded], None]) -> None:
-        """``learn`` receives the response to every write."""
+        """Create a controller that passes the response to every write to ``learn``."""
         self._cluster = cluster
         self._responder = responder
         self._learn = learn

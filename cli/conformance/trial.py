@@ -23,8 +23,6 @@ from rules.times import format_duration
 
 @dataclass(frozen=True, slots=True)
 class ResponderUnderTest:
-    """The responder under test, its pods and the timeouts."""
-
     responder: str
     namespace: str
     selector: str

@@ -137,7 +137,6 @@ class Drain:
         return not progress.standing.is_over
 
     def progress(self) -> DrainProgress:
-        """Compute the drain's progress from the caches."""
         overview, memory = self._observer.overview(Selection()), self._memory
         evictions = {each.uid: each for each in overview.evictions}
         standing = plan_drain(

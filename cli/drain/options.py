@@ -18,8 +18,6 @@ from rules.request_metadata import DRAIN_REQUESTER
 
 
 class DryRun(StrEnum):
-    """The values of ``--dry-run``."""
-
     NONE = "none"
     CLIENT = "client"
     """Only read from the API server."""

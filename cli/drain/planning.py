@@ -151,7 +151,6 @@ def _reasons_to_give_up(
     order: DrainSpec,
     memory: DrainMemory,
 ) -> Iterator[str]:
-    """Yield the reasons to give up on a pod."""
     uid = outlook.pod.metadata.uid
     yield from (remark.text for remark in outlook.remarks if remark.effect is Effect.REFUSE)
     if order.is_node_drain and _ignores_cordon(outlook.pod, memory):
@@ -184,8 +183,6 @@ def _ignores_cordon(pod: DrainedPod, memory: DrainMemory) -> bool:
 
 
 class DrainProgress(NamedTuple):
-    """A snapshot of a drain, for display."""
-
     overview: Overview
     """The unfinished pods, longest wait first."""
     standing: DrainState

@@ -37,7 +37,7 @@ class DrainRun:
     """One invocation of ``usher drain`` or ``usher evict``."""
 
     def __init__(self, wish: DrainSettings, namespace: str = "") -> None:
-        """``namespace`` is that of the pods, or empty for all."""
+        """Prepare a run for the pods of ``namespace``, or of all namespaces if it is empty."""
         self._settings = wish
         self.namespace = namespace
         self._screen = Screen(as_json=wish.as_json)

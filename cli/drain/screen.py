@@ -97,8 +97,6 @@ class Screen:
 
 
 class _ChangePrinter:
-    """Prints one line per change."""
-
     def __init__(self, *, as_json: bool) -> None:
         self._as_json = as_json
         self._before: DrainProgress | None = None

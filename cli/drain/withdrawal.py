@@ -25,8 +25,6 @@ from rules.request_metadata import (
 
 @dataclass(slots=True)
 class Withdrawal:
-    """The result of ``--withdraw``."""
-
     count: int = 0
     """The number of withdrawn requests."""
     uncordoned: list[str] = field(default_factory=list)

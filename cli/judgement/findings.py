@@ -66,8 +66,6 @@ NAMELESS: Final = ObjectName()
 
 @dataclass(frozen=True, slots=True)
 class DocumentReport:
-    """The findings for one object."""
-
     number: int
     """The document in its file, counted from 1; empty documents do not count."""
     object: ObjectName = NAMELESS
@@ -86,8 +84,6 @@ class DocumentReport:
 
 @dataclass(frozen=True, slots=True)
 class FileReport:
-    """The findings for one file."""
-
     name: str
     documents: tuple[DocumentReport, ...] = ()
 
@@ -112,7 +108,6 @@ class Report:
     left_out: tuple[str, ...] = ()
     """The files and directories that were excluded."""
     fails_on_warnings: bool = False
-    """Whether a warning is a failure."""
     units: tuple[str, str] = ("file", "document")
     """The nouns for the summary. A cluster audit uses "kind" and "object"."""
     rules_url: str = ""
@@ -141,7 +136,6 @@ class Report:
         )
 
     def is_failure(self, finding: Finding) -> bool:
-        """Whether the finding fails the run."""
         if finding.suppressed is not None:
             return False
         return finding.severity == Severity.ERROR or (
@@ -150,7 +144,6 @@ class Report:
 
     @property
     def suppressed(self) -> int:
-        """The number of suppressed findings."""
         return sum(finding.suppressed is not None for _, _, finding in self.findings)
 
     @property
@@ -165,7 +158,6 @@ class Report:
 
     @property
     def summary(self) -> str:
-        """A one-line summary of the run."""
         counts = [
             counted(self.count(Severity.ERROR), "error"),
             counted(self.count(Severity.WARNING), "warning"),

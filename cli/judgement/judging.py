@@ -54,8 +54,6 @@ _UID: Final = "spec.target.pod.uid"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ValidationSettings:
-    """The validation settings of a run."""
-
     now: datetime
     policy: Policy = Policy()
     operation: Operation | None = None
@@ -138,7 +136,6 @@ def _find_stored(
 def _validate_known_kind(
     manifest: Manifest, new: ValidatedObject | None, old: Manifest | None, terms: ValidationSettings
 ) -> DocumentReport:
-    """Validate an object of a kind that has rules."""
     shape = manifest.shape
     assert shape is not None  # noqa: S101 - checked by judge()
     if terms.operation != Operation.DELETE:

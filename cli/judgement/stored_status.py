@@ -18,7 +18,6 @@ _STATUS = Path("status")
 
 
 def validate_stored_status(request: Request, policy: Policy) -> Iterator[Violation]:
-    """Yield the violations in the status of the request's object."""
     stored = request.object
     if not isinstance(stored, Eviction | EvictionRequest) or stored.status == type(stored)().status:
         return

@@ -57,7 +57,6 @@ class Manifest:
 
     @property
     def annotations(self) -> dict[str, Any]:
-        """The object's top-level annotations."""
         metadata = self._metadata
         found = metadata.get("annotations") if isinstance(metadata, dict) else None
         return found if isinstance(found, dict) else {}

@@ -4,7 +4,6 @@ import json
 from typing import Any
 
 from cli.nodes.outlook import NodeForecast
-from controller.node_health.planning.budget import WaitingNode
 from controller.node_health.planning.simulation import SimulatedEviction, SimulationResult
 from controller.node_health.planning.zones import Zone, ZoneStatus
 from rules.times import format_time
@@ -24,7 +23,10 @@ def render(outlook: NodeForecast) -> str:
                 **_status(status),
                 "budget": round(budgets[zone], 4) if budgets is not None else None,
                 "next": heads.get(zone),
-                "waiting": [_waiting(item) for item in plan.queues[zone]],
+                "waiting": [
+                    {"node": item.node, "since": format_time(item.since)}
+                    for item in plan.queues[zone]
+                ],
             }
             for zone, status in plan.status.zones.items()
         ],
@@ -62,10 +64,6 @@ def _status(status: ZoneStatus) -> dict[str, Any]:
         "unhealthyFraction": round(status.unhealthy_fraction, 4),
         "evictionRate": status.rate,
     }
-
-
-def _waiting(item: WaitingNode) -> dict[str, Any]:
-    return {"node": item.node, "since": format_time(item.since)}
 
 
 def _eviction_json(item: SimulatedEviction) -> dict[str, Any]:

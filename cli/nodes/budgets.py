@@ -16,8 +16,6 @@ class LabelledMeta(NodePodMeta):
 
 
 class BudgetCheckPod(PodObject):
-    """A pod, with the labels and conditions that a PDB check needs."""
-
     metadata: LabelledMeta = LabelledMeta()
     status: ConditionsStatus = ConditionsStatus()
 

@@ -36,8 +36,6 @@ _PAGE: Final = "docs/node-health.md"
 
 @dataclass(frozen=True, slots=True)
 class LiveState:
-    """The current state of a cluster."""
-
     dump: ClusterState
     now: datetime
     """The API server's time."""

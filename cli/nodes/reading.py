@@ -44,7 +44,7 @@ class ObjectCollector:
     """Collects objects, keeping only the needed fields. Its methods raise DecodeError."""
 
     def __init__(self, requester: str) -> None:
-        """Only the EvictionRequests of ``requester`` are kept."""
+        """Create a collector that keeps only the EvictionRequests of ``requester``."""
         self.nodes: dict[str, Node] = {}
         self._requester = requester
         self._pods: list[NodePod] = []
@@ -53,19 +53,16 @@ class ObjectCollector:
         self._requests: dict[str, NodeRequest] = {}
 
     def node(self, value: Any) -> None:
-        """Add a node."""
         node = Node.of(decode_model(NodeObject, value))
         self.nodes[node.name] = node
 
     def pod(self, value: Any) -> None:
-        """Add a pod."""
         pod = decode_model(BudgetCheckPod, value)
         place = NodePod.of(pod)
         self._pods.append(place)
         self._guarded.append((place, pod.guarded))
 
     def disruption_budget(self, value: Any) -> None:
-        """Add a PDB."""
         self.know_disruption_budgets().append(decode_model(DisruptionBudget, value))
 
     def know_disruption_budgets(self) -> list[DisruptionBudget]:

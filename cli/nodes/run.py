@@ -70,7 +70,6 @@ class NodesOptions(ClusterOptions, LeaseOptions, NodeRateOptions):
 
 
 def show_nodes(options: NodesOptions) -> None:
-    """Run ``usher nodes``."""
     simulate, output = options.simulate, options.output
     timeline = read_timeline(simulate) if simulate is not None else Timeline()
     dump, present = _read(options)
@@ -89,7 +88,6 @@ def show_nodes(options: NodesOptions) -> None:
 
 
 def _read(options: NodesOptions) -> tuple[ClusterState, datetime]:
-    """Return the cluster's state and the current time."""
     requester, leases = options.node_health_requester, options.leases()
     if options.files:
         return read_dump(options.files, requester), clock.now()

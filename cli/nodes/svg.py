@@ -59,7 +59,6 @@ class _Scale(NamedTuple):
 
 
 def render(outlook: NodeForecast) -> Iterator[str]:
-    """The lines of an SVG document."""
     course = outlook.course
     zones = sorted({change.zone for change in course.zone_changes})
     height = _TOP + len(zones) * (_PANEL + _GAP)
@@ -168,7 +167,6 @@ def _state_and_rate(status: ZoneStatus) -> tuple[ZoneState, float]:
 
 
 def _step_line(points: Iterable[tuple[datetime, int]], scale: _Scale) -> str:
-    """Return a step line through ``points``."""
     parts: list[str] = []
     for time, count in points:
         x, y = scale.x(time), scale.y(count)

@@ -14,7 +14,6 @@ _MODULES: Final = {
     "github": "github",
 }
 FORMATS: Final = tuple(_MODULES)
-"""The values of ``--output``."""
 FOR_PEOPLE: Final = frozenset({"text", "github"})
 """The human-readable formats, which are followed by a summary line."""
 

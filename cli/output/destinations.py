@@ -14,8 +14,6 @@ from cli.settings.model import Option, Options
 
 
 class Destination(NamedTuple):
-    """An output format and where to write it."""
-
     format: str
     file: str = ""
     """The file to write; "" for standard output."""

@@ -14,16 +14,12 @@ from rules.states import HEARTBEAT_DEADLINE, processing_order
 
 
 class NamedRemark(NamedTuple):
-    """A remark with the name of the check that made it."""
-
     reason: str
     effect: Effect
     text: str
 
 
 class PreflightResult(NamedTuple):
-    """The preflight result for one pod."""
-
     pod: DrainedPod
     remarks: tuple[NamedRemark, ...] = ()
     responders: tuple[str, ...] = ()
@@ -47,7 +43,6 @@ class PreflightResult(NamedTuple):
 
 
 def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResult:
-    """Run all preflight checks on ``pod``."""
     remarks = tuple(_remarks(pod, surroundings))
     outlook = PreflightResult(pod, remarks)
     if outlook.stays or pod.is_deleted:

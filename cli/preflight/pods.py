@@ -17,14 +17,10 @@ class Volume(ApiType):
 
 
 class DrainedSpec(ScheduledPodSpec):
-    """The spec fields that a drain reads."""
-
     volumes: tuple[Volume, ...] = ()
 
 
 class DrainedPod(Pod):
-    """A pod, decoded for a drain."""
-
     spec: DrainedSpec = DrainedSpec()
     status: ConditionsStatus = ConditionsStatus()
 

@@ -16,8 +16,6 @@ Texts: TypeAlias = tuple[str, ...]
 
 
 class PolicyRule(ApiType):
-    """Grants the listed verbs on the listed resources and API groups."""
-
     verbs: Texts = ()
     api_groups: Texts = ()
     resources: Texts = ()
@@ -40,16 +38,12 @@ class Subject(ApiType):
 
 
 class RoleRef(ApiType):
-    """The role that a binding grants."""
-
     api_group: str = ""
     kind: str = ""
     name: str = ""
 
 
 class Requirement(ApiType):
-    """One condition of a selector."""
-
     key: str = ""
     operator: str = ""
     values: Texts = ()

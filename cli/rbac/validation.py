@@ -29,7 +29,6 @@ _OPERATORS: Final = {"In": True, "NotIn": True, "Exists": False, "DoesNotExist":
 
 
 def validation_errors(item: RbacObject) -> Iterator[Flaw]:
-    """Yield the validation errors of a role or binding."""
     if not item.metadata.name:
         yield Path("metadata.name"), "must be set"
     if isinstance(item, Role | ClusterRole):

@@ -124,7 +124,6 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
             yield f"--gate {self.gate} needs a cluster; remove --offline or --gate"
 
     def settings(self, certificate: Path, key: Path) -> WebhookSettings:
-        """Return the server's settings for serving this key pair."""
         return WebhookSettings(
             certificate=certificate,
             key=key,

@@ -17,8 +17,6 @@ _NO_LEASE = "controller state: a dump does not include the Lease"
 
 
 class _DumpedPods(ApiType):
-    """The pods of a dump."""
-
     pods: tuple[StatusPod, ...] = ()
 
 

@@ -9,8 +9,6 @@ from cluster.key import Key
 
 
 class Leadership(NamedTuple):
-    """The controller's state, according to its Lease."""
-
     lease: Key
     leader: str = ""
     """The holder's identity; empty if there is no leader."""

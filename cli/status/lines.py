@@ -24,7 +24,6 @@ def overview_lines(overview: Overview) -> Iterator[str]:
 
 
 def change_line(change: StatusChange) -> str:
-    """Format a change, with its timestamp."""
     about = change.about
     if isinstance(about, Leadership):
         text = f"controller: {words.leader(about, change.time)}"

@@ -68,7 +68,7 @@ class Observer(Generic[PodT]):
             for fields in pod_fields
         ]
         self._evictions = self._informer(
-            EVICTIONS, partial(decode, Eviction), namespace, self._other.saw
+            EVICTIONS, partial(decode, Eviction), namespace, self._other.check_eviction
         )
         self._requests = self._informer(
             EVICTION_REQUESTS, partial(decode, EvictionRequest), namespace
@@ -172,7 +172,6 @@ class Observer(Generic[PodT]):
         return not is_known or any(informer.store.get(key) for informer in self._pods)
 
     def overview(self, selection: Selection) -> Overview:
-        """Build the overview of the selected pods from the caches."""
         pods = None
         if all(informer.synced.is_set() for informer in self._pods):
             pods = {key: self._place_of(pod) for key, pod in self.pods().items()}
@@ -188,15 +187,12 @@ class Observer(Generic[PodT]):
         )
 
     def pods(self) -> dict[Key, PodT]:
-        """Return the cached pods."""
         return {entry.key: entry.value for informer in self._pods for entry in informer.store}
 
     def evictions(self) -> list[Eviction]:
-        """Return the cached Evictions."""
         return [entry.value for entry in self._evictions.store]
 
     def requests(self) -> dict[Key, EvictionRequest]:
-        """Return the cached EvictionRequests."""
         return {entry.key: entry.value for entry in self._requests.store}
 
     def learn(self, request: Encoded) -> None:

@@ -37,8 +37,6 @@ class PodSummary(NamedTuple):
 
 
 class StatusPod(ApiType):
-    """A pod, decoded for ``usher status``."""
-
     metadata: _PodMeta = _PodMeta()
     spec: NodeNameSpec = NodeNameSpec()
 
@@ -80,8 +78,6 @@ _REJECTIONS: Final = {Stage.BLOCKED: AttemptResult.REFUSED, Stage.DEFERRED: Atte
 
 @dataclass(frozen=True, slots=True)
 class PodEviction:
-    """The state of one pod's eviction."""
-
     pod: Key
     uid: str
     node: str

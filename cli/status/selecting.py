@@ -13,8 +13,6 @@ POD: Final = "pod/"
 
 
 class StatusQuery(NamedTuple):
-    """The arguments of ``usher status``."""
-
     names: tuple[str, ...]
     namespace: str
     """Empty for all namespaces."""

@@ -22,12 +22,10 @@ _DEBOUNCE_SECONDS: Final = 0.2
 
 
 async def show_once(observer: Observer[Any], selection: Selection, *, as_json: bool) -> None:
-    """Print the current status."""
     show(observer.overview(selection), as_json=as_json)
 
 
 def show(overview: Overview, *, as_json: bool) -> None:
-    """Print one overview."""
     console = Console()
     if as_json:
         click.echo(json.dumps(overview_json(overview), indent=2))

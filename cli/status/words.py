@@ -69,7 +69,6 @@ def message(eviction: PodEviction) -> str:
 
 
 def next_step(turn: ActiveResponder) -> str:
-    """Name the step after ``turn``."""
     return "eviction" if turn.next_responder in (EVICTOR, None) else str(turn.next_responder)
 
 

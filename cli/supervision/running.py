@@ -75,8 +75,6 @@ class _LivenessProbe(Thread):
 
 
 class _Child:
-    """One run of the child process."""
-
     def __init__(self, command: tuple[str, ...]) -> None:
         self._pid = os.posix_spawn(command[0], command, os.environ, setsigmask=())
         self._began = time.monotonic()

@@ -44,7 +44,6 @@ class Problem:
 
     @property
     def path(self) -> str:
-        """The steps as a field path."""
         return path_of(self.steps)
 
 
@@ -112,7 +111,7 @@ def read_with_positions(
                     yield Value(
                         builder.value,
                         place.line,
-                        partial(_known, place),
+                        partial(_precomputed_place, place),
                         problems,
                         builder.expanded,
                     )
@@ -122,7 +121,7 @@ def read_with_positions(
                 builder.add(event)
 
 
-def _known(place: Place) -> Place:
+def _precomputed_place(place: Place) -> Place:
     return place
 
 

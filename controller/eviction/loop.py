@@ -85,7 +85,7 @@ class Loop:
     def __init__(
         self, queue: WorkQueue[Item], handlers: Mapping[str, Handler], metrics: Metrics
     ) -> None:
-        """``handlers`` is keyed by ``Item.work``. Items without a handler are dropped."""
+        """Dispatch items to ``handlers`` by ``Item.work``, dropping those without a handler."""
         self._queue = queue
         self._handlers = handlers
         self._metrics = metrics

@@ -81,8 +81,6 @@ _summary: Final = lru_cache(maxsize=1024)(Summary)
 
 
 class Compressed(Packed[ModelT]):
-    """A compressed Eviction or EvictionRequest."""
-
     __slots__ = ("_data", "_model", "summary")
 
     def __init__(self, model: ModelT, summary: Summary) -> None:

@@ -44,7 +44,7 @@ class Reconciler:
         metrics: Metrics,
         now: Callable[[], datetime],
     ) -> None:
-        """``now`` must be the API server's time, which stamps and validates the objects."""
+        """Reconcile by ``now``, which must be the API server's time: it validates the objects."""
         self._view = view
         self._writer = writer
         self._verifier = verifier

@@ -95,7 +95,7 @@ class Router:
     """Yields the items that a change affects. Most of the controller's own writes yield none."""
 
     def __init__(self, view: View, *, removes_requests: bool = False) -> None:
-        """With ``removes_requests``, finished requests are also queued, for their TTL."""
+        """Create a router. ``removes_requests`` also queues finished requests, for their TTL."""
         self._view = view
         self._removes_requests = removes_requests
 

@@ -33,7 +33,7 @@ class Verifier:
         learn: Mapping[str, Learn],
         lateness: Callable[[], str | None],
     ) -> None:
-        """``learn`` caches an object, by resource. ``lateness`` says why caches may be stale."""
+        """Cache reads with ``learn``, by resource, and ask ``lateness`` if caches are stale."""
         self._cluster = cluster
         self._view = view
         self._learn = learn

@@ -5,7 +5,7 @@ To save memory, objects keep only the fields that the controller reads.
 
 import re
 import sys
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Sequence
 from datetime import datetime
 from functools import lru_cache
 from operator import attrgetter
@@ -97,7 +97,6 @@ class View:
         """By Eviction UID, the status that the controller last wrote and need not react to."""
 
     def evictions_of(self, namespace: str, uid: str) -> Sequence[Entry[Eviction]]:
-        """The Evictions of the pod with that UID."""
         return self.evictions.find("target", (namespace, uid))
 
     def requests_of(
@@ -275,11 +274,8 @@ def read_pod(document: Encoded, mode: Mode = Mode.AUTO) -> KnownPod:
         _PodCondition(READY, "True") in pod.status.conditions,
         metadata.deletion_timestamp is not None,
     )
-    return KnownPod(pack_pod(pod, mode), labels=_labels_of(metadata.labels), health=health)
-
-
-def _labels_of(labels: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    return _intern_labels(tuple(sorted(labels.items())))
+    labels = _intern_labels(tuple(sorted(metadata.labels.items())))
+    return KnownPod(pack_pod(pod, mode), labels=labels, health=health)
 
 
 @lru_cache(maxsize=4096)

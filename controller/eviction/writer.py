@@ -39,7 +39,7 @@ class Writer:
         learn: Mapping[str, Learn],
         may_write: Callable[[], bool],
     ) -> None:
-        """``learn`` caches a response, by resource name. ``may_write`` checks the Lease."""
+        """Check the Lease with ``may_write``, and cache responses with ``learn``, by resource."""
         self._cluster = cluster
         self._metrics = metrics
         self._learn = learn

@@ -35,7 +35,6 @@ class NodeHealthAddOn(AddOn):
         await self._reconciler.begin()
 
     def stop(self) -> None:
-        """Stop planning."""
         self._reconciler.end()
 
     def extend_pod(self, pod: KnownPod, document: Encoded, /) -> KnownPod:

@@ -18,8 +18,6 @@ _ZONE: Final = ("region", "zone")
 
 
 class NodeMetrics:
-    """Node health's counters."""
-
     def __init__(self, registry: CollectorRegistry) -> None:
         self.turns = Counter(
             f"{_NODE_HEALTH}turns",
@@ -58,7 +56,7 @@ class ZoneCollector(Collector):
     def __init__(
         self, plan: Callable[[], NodeHealthPlan | None], now: Callable[[], datetime]
     ) -> None:
-        """``plan`` returns the last plan with up-to-date token buckets."""
+        """Export the result of ``plan``: the last plan, with up-to-date token buckets."""
         self._plan = plan
         self._now = now
 

@@ -57,8 +57,6 @@ BLIND_SECONDS: Final = 5.0
 
 @dataclass(frozen=True)
 class NodeHealthSettings:
-    """The settings of node health evictions."""
-
     limits: Limits = DEFAULTS
     requester: str = REQUESTER
     dry_run: bool = False
@@ -88,7 +86,7 @@ class NodeReconciler:
         metrics: Metrics,
         add: Callable[[Item, float], None],
     ) -> None:
-        """``add`` queues an item after a delay in seconds."""
+        """Create a reconciler that queues items with ``add``, after a delay in seconds."""
         self._settings = settings
         self._cluster = cluster
         self._lead = lead

@@ -34,8 +34,6 @@ _MAY_HAVE_WORKED: Final = (Unreachable, ServerFailure)
 
 
 class _PendingWrite(NamedTuple):
-    """A pending write to one EvictionRequest."""
-
     intent: Intent | None
     """The intent to write. None deletes the request."""
     pod_name: str

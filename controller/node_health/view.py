@@ -70,7 +70,6 @@ class NodeView:
         return old != new
 
     def reference(self, name: str) -> dict[str, str] | None:
-        """A reference to the node ``name``."""
         entry = self.store.get(Key("", name))
         if entry is None:
             return None
@@ -78,12 +77,10 @@ class NodeView:
         return reference | {"uid": entry.uid}
 
     def node_of(self, uid: str) -> Node | None:
-        """The node of the pod with that UID."""
         pod = self._pods.get(uid)
         return self.nodes.get(pod.node) if pod is not None else None
 
     def pod_of(self, uid: str) -> NodePod | None:
-        """The pod with that UID."""
         return self._pods.get(uid)
 
     def has_to_leave(self, uid: str) -> bool:

@@ -32,7 +32,7 @@ class ZoneBudgets:
     """The leader's per-zone rate limiters."""
 
     def __init__(self, now: Callable[[], datetime], margin: timedelta) -> None:
-        """``now`` returns the API server's time.
+        """Create the rate limiters. ``now`` returns the API server's time.
 
         ``margin`` is how long the leader may keep writing after it last stored the buckets.
         """

@@ -19,7 +19,6 @@ class SurgeAddOn(AddOn):
         await self._reconciler.work()
 
     def stop(self) -> None:
-        """Stop tracking Deployments."""
         self._reconciler.end()
 
     def saw_pod(self, document: Encoded) -> None:

@@ -155,7 +155,6 @@ class AutoscalerObject(ApiType):
     spec: AutoscalerSpec = AutoscalerSpec()
 
     def scales(self, deployment: str) -> bool:
-        """Whether this autoscaler targets the named Deployment."""
         return (self.spec.target.kind, self.spec.target.name) == ("Deployment", deployment)
 
 
@@ -249,7 +248,6 @@ def _unready_cause(pod: ReplicaObject) -> ReplacementProblem:
 
 
 def _container_errors(status: ReplicaStatus) -> Iterator[str]:
-    """Yield the errors that keep containers from starting."""
     for container in (*status.init_container_statuses, *status.container_statuses):
         waiting = container.state.waiting
         if waiting and waiting.reason and waiting.reason not in _STARTING:

@@ -8,8 +8,6 @@ from controller.surge.model import Replacement, ReplacementPhase, ReplacementPro
 
 
 class PhaseChange(NamedTuple):
-    """A replacement's phase change and its Event."""
-
     replacement: Replacement
     event: Event
 

@@ -39,7 +39,7 @@ class SurgeStore:
     """The stored surges, by Deployment UID."""
 
     def __init__(self, cluster: Cluster, key: Key) -> None:
-        """``key`` names the ConfigMap, which the first write creates."""
+        """Store surges in the ConfigMap ``key``, which the first write creates."""
         self._cluster = cluster
         self._key = key
         self._version = ""

@@ -18,8 +18,6 @@ FIRST_TO_GO: Final = "-2147483648"
 
 
 class ReplacementPhase(StrEnum):
-    """The progress of one pod's replacement."""
-
     ADDING = "Adding"
     """The Deployment has an extra replica for this pod."""
     LEAVING = "Leaving"
@@ -129,7 +127,6 @@ class Surge(ApiType):
         return not baseline or (pod.created >= baseline.created and pod.uid not in baseline.pods)
 
     def in_phases(self, *phases: ReplacementPhase) -> list[Replacement]:
-        """The replacements in one of these phases."""
         return [each for each in self.replacements if each.phase in phases]
 
 
@@ -206,8 +203,6 @@ class Save(NamedTuple):
 
 
 class Scale(NamedTuple):
-    """Change the number of replicas."""
-
     replicas: int
 
 

@@ -326,7 +326,6 @@ def _handovers(
 
 
 def _writes(before: Surge | None, after: Surge, deployment: Deployment) -> Iterator[Write]:
-    """Yield the outstanding writes in order."""
     pods = {pod.uid: pod for pod in deployment.pods}
     marked = {each.pod for each in after.in_phases(*_MARKED)}
     for each in before.replacements if before else ():

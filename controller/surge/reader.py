@@ -48,7 +48,7 @@ class Reader:
     """Reads Deployments with their pods and autoscalers. Every method raises ClusterFailure."""
 
     def __init__(self, cluster: Cluster, *, has_autoscalers: bool) -> None:
-        """``has_autoscalers``: whether to look for HorizontalPodAutoscalers."""
+        """Create a reader that looks for HorizontalPodAutoscalers only if ``has_autoscalers``."""
         self._cluster = cluster
         self._has_autoscalers = has_autoscalers
         self._nodes: TTLCache[str, TopologyNode] = TTLCache(_CACHE_SIZE, _NODE_CACHE_SECONDS)

@@ -55,8 +55,6 @@ _log = structlog.get_logger()
 
 @dataclass(frozen=True)
 class SurgeSettings:
-    """The surge responder's settings."""
-
     memory: Key
     """The ConfigMap that stores the surges. The ClusterResponderPolicy has the same name."""
     respond: "Respond | None" = None
@@ -107,7 +105,7 @@ class SurgeReconciler:
         registry: CollectorRegistry,
         add: Callable[[Item, float], None],
     ) -> None:
-        """``add`` queues an item after a delay in seconds."""
+        """Create a reconciler that queues items with ``add``, after a delay in seconds."""
         self._settings = settings
         self._cluster = cluster
         self._lead = lead

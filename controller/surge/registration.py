@@ -23,7 +23,7 @@ class Registration:
     """Manages the surge responder's policy. Every method raises ClusterFailure."""
 
     def __init__(self, cluster: Cluster, policy: str, pods: Mapping[str, str] | None) -> None:
-        """``policy`` is the policy's name. ``pods`` are the labels to select; None deletes it."""
+        """Manage the policy named ``policy``, selecting the labels ``pods``. None deletes it."""
         self._cluster = cluster
         self._key = Key("", policy)
         self._pods = pods

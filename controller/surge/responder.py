@@ -34,7 +34,7 @@ class ControllerEvictions:
     """Gives the SDK access to Evictions through the controller's API client."""
 
     def __init__(self, cluster: Cluster, listed: Callable[[], None]) -> None:
-        """``listed`` is called after each list, once the SDK has started all active turns."""
+        """Call ``listed`` after each list, once the SDK has started all active turns."""
         self._cluster = cluster
         self._listed = listed
 

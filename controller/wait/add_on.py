@@ -29,8 +29,6 @@ _RECHECK: Final = timedelta(seconds=CACHE_SECONDS)
 
 @dataclass(frozen=True)
 class WaitSettings:
-    """The settings of the wait responder."""
-
     limit: timedelta = timedelta(hours=24)
     """Caps every policy's ``atMost``, so that a tenant cannot hold a node indefinitely."""
 

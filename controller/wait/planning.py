@@ -23,8 +23,6 @@ _MIN_WRITE_INTERVAL: Final = timedelta(minutes=5)
 
 
 class WaitingPod(NamedTuple):
-    """A running pod, with the policies that select it."""
-
     created: datetime
     labels: Mapping[str, str]
     policies: Sequence[AnyPolicy]

@@ -41,7 +41,6 @@ class CelRule:
     """Whether ``oldSelf`` is optional, so that the rule also runs on new nodes."""
 
     def render(self) -> Schema:
-        """Return the entry in CRD format."""
         return {
             "rule": " ".join(self.rule.split()),
             "message": f"{self.message} (rule {self.name})",
@@ -72,7 +71,6 @@ def must_be_set(name: str) -> CelRule:
 
 
 def rules_of_field(limit: Constraint) -> Sequence[CelRule]:
-    """The CEL rules that a constraint needs on its own field."""
     match limit:
         case Immutable():
             message = "field is immutable"

@@ -74,7 +74,6 @@ def _check(
 
 
 def _needs_permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
-    """Whether the write needs permission for the requester name."""
     caller = context.caller
     if caller.is_superuser:
         return False

@@ -40,7 +40,7 @@ class LeaseElection:
     """One replica's candidacy for a Lease."""
 
     def __init__(self, api: client.CustomObjectsApi, lease: str, namespace: str | None) -> None:
-        """``lease`` is ``NAMESPACE/NAME``, or a name in ``namespace``. Raises ValueError."""
+        """Compete for ``lease``: NAMESPACE/NAME, or a name in ``namespace``. Raises ValueError."""
         self._key = lease if "/" in lease else f"{namespace or ''}/{lease}"
         if not re.fullmatch(r"[a-z0-9-]+/[a-z0-9.-]+", self._key):
             raise ValueError(f"invalid lease {lease!r}: use NAMESPACE/NAME, in lower case")

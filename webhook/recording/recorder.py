@@ -35,7 +35,7 @@ class Recorder:
     """Queues exchanges, writes them in batches and counts the dropped ones."""
 
     def __init__(self, path: Path, most: int, metrics: WebhookMetrics) -> None:
-        """``most`` is the size limit of :func:`append`. Raises RecordingError if unwritable."""
+        """Record to a file limited to ``most`` bytes. Raises RecordingError if unwritable."""
         try:
             append(path, b"", most)
         except OSError as error:

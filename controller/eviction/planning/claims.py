@@ -34,8 +34,6 @@ class RequestIsInactive:
 
 @dataclass(frozen=True, slots=True)
 class NoActiveRequest:
-    """The pod has no active EvictionRequest."""
-
     pod: PodReference
 
 

@@ -61,8 +61,6 @@ def plan_eviction(
 
 
 class _Inputs(NamedTuple):
-    """The inputs of one reconciliation of an Eviction."""
-
     key: Key
     eviction: Eviction
     target: ResolvedTarget
@@ -75,7 +73,6 @@ _DUPLICATE: Final = "Active Eviction already exists for the same target."
 
 
 def _invalid_reason(inputs: _Inputs, relevant: Eviction | None) -> str | None:
-    """Return why the Eviction is invalid, or None."""
     eviction, target = inputs.eviction, inputs.target
     if relevant is not None and not has_ended(relevant) and relevant is not eviction:
         return _DUPLICATE

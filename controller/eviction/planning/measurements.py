@@ -46,8 +46,6 @@ class WaitingLabel(StrEnum):
 
 
 class FinishedEviction(NamedTuple):
-    """The measurement of a finished Eviction."""
-
     outcome: OutcomeLabel
     reason: str
     """The reason of its true condition."""
@@ -56,13 +54,10 @@ class FinishedEviction(NamedTuple):
 
 
 class FinishedTurn(NamedTuple):
-    """The measurement of a responder's finished turn."""
-
     kind: ResponderLabel
     state: str
     """The responder's final state; see :data:`rules.states.PROCESSED`."""
     took: timedelta | None
-    """The duration of the turn."""
 
 
 _SUCCESSES: Final = (conditions.POD_DELETED, conditions.POD_TERMINAL)

@@ -18,7 +18,6 @@ from rules.api import (
     EvictionStatus,
     Intent,
     PodReference,
-    Requester,
     ResponderStatus,
     TargetResponder,
 )
@@ -71,15 +70,18 @@ def eviction_status_write(key: Key, status: EvictionStatus) -> Write:
         "observedGeneration": status.observed_generation,
     }
     if status.requesters:
-        document["requesters"] = [_requester_json(requester) for requester in status.requesters]
+        document["requesters"] = [
+            {"name": each.name, "intent": str(each.intent)} for each in status.requesters
+        ]
     if status.target_responders:
-        document["targetResponders"] = [_target(target) for target in status.target_responders]
+        document["targetResponders"] = [
+            _target_responder_json(target) for target in status.target_responders
+        ]
         document["responders"] = [_report_json(report) for report in status.responders]
     return _write(EVICTIONS, key, {"status": document}, subresource=STATUS)
 
 
 def request_status_write(key: Key, conditions: Iterable[Condition], generation: int) -> Write:
-    """Apply the status of an EvictionRequest."""
     document = {
         "conditions": [_condition_json(condition) for condition in conditions],
         "observedGeneration": generation,
@@ -122,7 +124,6 @@ def owner_reference(request: EvictionRequest) -> dict[str, Any]:
 
 
 def request_reference(name: str, uid: str) -> dict[str, Any]:
-    """A reference to the EvictionRequest ``name``."""
     return {
         "apiVersion": API_VERSION,
         "kind": EVICTION_REQUEST_KIND,
@@ -155,11 +156,7 @@ def _condition_json(condition: Condition) -> dict[str, Any]:
     return document | {"reason": condition.reason, "message": condition.message}
 
 
-def _requester_json(requester: Requester) -> dict[str, Any]:
-    return {"name": requester.name, "intent": str(requester.intent)}
-
-
-def _target(target: TargetResponder) -> dict[str, Any]:
+def _target_responder_json(target: TargetResponder) -> dict[str, Any]:
     priority = {"priority": target.priority} if target.priority is not None else {}
     return {"name": target.name, **priority, "state": str(target.state)}
 

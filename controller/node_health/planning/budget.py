@@ -157,7 +157,6 @@ def restored(state: StoredBudgets) -> dict[Zone, Budget]:
 
 
 def as_document(state: StoredBudgets) -> dict[str, object]:
-    """``state`` as JSON values."""
     document: dict[str, object] = {"zones": [to_builtins(zone) for zone in state.zones]}
     if (outage := state.outage) is not None:
         seen = format_time(_rounded_up(outage.seen))

@@ -2,18 +2,20 @@
 
 from cluster.event import Event
 from controller.node_health.planning.zones import Node, Zone, ZoneState, ZoneStatus
+from rules.texts import counted
 
 
 def eviction_requested(node: Node, pods: int) -> Event:
-    """Return the Event for evicting the pods of a failed node."""
-    message = f"The node is {node.health}: requesting eviction of {_pods(pods)}."
+    message = f"The node is {node.health}: requesting eviction of {counted(pods, 'pod')}."
     return Event("EvictingPods", message, is_warning=True)
 
 
 def tainted(node: Node, pods: int) -> Event:
     """Return the Event for evicting pods that do not tolerate a node's NoExecute taints."""
     keys = ", ".join(sorted({taint.key for taint in node.taints}))
-    message = f"The node has NoExecute taints ({keys}): requesting eviction of {_pods(pods)}."
+    message = (
+        f"The node has NoExecute taints ({keys}): requesting eviction of {counted(pods, 'pod')}."
+    )
     return Event("EvictingPods", message)
 
 
@@ -24,19 +26,13 @@ def deleted_overdue(node: Node) -> Event:
 
 
 def eviction_withdrawn(pods: int, *, is_down: bool) -> Event:
-    """Return the Event for withdrawing the requests for a node's pods."""
     why = "No node of the cluster is healthy" if is_down else "The node has recovered"
-    return Event("EvictionsWithdrawn", f"{why}: withdrawing eviction of {_pods(pods)}.")
+    return Event("EvictionsWithdrawn", f"{why}: withdrawing eviction of {counted(pods, 'pod')}.")
 
 
 def zone_changed(zone: Zone, status: ZoneStatus) -> Event:
-    """Return the Event for a change in a zone's state or eviction rate."""
     message = f"Zone {zone}: {status.state}, {status.unhealthy} of {status.nodes} nodes unhealthy"
     rate = f"at most {status.rate:g} nodes per second are evicted"
     message = f"{message}; {rate if status.rate else 'no nodes are evicted'}."
     is_normal = status.state is ZoneState.NORMAL
     return Event("ZoneChanged", message, is_warning=not is_normal)
-
-
-def _pods(number: int) -> str:
-    return f"{number} pod" if number == 1 else f"{number} pods"

@@ -37,8 +37,6 @@ _NAME_PREFIX: Final = "node-health-"
 
 @dataclass(frozen=True, slots=True)
 class NodeHealthSnapshot:
-    """The node health planner's input."""
-
     nodes: Mapping[str, Node]
     """The nodes by name."""
     pods: Pods
@@ -82,7 +80,6 @@ class NodeHealthPlan:
     tainted: tuple[NodeBatch, ...]
     """The batches caused by other NoExecute taints. They are not rate limited."""
     withdrawals: tuple[NodeRequest, ...]
-    """The requests to withdraw."""
     deletions: tuple[Key, ...]
     """The finished requests to delete."""
     overdue: tuple[NodeRequest, ...]

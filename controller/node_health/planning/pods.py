@@ -127,14 +127,11 @@ class NodePod:
 
 @dataclass(frozen=True, slots=True)
 class Pods:
-    """All pods, indexed by UID and by node."""
-
     by_uid: Mapping[str, NodePod]
     by_node: Mapping[str, Iterable[NodePod]]
 
     @classmethod
     def of(cls, pods: Iterable[NodePod]) -> "Pods":
-        """The index of ``pods``."""
         by_node = defaultdict(list)
         by_uid = {}
         for pod in pods:

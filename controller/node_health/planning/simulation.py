@@ -73,8 +73,6 @@ class SimulatedEviction(NamedTuple):
 
 
 class ZoneChange(NamedTuple):
-    """A zone's new status."""
-
     time: datetime
     zone: Zone
     status: ZoneStatus
@@ -143,8 +141,6 @@ def simulate(
 
 
 class _Simulation:
-    """The state of a running simulation."""
-
     def __init__(
         self, snapshot: NodeHealthSnapshot, course: SimulationResult, limits: Limits, timing: Timing
     ) -> None:

@@ -119,7 +119,6 @@ class Node:
 
     @classmethod
     def of(cls, node: NodeObject) -> "Node":
-        """Summarize an API node."""
         labels = node.metadata.labels
         zone = Zone(labels.get(REGION_LABEL, ""), labels.get(ZONE_LABEL, ""))
         ready = condition_of(node.status.conditions, READY)
@@ -200,8 +199,6 @@ DEFAULTS: Final = Limits()
 
 @dataclass(frozen=True, slots=True)
 class ZoneStatus:
-    """A zone's node counts, state and eviction rate."""
-
     nodes: int
     """The number of nodes, not counting excluded ones."""
     unhealthy: int
@@ -216,8 +213,6 @@ class ZoneStatus:
 
 @dataclass(frozen=True, slots=True)
 class ClusterStatus:
-    """The status of all zones."""
-
     zones: dict[Zone, ZoneStatus]
     """Every zone that has a node, in the order of their names."""
     is_down: bool
