@@ -42,8 +42,6 @@ class ConfigurationRef(NamedTuple):
 
 
 class WebhookConfiguration(NamedTuple):
-    """A webhook configuration as read from the API server."""
-
     target: ConfigurationRef
     document: Document
 

@@ -157,8 +157,6 @@ ALIASES |= {
     "cli.nodes.budgets:GuardedObject": "cli.nodes.budgets:BudgetCheckPod",
     "cli.patching.json_patch:follow": "cli.patching.json_patch:apply_json_patch",
     "cli.supervision.restarts:fault": "cli.supervision.restarts:kill_reason",
-    "cli.certs.options:LifetimeOptions.lives": "lifetimes",
-    "cli.certs.place:StorageOptions.place": "store_location",
     "cli.conformance.journal:Journal.learn": "record_own_write",
     "cli.conformance.trial:Trial.shows_life": "reports_in_time",
     "cli.conformance.trial:Trial.wait_for_life": "wait_for_report",

@@ -276,7 +276,6 @@ class Cluster(Transport):
         query: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
     ) -> Document:
-        """Send a request and decode the response."""
         return decode(dict, await self._fetch(method, call, path, query, body))
 
     async def _fetch(

@@ -29,7 +29,6 @@ class TlsSettings(NamedTuple):
     authorities: str | None
     """CA certificates, in PEM; None means those of the system."""
     is_verified: bool = True
-    """Whether to verify the API server's certificate."""
     certificate_file: str | None = None
     """A client certificate, in PEM."""
     key_file: str | None = None

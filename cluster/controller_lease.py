@@ -61,7 +61,6 @@ class Pause(NamedTuple):
 
 
 def pause_of(lease: Document) -> Pause | None:
-    """Return the pause that is set on ``lease``, if any."""
     if PAUSED not in (lease["metadata"].get("annotations") or {}):
         return None
     return Pause(annotation(lease, PAUSED), parse_lease_time(annotation(lease, PAUSED_TIME)))

@@ -100,8 +100,6 @@ class _AccessReview(NamedTuple):
 
 
 class _PodListKey(NamedTuple):
-    """The key of a request that lists a namespace's pod names by UID."""
-
     in_namespace: str
 
 
@@ -158,8 +156,6 @@ class OfflineFinder:
 
 @dataclass(frozen=True, slots=True)
 class _LookupBatch:
-    """The running lookups of one admission request."""
-
     user: User
     deadline: float
     """The monotonic time after which no lookup is retried."""

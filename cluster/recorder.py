@@ -75,7 +75,6 @@ class EventRecorder:
                 self._enqueue(document | self._source)
 
     async def run(self) -> None:
-        """Send queued Events forever."""
         while True:
             await self._send(await self._waiting.get())
 

@@ -33,8 +33,6 @@ class Packed(Generic[ValueT]):
 
 
 class Entry(NamedTuple, Generic[ValueT]):
-    """A cached object with its key, UID and resource version."""
-
     key: Key
     uid: str
     version: int
@@ -58,8 +56,6 @@ class Change(NamedTuple, Generic[ValueT]):
 
 
 class Metadata(ApiType):
-    """The metadata fields that identify an object and its version."""
-
     name: str = ""
     namespace: str = ""
     uid: str = ""
@@ -67,7 +63,6 @@ class Metadata(ApiType):
 
     @property
     def identity(self) -> tuple[Key, str, int]:
-        """Key, UID and resource version."""
         key = Key(sys.intern(self.namespace), self.name)
         return key, self.uid, version_of(self.resource_version)
 

@@ -140,7 +140,6 @@ class Schedule(Generic[ItemT]):
             heapq.heappush(self._later, (due, next(self._numbers), item))
 
     def next_due(self) -> float | None:
-        """When the next delayed item is due."""
         while self._later and self._due.get(self._later[0][2]) != self._later[0][0]:
             heapq.heappop(self._later)
         return self._later[0][0] if self._later else None

@@ -32,8 +32,6 @@ _LONG_BUCKETS: Final = (
 
 
 class Metrics:
-    """The core's metrics and the registry that /metrics serves."""
-
     def __init__(self) -> None:
         # The *_created series would only add noise.
         disable_created_metrics()  # type: ignore[no-untyped-call]
@@ -157,7 +155,6 @@ class Metrics:
         ProcessCollector(registry=self.registry)
 
     def observe(self, verb: str, resource: str, code: str, seconds: float) -> None:
-        """Record an API request."""
         self.requests.labels(verb, resource, code).inc()
         self.request_seconds.labels(verb, resource).observe(seconds)
 

@@ -50,8 +50,6 @@ class _Eviction(ApiType):
 
 
 class OtherController:
-    """Collects the signs of the upstream controller."""
-
     def __init__(self, cluster: Cluster, now: Callable[[], datetime]) -> None:
         """Compare ``managedFields`` times with ``now``, which must be the API server's time."""
         self._cluster = cluster

@@ -127,7 +127,6 @@ class Validation:
         return asked
 
     def verdict(self, facts: Facts = NO_FACTS) -> Verdict:
-        """Run the rules with the lookup results in ``facts``."""
         skipped = [
             name for name, asked in self._asked.items() if not self._has_answers(asked, facts)
         ]

@@ -29,8 +29,6 @@ class MutationPolicy:
 
 
 class AppliedMutation(NamedTuple):
-    """Records that a mutation changed the object."""
-
     mutation: str
     note: str
     """A description of the change, for the audit log."""

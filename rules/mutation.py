@@ -55,8 +55,6 @@ class Mutator(Protocol[ModelT_contra]):
 
 
 class MutationLookups(Protocol[ModelT_contra]):
-    """A generator of the cluster lookups that a mutation needs."""
-
     def __call__(self, new: ModelT_contra, *, setting: MutationContext) -> Iterator[Lookup]: ...
 
 

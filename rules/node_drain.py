@@ -18,7 +18,6 @@ class NodeDrain(Enum):
 
 
 def drain_of(node: Mapping[str, Any]) -> NodeDrain:
-    """Classify a Node, as the API serves it."""
     spec = node.get("spec", {})
     taints = {taint["key"] for taint in spec.get("taints", ())}
     if _AUTOSCALER_TAINT in taints:

@@ -74,8 +74,6 @@ class Check(Protocol[ModelT_contra]):
 
 
 class CheckLookups(Protocol[ModelT_contra]):
-    """A generator of the cluster lookups that a check needs."""
-
     def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[Lookup]: ...
 
 

@@ -168,8 +168,6 @@ class ResponderStep(Struct, frozen=True, gc=False):
 
 
 class StateTransition(NamedTuple):
-    """The state machine transition that a status write makes."""
-
     steps: Sequence[ResponderStep]
     """In processing order."""
     final: bool

@@ -133,7 +133,6 @@ class SimulatedController:
     async def _reconcile(
         self, key: Key, *, is_requested: bool = True, is_overdue: bool = False
     ) -> Plan:
-        """Reconcile the Eviction once, retrying on conflicts."""
         while True:
             snapshot = await self._snapshot(key, is_requested=is_requested, is_overdue=is_overdue)
             now = self._cluster.time.now()

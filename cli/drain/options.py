@@ -45,8 +45,6 @@ class DrainSettings:
 
 
 class EvictionOptions(LeaseOptions):
-    """The options that both commands share."""
-
     delete_emptydir_data: Annotated[
         bool, Option("Also evict pods with emptyDir volumes, whose data is lost.")
     ] = False

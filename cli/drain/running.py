@@ -34,8 +34,6 @@ to limit connections.
 
 
 class DrainRun:
-    """One invocation of ``usher drain`` or ``usher evict``."""
-
     def __init__(self, wish: DrainSettings, namespace: str = "") -> None:
         """Prepare a run for the pods of ``namespace``, or of all namespaces if it is empty."""
         self._settings = wish

@@ -23,8 +23,6 @@ class Severity(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One violation or warning, with its position."""
-
     rule: str
     """Id of the rule or of the check; ``usher explain`` knows both."""
     message: str
@@ -77,7 +75,6 @@ class DocumentReport:
     unanswered: tuple[str, ...] = ()
     """The guards that were skipped for lack of a user, RBAC or a cluster."""
     ignores_status: bool = False
-    """Whether it has a status that was not validated."""
     template: str = ""
     """The Helm template that produced it, if any."""
 
@@ -99,8 +96,6 @@ class Notice:
 
 @dataclass(slots=True)
 class Report:
-    """The results of a whole run."""
-
     now: datetime
     """The time that the rules used as the current time."""
     files: list[FileReport] = field(default_factory=list)
@@ -119,7 +114,6 @@ class Report:
 
     @property
     def findings(self) -> Iterator[tuple[FileReport, DocumentReport, Finding]]:
-        """Yield every finding with its location, in order."""
         return (
             (file, document, finding)
             for file in self.files

@@ -46,7 +46,6 @@ def misnamed(manifest: Manifest) -> Iterator[Finding]:
 
 
 def _unknown_version_or_kind(manifest: Manifest, group: str) -> Finding:
-    """Report an unknown version or kind in one of Usher's API groups."""
     if manifest.name.api_version != _API_VERSIONS[group]:
         message = f"must be '{_API_VERSIONS[group]}', the only supported version"
         return input_error_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))

@@ -174,7 +174,6 @@ def declared(value: Any, root: Path) -> Iterator[tuple[Path, list[Any]]]:
 
 
 def _nested_value(value: Any, *keys: str) -> Any:
-    """Return a nested value, or None if it is missing."""
     for name in keys:
         value = value.get(name) if isinstance(value, dict) else None
     return value

@@ -23,8 +23,6 @@ _DUMP_KINDS: Final = ("Node", "Pod", "PodDisruptionBudget", "Eviction", "Evictio
 
 @dataclass(frozen=True)
 class Manifest:
-    """One object of a file, whatever its kind."""
-
     document: Document
     value: Any
     """The object as a JSON value, without nulls."""
@@ -43,7 +41,6 @@ class Manifest:
 
     @cached_property
     def name(self) -> ObjectName:
-        """The object's apiVersion, kind, namespace and name."""
         return ObjectName(
             api_version=_text(self.value, "apiVersion"),
             kind=_text(self.value, "kind"),

@@ -23,8 +23,6 @@ class StoredObject:
 
 
 class StoredObjects:
-    """An index of stored objects by kind, namespace and name."""
-
     def __init__(self, objects: Sequence[StoredObject], *, is_file: bool = True) -> None:
         """Keep ``objects``; ``is_file`` if they come from one file and not from a directory."""
         self._objects = objects

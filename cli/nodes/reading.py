@@ -29,8 +29,6 @@ _DUMP_HELP: Final = "make one with 'kubectl get nodes,pods -A -o json'"
 
 @dataclass(frozen=True, slots=True)
 class ClusterState:
-    """The cluster state, from a file or from the API server."""
-
     snapshot: NodeHealthSnapshot
     knows_pods: bool
     """If false, each node is assumed to run one pod with the default tolerations."""

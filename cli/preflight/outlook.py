@@ -33,7 +33,6 @@ class PreflightResult(NamedTuple):
         return self.has(Effect.LEAVE)
 
     def has(self, effect: Effect) -> bool:
-        """Return whether any check reported ``effect``."""
         return any(remark.effect is effect for remark in self.remarks)
 
     @property

@@ -27,8 +27,6 @@ class _PodMeta(ApiType):
 
 
 class PodSummary(NamedTuple):
-    """The facts about a pod that the status shows."""
-
     uid: str = ""
     node: str = ""
     """Empty if the pod is unscheduled, or if pods cannot be read."""

@@ -32,8 +32,6 @@ MERGE: Final = "<<"
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """An error in a document, with its position."""
-
     message: str
     line: int
     column: int
@@ -141,7 +139,6 @@ class _Builder:
         self._abandoned = False
 
     def add(self, event: yaml.Event) -> None:
-        """Take the next event of the document."""
         if self._abandoned:
             return
         try:

@@ -80,8 +80,6 @@ _REACTIONS: Final = {
 
 
 class Loop:
-    """Runs the workers of the work queue."""
-
     def __init__(
         self, queue: WorkQueue[Item], handlers: Mapping[str, Handler], metrics: Metrics
     ) -> None:

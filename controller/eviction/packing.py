@@ -107,7 +107,6 @@ def _unpacked(data: bytes, model: type[ModelT]) -> ModelT:
 
 
 def summary_of(kept: Eviction | EvictionRequest | Compressed[Any]) -> Summary:
-    """Return the summary of a cached object, compressed or not."""
     if isinstance(kept, Compressed):
         return kept.summary
     if isinstance(kept, EvictionRequest):

@@ -13,8 +13,6 @@ from controller.eviction.planning.writes import Plan
 
 
 class Sync(StrEnum):
-    """The three kinds of reconciliation."""
-
     EVICTION = "eviction"
     """The status of an Eviction; the key is the Eviction's."""
     REQUEST = "request"

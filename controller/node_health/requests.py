@@ -261,7 +261,6 @@ class DryRunRequests:
         self._pretended: dict[str, NodeRequest] = {}
 
     def known(self) -> dict[str, NodeRequest]:
-        """Return the simulated requests by pod UID."""
         return self._pretended
 
     def next_release(self) -> None:

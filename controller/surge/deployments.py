@@ -122,8 +122,6 @@ class TopologyNode(ApiType):
 
 
 class ReplicaObject(ApiType):
-    """The fields of a pod that surge reads."""
-
     metadata: ObjectMeta = ObjectMeta()
     status: ReplicaStatus = ReplicaStatus()
     spec: ReplicaSpec = ReplicaSpec()

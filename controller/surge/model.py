@@ -131,8 +131,6 @@ class Surge(ApiType):
 
 
 class Autoscaler(NamedTuple):
-    """A HorizontalPodAutoscaler of the Deployment."""
-
     minimum: int
     maximum: int
 

@@ -43,7 +43,6 @@ class ControllerEvictions:
         return self._cluster.time.now()
 
     async def get(self, namespace: str, name: str) -> Document:
-        """Read an Eviction from the API server."""
         with _sdk_errors():
             return await self._cluster.get(EVICTIONS, Key(namespace, name))
 
@@ -81,7 +80,6 @@ class ControllerEvictions:
 
 @contextmanager
 def _sdk_errors() -> Iterator[None]:
-    """Convert the client's exceptions to the SDK's."""
     try:
         yield
     except Missing as failure:

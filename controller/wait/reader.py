@@ -25,8 +25,6 @@ _T = TypeVar("_T")
 
 
 class RunningPod(NamedTuple):
-    """The fields of a running pod that wait conditions depend on."""
-
     namespace: str
     node: str
     created: datetime

@@ -48,7 +48,6 @@ def _same_field(new: str, old: str, name: str, *, time: bool = False) -> str:
 
 
 def _same_report(new: str, old: str) -> str:
-    """Whether a responder's entry is unchanged."""
     fields = {info.encode_name: info for info in structs.fields(ResponderStatus)}
     return " && ".join(
         _same_field(new, old, name, time=unwrap(info)[0] is Time) for name, info in fields.items()

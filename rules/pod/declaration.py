@@ -24,7 +24,6 @@ class Declaration:
 
 
 def annotation_path(root: Path) -> Path:
-    """The field path of the responders annotation, for a pod at ``root``."""
     return root.child("metadata").child("annotations").key(RESPONDERS_ANNOTATION)
 
 

@@ -56,7 +56,6 @@ class _ReviewResponse(Struct):
 
 
 def encode_entry(exchange: Exchange) -> bytes:
-    """Encode ``exchange`` as one line, including the newline."""
     review: dict[str, Any] = msgspec.json.decode(exchange.body)
     request = review["request"]
     kind = request["kind"]
@@ -90,7 +89,6 @@ def _redacted(shape: Shape, document: dict[str, Any]) -> Any:
 
 
 def _stored_facts(facts: Facts) -> dict[str, list[tuple[Lookup, LookupResult]]]:
-    """Arrange ``facts`` in the layout of :class:`_StoredFacts`."""
     answers = facts.answers.items()
     types = {"permissions": Permission, "targets": TargetLookup, "rights": EvictionAccessLookup}
     return {

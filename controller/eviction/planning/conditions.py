@@ -19,8 +19,6 @@ DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
 
 
 class ConditionValue(NamedTuple):
-    """A condition without its type and its time."""
-
     status: str
     reason: str
     message: str = ""

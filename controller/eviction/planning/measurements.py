@@ -19,8 +19,6 @@ from rules.states import EVICTION_INVALID, PROCESSED, is_final
 
 
 class OutcomeLabel(StrEnum):
-    """The metric label for how an Eviction ended."""
-
     EVICTED = "evicted"
     CANCELED = "canceled"
     FAILED = "failed"
@@ -34,8 +32,6 @@ class ResponderLabel(StrEnum):
 
 
 class WaitingLabel(StrEnum):
-    """The metric label for what an unfinished Eviction waits for."""
-
     START = "NotStarted"
     """No responder has been active yet."""
     RESPONDER = "ResponderActive"
@@ -118,5 +114,4 @@ _WAITING: Final = {
 
 
 def waiting_label(eviction: Eviction) -> WaitingLabel:
-    """Return the metric label for what an unfinished Eviction waits for."""
     return _WAITING.get(classify(eviction).stage, WaitingLabel.START)

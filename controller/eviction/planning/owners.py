@@ -45,7 +45,6 @@ def bounded_owners(write: Write, snapshot: Snapshot) -> Write:
 
 
 def _is_no_op(write: Write, eviction: Eviction | None) -> bool:
-    """Whether the write would change nothing."""
     if eviction is None:
         return False
     metadata = write.apply["metadata"]

@@ -20,7 +20,6 @@ def tainted(node: Node, pods: int) -> Event:
 
 
 def deleted_overdue(node: Node) -> Event:
-    """Return the Event for deleting a pod after the node health deadline."""
     message = f"Deleted the pod: node {node.name} is {node.health}, and the deadline has passed."
     return Event("DeletedOverdue", message, is_warning=True)
 

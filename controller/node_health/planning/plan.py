@@ -98,8 +98,6 @@ class NodeHealthPlan:
 
 @dataclass(slots=True)
 class _DueNodes:
-    """The nodes with due pods, and when the next pods become due."""
-
     waiting: dict[Zone, list[WaitingNode]]
     lead: timedelta
     next_due: timedelta | None = None

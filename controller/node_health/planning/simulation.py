@@ -47,8 +47,6 @@ class TimelineEvent(ApiType):
 
 
 class Timeline(ApiType):
-    """A sequence of node failures and recoveries."""
-
     start: Time | None = None
     until_seconds: Annotated[float, Meta(ge=0, le=366 * 24 * 3600)] = HORIZON
     """The duration of the simulation."""
@@ -56,8 +54,6 @@ class Timeline(ApiType):
 
 
 class NodeChange(NamedTuple):
-    """A timeline event, resolved to a time and node names."""
-
     time: datetime
     nodes: tuple[str, ...]
     health: Health
