@@ -1,0 +1,28 @@
+"""The shared parts of the Pod decoders read their own fields and skip the rest."""
+
+import msgspec
+import pytest
+
+from rules import pod_parts
+from rules.decode import read
+
+READY = {"type": "Ready", "status": "True"}
+
+
+@pytest.mark.parametrize(
+    ("part", "kept", "skipped"),
+    [
+        (
+            pod_parts.BasePodMeta,
+            {"name": "a", "deletionTimestamp": "2026-07-01T12:00:00Z"},
+            "labels",
+        ),
+        (pod_parts.NodeNameSpec, {"nodeName": "n"}, "evictionResponders"),
+        (pod_parts.ScheduledPodSpec, {"nodeName": "n", "schedulingGroup": {}}, "containers"),
+        (pod_parts.PhaseStatus, {"phase": "Running"}, "conditions"),
+        (pod_parts.ConditionsStatus, {"phase": "Running", "conditions": [READY]}, "podIP"),
+    ],
+)
+def test_part_does_not_decode_other_fields(part, kept, skipped):
+    decoded = read(part, msgspec.json.encode({**kept, skipped: 1}))
+    assert msgspec.json.decode(msgspec.json.encode(decoded)) == kept
