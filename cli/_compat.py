@@ -164,6 +164,7 @@ ALIASES |= {
     "cli.conformance.trial:Trial.is_there": "pod_exists",
     "cli.status.live:Observer.is_pod": "pod_may_exist",
     "cli.status.live:Observer.look": "list_once",
+    "cli.preflight.reason:Reason": "cli.preflight.reason:PreflightCheck",
 }
 
 install(ALIASES)

@@ -41,7 +41,6 @@ def counting(description: str, total: float | None = None) -> Iterator[Count]:
 
 @contextmanager
 def spinner(description: str) -> Iterator[None]:
-    """Show a spinner while the block runs."""
     if not sys.stderr.isatty():
         yield
         return

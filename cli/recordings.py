@@ -115,8 +115,6 @@ def _numbered_lines(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
 
 
 class Recorded(NamedTuple):
-    """A recorded request with its time and cluster state."""
-
     review: Any
     """The AdmissionReview."""
     now: datetime

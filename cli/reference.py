@@ -18,7 +18,7 @@ from msgspec import Struct
 
 from cli.judgement.checks import CHECKS
 from cli.preflight.catalog import REASONS
-from cli.preflight.reason import Reason
+from cli.preflight.reason import PreflightCheck
 from rules.api import ApiType, Eviction, EvictionRequest, Pod
 from rules.catalog import EVICTION, EVICTION_REQUEST, POD, POLICY, RULES
 from rules.constraints import Constraint
@@ -89,7 +89,7 @@ TIERS: Final = {
 """The heading and introduction of each tier."""
 
 
-_Documented: TypeAlias = Rule[Any] | Mutation[Any] | Reason
+_Documented: TypeAlias = Rule[Any] | Mutation[Any] | PreflightCheck
 
 
 @cache
@@ -130,7 +130,7 @@ def _entry(rule: _Documented, tier: str) -> ReferenceEntry:
 
 
 def _enforcement(rule: _Documented) -> str:
-    if isinstance(rule, Reason):
+    if isinstance(rule, PreflightCheck):
         return " or ".join(rule.effects)
     return "" if isinstance(rule, Mutation) else rule.enforcement
 
@@ -179,7 +179,7 @@ def _scope(rule: _Documented, tier: str, declared: list[_Declaration]) -> Iterat
     if isinstance(rule, Mutation):
         part = f" of {rule.subresource}" if rule.subresource else ""
         yield f"{rule.kind.__name__}: {rule.operation}{part}"
-    elif isinstance(rule, Reason):
+    elif isinstance(rule, PreflightCheck):
         yield "pods of a drained node"
     elif tier == "check":
         yield "files"

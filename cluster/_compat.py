@@ -37,7 +37,6 @@ ALIASES: dict[str, str] = {
     "cluster.facts:Counts": "cluster.facts:LookupMetrics",
     "cluster.facts:Offline": "cluster.facts:OfflineFinder",
     "cluster.recorder:Recorder": "cluster.recorder:EventRecorder",
-    "cluster.transport:Request": "cluster.transport:HttpRequest",
     "cluster.work_queue:Queued": "cluster.work_queue:QueueItem",
     "cluster.work_queue:Taken": "cluster.work_queue:DequeuedItem",
     "cluster.work_queue:Schedule.ripen": "promote_due",

@@ -110,8 +110,6 @@ _Key: TypeAlias = _AccessReviewKey | _PodListKey | _SharedLookup
 
 
 class LookupMetrics(Protocol):
-    """Metrics for cache hits and API requests."""
-
     def recalled(self, count: int) -> None:
         """Count cache hits."""
 

@@ -110,10 +110,7 @@ ALIASES |= {
     "controller.surge.deployments:ContainerState": "controller.surge.deployments:ReplicaContainerState",
     "controller.surge.deployments:ContainerStatus": "controller.surge.deployments:ReplicaContainerStatus",
     "controller.surge.deployments:PodStatus": "controller.surge.deployments:ReplicaStatus",
-    "controller.surge.deployments:PodSpec": "controller.surge.deployments:ReplicaSpec",
     "controller.surge.deployments:Pod": "controller.surge.deployments:ReplicaObject",
-    "controller.surge.deployments:NodeSpec": "controller.surge.deployments:TopologyNodeSpec",
-    "controller.surge.deployments:Node": "controller.surge.deployments:TopologyNode",
     "controller.surge.deployments:Deployment": "controller.surge.deployments:DeploymentObject",
     "controller.surge.deployments:Autoscaler": "controller.surge.deployments:AutoscalerObject",
     "controller.surge.events:Step": "controller.surge.events:PhaseChange",
@@ -145,6 +142,13 @@ ALIASES |= {
     "controller.other_controller:OtherController.look": "check_cluster_role",
     "controller.surge.model:Surge.having": "in_phases",
     "controller.surge.reader:Reader.look": "read_deployment",
+    "controller.gate.planning:withdrawn": "controller.gate.planning:withdrawal_event",
+    "controller.gate.planning:Cause": "controller.gate.planning:WithdrawalCause",
+    "controller.eviction.loop:is_over": "controller.eviction.loop:ends_eviction",
+    "controller.eviction.planning.deadline:ended_in_time": "controller.eviction.planning.deadline:with_deadline",
+    "controller.eviction.planning.progression:progressed": "controller.eviction.planning.progression:next_responder_states",
+    "controller.node_health.planning.zones:assess": "controller.node_health.planning.zones:assess_zones",
+    "controller.surge.deployments:obstacle": "controller.surge.deployments:surge_blocker",
 }
 
 install(ALIASES)

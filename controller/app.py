@@ -23,7 +23,7 @@ from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, 
 from cluster.store import Change
 from cluster.work_queue import WorkQueue
 from controller.add_on import AddOn, Core
-from controller.eviction.loop import Handler, Loop, is_over
+from controller.eviction.loop import Handler, Loop, ends_eviction
 from controller.eviction.plan import EVICTOR, Sync
 from controller.eviction.planning.extras import Extras
 from controller.eviction.reconciler import Reconciler
@@ -274,7 +274,7 @@ class Controller:
 
     def _eviction_changed(self, change: Change[Eviction]) -> None:
         old, new = (entry.value if entry else None for entry in change)
-        if old is not None and is_over(old, new):
+        if old is not None and ends_eviction(old, new):
             self._reconciler.forget(old)
             self._evictor.forget(old.metadata.uid)
         self._route(self._router.eviction(change))

@@ -4,6 +4,7 @@ To bound the number of series, no label holds a user or object name other than a
 """
 
 from datetime import datetime
+from functools import partial
 from platform import python_version
 from typing import Final
 
@@ -35,107 +36,93 @@ class Metrics:
     def __init__(self) -> None:
         # The *_created series would only add noise.
         disable_created_metrics()  # type: ignore[no-untyped-call]
-        self.registry = registry = CollectorRegistry()
-        self.writes = Counter(
+        self.registry = CollectorRegistry()
+        counter = partial(Counter, registry=self.registry)
+        gauge = partial(Gauge, registry=self.registry)
+        histogram = partial(Histogram, registry=self.registry)
+        self.writes = counter(
             f"{PREFIX}writes",
             "Writes to the API server.",
             ("resource", "subresource", "result"),
-            registry=registry,
         )
-        self.failures = Counter(
+        self.failures = counter(
             f"{PREFIX}failures",
             "Work queue items that failed and are retried.",
             ("work", "kind"),
-            registry=registry,
         )
-        self.reading_failures = Counter(
+        self.reading_failures = counter(
             f"{PREFIX}reading_failures",
             "Lists and watches that failed, by resource and kind; Silent: a watch sent no event.",
             ("resource", "kind"),
-            registry=registry,
         )
-        self.requests = Counter(
+        self.requests = counter(
             f"{PREFIX}api_requests",
             "Requests to API servers, by HTTP status; <error>: no response.",
             ("verb", "resource", "code"),
-            registry=registry,
         )
-        self.request_seconds = Histogram(
+        self.request_seconds = histogram(
             f"{PREFIX}api_request_seconds",
             "Time until an API request got its response headers or failed.",
             ("verb", "resource"),
             buckets=_BUCKETS,
-            registry=registry,
         )
-        self.ended = Counter(
+        self.ended = counter(
             f"{PREFIX}evictions_ended",
             "Evictions that this process has ended, by the reason of the condition that is True.",
             ("reason",),
-            registry=registry,
         )
-        self.eviction_seconds = Histogram(
+        self.eviction_seconds = histogram(
             f"{PREFIX}eviction_duration_seconds",
             "Time from the creation of an Eviction to its end, by the API server's time.",
             ("outcome",),
             buckets=_LONG_BUCKETS,
-            registry=registry,
         )
-        self.turn_seconds = Histogram(
+        self.turn_seconds = histogram(
             f"{PREFIX}responder_turn_seconds",
             "Time from the start of a responder to the end of its turn, by the API server's time.",
             ("responder", "outcome"),
             buckets=_LONG_BUCKETS,
-            registry=registry,
         )
-        self.waits = Histogram(
+        self.waits = histogram(
             f"{PREFIX}queue_wait_seconds",
             "Time that a due item waited for a worker.",
             ("work",),
             buckets=_BUCKETS,
-            registry=registry,
         )
-        self.works = Histogram(
+        self.works = histogram(
             f"{PREFIX}work_seconds",
             "Time spent on one work queue item.",
             ("work",),
             buckets=_BUCKETS,
-            registry=registry,
         )
-        self.refused_writes = Counter(
+        self.refused_writes = counter(
             f"{PREFIX}planned_writes_refused",
             "Planned writes that Usher's own rules rejected. Each is a bug.",
-            registry=registry,
         )
-        self.failed_evictions = Counter(
+        self.failed_evictions = counter(
             "imperative_eviction_responder_controller_failed_evictions",
             "Evictions whose pod the API server has refused to evict at least once.",
-            registry=registry,
         )
-        self.events = Counter(
+        self.events = counter(
             f"{PREFIX}events",
             "Kubernetes Events by result. The writes metric excludes them.",
             ("result",),
-            registry=registry,
         )
-        self.clock_ahead = Gauge(
+        self.clock_ahead = gauge(
             f"{PREFIX}clock_ahead_seconds",
             "How far the clock is ahead of the API server's, to about a second.",
-            registry=registry,
         )
-        self.lease_held = Gauge(
+        self.lease_held = gauge(
             f"{PREFIX}lease_held",
             "1 while this process is the leader, 0 on a standby.",
-            registry=registry,
         )
-        self.stood_down = Gauge(
+        self.stood_down = gauge(
             f"{PREFIX}stood_down",
             "1 while this process leaves Evictions to Kubernetes' own controller.",
-            registry=registry,
         )
-        self.paused = Gauge(
+        self.paused = gauge(
             f"{PREFIX}paused",
             "1 on the leader while the controller is paused.",
-            registry=registry,
         )
         self._initialize_series()
 

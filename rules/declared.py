@@ -42,7 +42,6 @@ class Field:
 
     @classmethod
     def of(cls, info: structs.FieldInfo) -> "Field":
-        """Collect the constraints from a msgspec field description."""
         bare, *facts = get_args(info.type) if get_origin(info.type) is Annotated else (info.type,)
         limits = [fact for fact in facts if isinstance(fact, Constraint)]
         return cls(

@@ -97,7 +97,7 @@ class Validation:
         self._asked: dict[str, tuple[Lookup, ...]] = {}
         is_delete = request.operation == Operation.DELETE
         new, old = request.old_object if is_delete else request.object, request.old_object
-        slot = _check_slot(request)
+        slot = _rule_slot_name(request)
         if new is None or slot is None or (slot != "create" and old is None):
             return
         self._new, self._old = new, old
@@ -167,7 +167,7 @@ def judges_deletion(kind: type[ValidatedObject]) -> bool:
     return bool(catalog.checks(kind, "delete"))
 
 
-def _check_slot(request: Request) -> str | None:
+def _rule_slot_name(request: Request) -> str | None:
     if request.subresource == STATUS:
         return "update_status" if request.operation == Operation.UPDATE else None
     return _MAIN_SLOTS.get(request.operation) if not request.subresource else None

@@ -54,8 +54,6 @@ class SlotPod(NamedTuple):
 
 
 class Blocker(NamedTuple):
-    """Why a pod gets no slot."""
-
     message: str
     """Names the PDB or the pod ahead."""
     holders: tuple[str, ...] = ()

@@ -65,6 +65,7 @@ ALIASES |= {
     "webhook.metrics:WebhookMetrics.judged": "record_validation",
     "webhook.metrics:WebhookMetrics.revised": "record_mutation",
     "webhook.recording.recorder:Recorder.beside": "write_in_background",
+    "webhook.gate.view:GateView.under_way": "eviction_in_progress",
 }
 
 install(ALIASES)

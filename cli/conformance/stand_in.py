@@ -19,7 +19,7 @@ from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.admission import as_request
-from controller.eviction.planning.deadline import ended_in_time
+from controller.eviction.planning.deadline import with_deadline
 from controller.eviction.planning.eviction import plan_eviction
 from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
@@ -137,7 +137,7 @@ class SimulatedController:
             snapshot = await self._snapshot(key, is_requested=is_requested, is_overdue=is_overdue)
             now = self._cluster.time.now()
             plan = plan_eviction(key, snapshot, now)
-            plan = ended_in_time(plan, key, snapshot, now, timedelta())
+            plan = with_deadline(plan, key, snapshot, now, timedelta())
             self._terminal_times = {snapshot.evictions[0].metadata.uid: plan.terminal_time}
             try:
                 for write in plan.writes:

@@ -26,8 +26,6 @@ _PIPE_WIDTH: Final = 10_000
 
 
 class Screen:
-    """Prints a drain in the chosen output format."""
-
     def __init__(self, *, as_json: bool) -> None:
         self._as_json = as_json
         console = Console()
@@ -61,7 +59,6 @@ class Screen:
             )
 
     def end(self, progress: DrainProgress) -> None:
-        """Print the summary and the remaining pods."""
         left = remaining(progress)
         if self._as_json:
             click.echo(json.dumps(remaining_pods_json(left)))

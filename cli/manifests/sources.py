@@ -73,8 +73,6 @@ class Source:
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """The files to read, and the paths that were excluded."""
-
     files: tuple[Source, ...] = ()
     left_out: tuple[str, ...] = ()
     """The printable paths of skipped files and directories."""

@@ -25,8 +25,6 @@ class Budgets(ApiType):
 
 
 class PlanInput(NamedTuple):
-    """The object to plan, and the cluster state around it."""
-
     sync: str
     key: Key
     snapshot: Snapshot

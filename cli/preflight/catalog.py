@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from cli.preflight.reason import Reason
+from cli.preflight.reason import PreflightCheck
 from cli.preflight.reasons import (
     bare_pod,
     daemon_set_pod,
@@ -17,7 +17,7 @@ from cli.preflight.reasons import (
     unreadable_responders,
 )
 
-REASONS: Final[tuple[Reason, ...]] = (
+REASONS: Final[tuple[PreflightCheck, ...]] = (
     ended_pod.REASON,
     daemon_set_pod.REASON,
     mirror_pod.REASON,

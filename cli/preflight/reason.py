@@ -58,7 +58,7 @@ class Remark(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Reason:
+class PreflightCheck:
     """A preflight check."""
 
     name: str

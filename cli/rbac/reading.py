@@ -35,8 +35,6 @@ _Key: TypeAlias = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True)
 class _Entry:
-    """A role or binding and its source location."""
-
     object: RbacObject
     manifest: Manifest
     file: str

@@ -107,8 +107,6 @@ class PodEviction:
 
 
 class Overview(NamedTuple):
-    """A snapshot of everything that ``usher status`` shows."""
-
     now: datetime
     """API server time, like all timestamps here."""
     leadership: Leadership | None

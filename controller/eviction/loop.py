@@ -154,7 +154,7 @@ class Loop:
         log(reaction.event, **_log_fields(item), error=str(failure), retry_seconds=delay)
 
 
-def is_over(old: Eviction | None, new: Eviction | None) -> bool:
+def ends_eviction(old: Eviction | None, new: Eviction | None) -> bool:
     """Whether this change ended or deleted the Eviction."""
     return old is not None and (new is None or (has_ended(new) and not has_ended(old)))
 

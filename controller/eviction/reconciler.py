@@ -84,7 +84,7 @@ class Reconciler:
                 await self._verifier.prove(write.key.namespace, claims)
             await self._write(write, snapshot, now, settles=planned.requeue_after is not None)
         if sync == Sync.EVICTION:
-            self._remember(value.metadata.uid, planned)
+            self._store_terminal_time(value.metadata.uid, planned)
         if planned.writes or planned.requeue_after is not None:
             return planned.requeue_after
         return await self._delete_if_expired(sync, item.key, value, snapshot)
@@ -129,7 +129,7 @@ class Reconciler:
         log = _log.info if creates or _ENDS & facts.keys() else _log.debug
         log("created" if creates else "written", **facts)
 
-    def _remember(self, uid: str, planned: Plan) -> None:
+    def _store_terminal_time(self, uid: str, planned: Plan) -> None:
         if planned.terminal_time is None:
             self._terminal_times.pop(uid, None)
         else:

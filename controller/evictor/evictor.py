@@ -51,7 +51,7 @@ _log = structlog.get_logger()
 
 
 @dataclass(slots=True)
-class _Observed:
+class _HandledState:
     """What the evictor has already reacted to for one Eviction."""
 
     budget_state: object = None
@@ -72,7 +72,7 @@ class Evictor:
         now: Callable[[], datetime],
         termination_cause: Callable[[Key], Awaitable[str]] | None = None,
     ) -> None:
-        """``record`` takes Events; ``now`` is the API server's time."""
+        """Create an evictor that sends Events to ``record``. ``now`` is the API server's time."""
         self._view = view
         self._writer = writer
         self._verifier = verifier
@@ -80,7 +80,7 @@ class Evictor:
         self._record = record
         self._now = now
         self._termination_cause = termination_cause
-        self._observed: dict[str, _Observed] = {}
+        self._observed: dict[str, _HandledState] = {}
         self._attempts: dict[str, Attempts] = {}
         """By the Eviction's UID."""
 
@@ -103,10 +103,10 @@ class Evictor:
             return None
         # Only once: later heartbeats would move the time of the recovered attempt.
         self._attempts.setdefault(uid, recover_attempts(eviction))
-        observed = self._observed.setdefault(uid, _Observed())
+        observed = self._observed.setdefault(uid, _HandledState())
         refusal = self._check_budgets(uid, Key(key.namespace, pod.name))
         snapshot = self._view.snapshot(key.namespace, eviction, {})
-        cause = await self._diagnose(
+        cause = await self._stuck_termination_cause(
             key.namespace, ResolvedTarget.find(snapshot, key.namespace, pod)
         )
 
@@ -123,7 +123,7 @@ class Evictor:
         plan = next_plan()
         if plan.calls is not None:
             options = requested_options(snapshot.requests_of(key.namespace, pod))
-            await self._call(key, eviction, plan.calls, options)
+            await self._call_eviction(key, eviction, plan.calls, options)
             plan = next_plan()
         if plan.stuck is not None and plan.stuck.reason not in observed.event_reasons:
             observed.event_reasons.add(plan.stuck.reason)
@@ -154,14 +154,14 @@ class Evictor:
         observed.budget_state = state
         return refusal
 
-    async def _diagnose(self, namespace: str, target: ResolvedTarget) -> str:
+    async def _stuck_termination_cause(self, namespace: str, target: ResolvedTarget) -> str:
         """Return why the pod has outlived its grace period, or "" if it has not."""
         end = target.pod.metadata.deletion_timestamp if target.pod else None
         if end is None or self._now() < end + TERMINATION_MARGIN or not self._termination_cause:
             return ""
         return await self._termination_cause(Key(namespace, target.reference.name))
 
-    async def _call(
+    async def _call_eviction(
         self, key: Key, eviction: Eviction, pod: PodReference, options: DeleteOptions
     ) -> None:
         """Call ``pods/eviction`` and store the outcome. Raises ClusterFailure without one."""

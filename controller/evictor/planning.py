@@ -123,8 +123,6 @@ def refusing_budget(words: str) -> str | None:
 
 
 class EvictorPlan(NamedTuple):
-    """A call or a status report, and when to plan again."""
-
     calls: PodReference | None = None
     """The pod to evict. Plan again with the outcome."""
     report: ResponderStatus | None = None
@@ -158,10 +156,10 @@ def plan_evictor(
     if target.pod is None or target.is_terminal:
         done = {"message": _DONE if target.pod is None else _ENDED, "completion_time": now}
         claim = PodIsGone(reference) if target.pod is None else None
-        return EvictorPlan(report=_report(stored, now, **done), claim=claim)
+        return EvictorPlan(report=_updated_report(stored, now, **done), claim=claim)
     end = target.pod.metadata.deletion_timestamp
     if end is not None:
-        return _wait_for_end(stored, end, now, termination_cause)
+        return _wait_for_termination(stored, end, now, termination_cause)
     requests = without_stale(snapshot.requests_of(key.namespace, reference), eviction)
     if not any(map(wants_evictor, requests)):
         is_held = any(map(wants_eviction, requests))
@@ -192,11 +190,13 @@ def _wait_for_caller(
         message = (
             f"{RETRY_BLOCKED_PREFIX}the disruption budget {names} blocks it: {refusal.reason}."
         )
-        plan = _report_if_due(stored, _report(stored, now, message=message[:MAX_MESSAGE]), now)
+        plan = _report_if_due(
+            stored, _updated_report(stored, now, message=message[:MAX_MESSAGE]), now
+        )
         return plan._replace(stuck=Event("EvictionRefused", message, is_warning=True))
     if stored.heartbeat_time is None and waited < SWIFT:
         return EvictorPlan(requeue_after=SWIFT - waited)
-    plan = _report_if_due(stored, _report(stored, now, message=AWAITING_RETRY_MESSAGE), now)
+    plan = _report_if_due(stored, _updated_report(stored, now, message=AWAITING_RETRY_MESSAGE), now)
     if waited < RETRY_OVERDUE:
         return _no_later_than(plan, RETRY_OVERDUE - waited)
     return plan._replace(stuck=Event("EvictionAwaitsRetry", AWAITING_RETRY_MESSAGE))
@@ -206,11 +206,13 @@ def _no_later_than(plan: EvictorPlan, delay: timedelta) -> EvictorPlan:
     return plan._replace(requeue_after=min(delay, plan.requeue_after or delay))
 
 
-def _wait_for_end(stored: ResponderStatus, end: datetime, now: datetime, cause: str) -> EvictorPlan:
+def _wait_for_termination(
+    stored: ResponderStatus, end: datetime, now: datetime, cause: str
+) -> EvictorPlan:
     """Report on a terminating pod whose grace period ends at ``end``."""
     if cause:
         message = f"{STUCK_TERMINATING_PREFIX}{cause}."[:MAX_MESSAGE]
-        plan = _report_if_due(stored, _report(stored, now, message=message), now)
+        plan = _report_if_due(stored, _updated_report(stored, now, message=message), now)
         return plan._replace(stuck=Event("EvictionStuck", message, is_warning=True))
     swift = SWIFT - (now - (stored.start_time or now))
     if stored.heartbeat_time is None and swift > timedelta():
@@ -218,7 +220,7 @@ def _wait_for_end(stored: ResponderStatus, end: datetime, now: datetime, cause: 
     # Validation rejects a new expectedCompletionTime in the past.
     expected = end if end > now else stored.expected_completion_time
     message = _DELETING.format(end=format_time(end))
-    report = _report(stored, now, message=message, expected_completion_time=expected)
+    report = _updated_report(stored, now, message=message, expected_completion_time=expected)
     plan, until_stuck = _report_if_due(stored, report, now), end + TERMINATION_MARGIN - now
     return _no_later_than(plan, until_stuck) if until_stuck > timedelta() else plan
 
@@ -233,7 +235,7 @@ def _wait_for_attempt(
         return EvictorPlan(requeue_after=left)
     message = _MESSAGES[attempts.answer].format(count=attempts.count, words=attempts.words)
     message = message[:MAX_MESSAGE]
-    plan = _report_if_due(stored, _report(stored, now, message=message), now)
+    plan = _report_if_due(stored, _updated_report(stored, now, message=message), now)
     return _no_later_than(plan, left)
 
 
@@ -243,7 +245,7 @@ def _heartbeat_only(stored: ResponderStatus, left: timedelta, now: datetime) -> 
     until = HEARTBEAT_INTERVAL - (now - heard)
     if until > timedelta():
         return EvictorPlan(requeue_after=min(left, until))
-    return EvictorPlan(report=_report(stored, now), requeue_after=left)
+    return EvictorPlan(report=_updated_report(stored, now), requeue_after=left)
 
 
 def _report_if_due(stored: ResponderStatus, report: ResponderStatus, now: datetime) -> EvictorPlan:
@@ -259,7 +261,7 @@ def _report_if_due(stored: ResponderStatus, report: ResponderStatus, now: dateti
     return EvictorPlan(report=report, requeue_after=HEARTBEAT_INTERVAL)
 
 
-def _report(stored: ResponderStatus, now: datetime, **changes: Any) -> ResponderStatus:
+def _updated_report(stored: ResponderStatus, now: datetime, **changes: Any) -> ResponderStatus:
     """Return ``stored`` with ``changes`` and a new heartbeat."""
     start = stored.start_time or now
     present = max(now, start)  # the clock that set the start time may be ahead

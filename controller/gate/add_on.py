@@ -13,8 +13,6 @@ from rules.budgets import DisruptionBudget
 
 
 class GateAddOn(AddOn):
-    """Reconciles the EvictionRequests that the gate creates."""
-
     def __init__(self, patience: timedelta, core: Core) -> None:
         self._withdrawals = GateReconciler(
             patience,

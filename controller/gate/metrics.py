@@ -4,14 +4,14 @@ from typing import Final
 
 from prometheus_client import CollectorRegistry, Counter
 
-from controller.gate.planning import Cause
+from controller.gate.planning import WithdrawalCause
 from controller.metrics import PREFIX
 
 _NAME: Final = f"{PREFIX}gate_evictions_withdrawn"
 
 
 def count_withdrawals(registry: CollectorRegistry) -> Counter:
-    """Register the counter of withdrawn requests, by :class:`Cause`."""
+    """Register the counter of withdrawn requests, by :class:`WithdrawalCause`."""
     counter = Counter(
         _NAME,
         "Gate requests withdrawn by the controller, by cause: silence (no retry), uncordoned, or "
@@ -19,6 +19,6 @@ def count_withdrawals(registry: CollectorRegistry) -> Counter:
         ("cause",),
         registry=registry,
     )
-    for cause in Cause:
+    for cause in WithdrawalCause:
         counter.labels(cause)
     return counter

@@ -30,7 +30,7 @@ NODE_CHECK_INTERVAL: Final = timedelta(seconds=5)
 """How often the node of a request is checked for an uncordon."""
 
 
-class Cause(StrEnum):
+class WithdrawalCause(StrEnum):
     """Why a gate request is withdrawn. The values are metric labels."""
 
     SILENCE = "silence"
@@ -41,9 +41,7 @@ class Cause(StrEnum):
 
 
 class GateRequestPlan(NamedTuple):
-    """The plan for one gate request."""
-
-    cause: Cause | None = None
+    cause: WithdrawalCause | None = None
     """Why to withdraw it, or None to keep it."""
     requeue_after: timedelta | None = None
     node: str = ""
@@ -61,19 +59,22 @@ def plan_gate_request(
     called = call_time_of(request) or request.metadata.creation_timestamp or now
     silent = now - called
     if silent >= patience:
-        return GateRequestPlan(Cause.SILENCE)
+        return GateRequestPlan(WithdrawalCause.SILENCE)
     node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
     if not node or AUTOSCALER_ANNOTATION in request.metadata.annotations:
         return GateRequestPlan(requeue_after=patience - silent)
     return GateRequestPlan(requeue_after=min(NODE_CHECK_INTERVAL, patience - silent), node=node)
 
 
-def withdrawn(cause: Cause, request: EvictionRequest, patience: timedelta) -> Event:
-    """Return the Event for a withdrawn request."""
+def withdrawal_event(
+    cause: WithdrawalCause, request: EvictionRequest, patience: timedelta
+) -> Event:
     node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
     reasons = {
-        Cause.SILENCE: f"the caller has not retried for {format_duration(patience)}",
-        Cause.UNCORDONED: f"node {node} was uncordoned",
-        Cause.PREEMPTED: "the caller has stopped retrying, and another pod needs the slot",
+        WithdrawalCause.SILENCE: f"the caller has not retried for {format_duration(patience)}",
+        WithdrawalCause.UNCORDONED: f"node {node} was uncordoned",
+        WithdrawalCause.PREEMPTED: (
+            "the caller has stopped retrying, and another pod needs the slot"
+        ),
     }
     return Event("EvictionWithdrawn", f"The eviction was withdrawn: {reasons[cause]}.")

@@ -22,7 +22,12 @@ from controller.eviction.view import View, read_request
 from controller.eviction.writer import Writer
 from controller.gate.metrics import count_withdrawals
 from controller.gate.nodes import NodeDrains
-from controller.gate.planning import Cause, GateRequestPlan, plan_gate_request, withdrawn
+from controller.gate.planning import (
+    GateRequestPlan,
+    WithdrawalCause,
+    plan_gate_request,
+    withdrawal_event,
+)
 from controller.metrics import Metrics
 from rules.api import EvictionRequest, Intent, PodReference
 from rules.decode import Encoded
@@ -52,7 +57,7 @@ class GateReconciler:
         metrics: Metrics,
         add: Callable[[Item, float], None],
     ) -> None:
-        """``patience`` is how long a request stays active without a call.
+        """Create a reconciler that keeps a request active for ``patience`` after its last call.
 
         ``learn`` caches a freshly read request; ``add`` queues an item after a delay in seconds.
         """
@@ -97,7 +102,7 @@ class GateReconciler:
         entry = self._view.requests.get(item.key)
         if entry is None:
             return None
-        finding = await self._look(entry.value)
+        finding = await self._plan_request(entry.value)
         if finding.cause is None:
             return finding.requeue_after
         # The cache may not show the latest call yet.
@@ -107,23 +112,23 @@ class GateReconciler:
             return None
         self._learn(document)
         request = read_request(document)
-        finding = await self._look(request)
+        finding = await self._plan_request(request)
         if finding.cause is None:
             return finding.requeue_after
         pod = request.spec.target.pod
-        if pod is not None and await self._is_staying(item.key.namespace, pod):
+        if pod is not None and await self._pod_remains(item.key.namespace, pod):
             await self._withdraw(item.key, request, pod, finding.cause)
         return None
 
-    async def _look(self, request: EvictionRequest) -> GateRequestPlan:
+    async def _plan_request(self, request: EvictionRequest) -> GateRequestPlan:
         if not self._cluster.time.is_settled:
             return GateRequestPlan(requeue_after=_UNSETTLED)
         finding = plan_gate_request(request, self._cluster.time.now(), self._patience)
         if finding.node and await self._nodes.get(finding.node) is NodeDrain.NONE:
-            return GateRequestPlan(Cause.UNCORDONED)
+            return GateRequestPlan(WithdrawalCause.UNCORDONED)
         return finding
 
-    async def _is_staying(self, namespace: str, pod: PodReference) -> bool:
+    async def _pod_remains(self, namespace: str, pod: PodReference) -> bool:
         """Whether the pod exists and is not terminating. Calls also stop after a success."""
         try:
             document = await self._cluster.get(PODS, Key(namespace, pod.name))
@@ -133,7 +138,7 @@ class GateReconciler:
         return metadata["uid"] == pod.uid and "deletionTimestamp" not in metadata
 
     async def _withdraw(
-        self, key: Key, request: EvictionRequest, pod: PodReference, cause: Cause
+        self, key: Key, request: EvictionRequest, pod: PodReference, cause: WithdrawalCause
     ) -> None:
         """Withdraw this version of the request. A call recorded meanwhile causes a conflict."""
         version = request.metadata.resource_version
@@ -143,11 +148,11 @@ class GateReconciler:
         await self._writer.apply(write, judged, _MANAGER)
         self.report_withdrawal(request, cause)
 
-    def report_withdrawal(self, request: EvictionRequest, cause: Cause) -> None:
+    def report_withdrawal(self, request: EvictionRequest, cause: WithdrawalCause) -> None:
         """Count and log a withdrawal, and record its Event."""
         namespace, pod = request.metadata.namespace, request.spec.target.pod or PodReference()
         self._withdrawals.labels(cause).inc()
-        event = withdrawn(cause, request, self._patience)
+        event = withdrawal_event(cause, request, self._patience)
         _log.info(event.message, namespace=namespace, pod=pod.name)
         evictions = self._view.evictions_of(namespace, pod.uid)
         eviction = relevant_eviction(entry.value for entry in evictions)

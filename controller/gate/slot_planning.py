@@ -63,8 +63,6 @@ _INTENTS: Final = {Action.GRANT: Intent.EVICTION, Action.PREEMPT: Intent.WITHDRA
 
 
 class SlotUpdate(NamedTuple):
-    """A planned write to a gate request."""
-
     action: Action
     request: EvictionRequest
     annotations: Mapping[str, str | None]

@@ -18,7 +18,7 @@ from controller.add_on import Core
 from controller.eviction.planning.deadline import has_expired
 from controller.eviction.routing import Item
 from controller.gate.nodes import NodeDrains
-from controller.gate.planning import Cause
+from controller.gate.planning import WithdrawalCause
 from controller.gate.slot_planning import (
     Action,
     HeldPod,
@@ -54,9 +54,12 @@ class SlotReconciler:
     """Applies :func:`controller.gate.slot_planning.plan_slots` to the cluster."""
 
     def __init__(
-        self, patience: timedelta, core: Core, withdrawn: Callable[[EvictionRequest, Cause], None]
+        self,
+        patience: timedelta,
+        core: Core,
+        withdrawn: Callable[[EvictionRequest, WithdrawalCause], None],
     ) -> None:
-        """``withdrawn`` reports a request that has lost its slot."""
+        """Create a reconciler that calls ``withdrawn`` for a request that has lost its slot."""
         self._patience = patience
         self._core = core
         self._withdrawn = withdrawn
@@ -167,7 +170,7 @@ class SlotReconciler:
         except ClusterFailure as failure:
             return failure
         if update.action is Action.PREEMPT:
-            self._withdrawn(request, Cause.PREEMPTED)
+            self._withdrawn(request, WithdrawalCause.PREEMPTED)
         elif update.action is Action.BLOCK and not blocker_of(request):
             message = f"The eviction is queued: {update.annotations[BLOCKER_ANNOTATION]}."
             pod = pod_reference(key.namespace, _pod(request))

@@ -29,8 +29,6 @@ _log = structlog.get_logger()
 
 
 class ZoneBudgets:
-    """The leader's per-zone rate limiters."""
-
     def __init__(self, now: Callable[[], datetime], margin: timedelta) -> None:
         """Create the rate limiters. ``now`` returns the API server's time.
 

@@ -168,7 +168,7 @@ def not_replaceable(owner: Owner) -> ReplacementProblem:
     return ReplacementProblem(reason=FailureReason.UNSUPPORTED, message=message)
 
 
-def obstacle(deployment: DeploymentObject) -> ReplacementProblem | None:
+def surge_blocker(deployment: DeploymentObject) -> ReplacementProblem | None:
     """Return why the Deployment cannot surge, or None if it can."""
     name, spec = f"Deployment {deployment.metadata.name}", deployment.spec
     if spec.paused:
@@ -212,7 +212,7 @@ def planned_deployment(
         max_surge=spec.strategy.rolling_update.max_surge,
         pods=[_planned_pod(pod, settled, now) for pod in pods],
         rollout=rollout(deployment),
-        obstacle=obstacle(deployment),
+        obstacle=surge_blocker(deployment),
         trouble=ReplacementProblem(reason=FailureReason.NOT_CREATED, message=refused.message)
         if refused.status == ConditionStatus.TRUE
         else None,

@@ -19,9 +19,9 @@ from controller.surge.deployments import (
     TopologyNode,
     controller_of,
     not_replaceable,
-    obstacle,
     planned_deployment,
     query,
+    surge_blocker,
 )
 from controller.surge.model import ReplacementProblem
 from rules.api import OwnerReference
@@ -65,7 +65,7 @@ class Reader:
         if owner.kind != "Deployment":
             return not_replaceable(owner if owner.name else replica_set)
         found = await self._cluster.get(DEPLOYMENTS, Key(pod.namespace, owner.name))
-        return obstacle(decode(DeploymentObject, found)) or owner
+        return surge_blocker(decode(DeploymentObject, found)) or owner
 
     async def read_deployment(self, key: Key, uid: str) -> ObservedDeployment | None:
         """Read the Deployment, or return None if it was deleted."""

@@ -67,7 +67,6 @@ def _check(
 def _permission_lookup(
     new: EvictionRequest, old: EvictionRequest | None, context: Context
 ) -> EvictionAccessLookup | None:
-    """The permission lookup that the write needs, if any."""
     pod = new.spec.target.pod
     if context.caller.is_superuser or pod is None:
         return None

@@ -30,8 +30,6 @@ _ANNOTATION: Final = ("metadata", "annotations", RESPONDERS_ANNOTATION)
 
 @dataclass(frozen=True, slots=True)
 class _OwnResponders:
-    """The responders that a pod declares itself, and where."""
-
     names: frozenset[str]
     written: list[Any]
     """The entries as parsed JSON."""

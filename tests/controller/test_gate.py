@@ -17,10 +17,10 @@ from controller.eviction.view import View, keep_request
 from controller.gate.planning import (
     NODE_CHECK_INTERVAL,
     PATIENCE,
-    Cause,
     GateRequestPlan,
+    WithdrawalCause,
     plan_gate_request,
-    withdrawn,
+    withdrawal_event,
 )
 from controller.gate.reconciler import GateReconciler
 from controller.metrics import Metrics
@@ -64,7 +64,7 @@ def found(request: EvictionRequest) -> GateRequestPlan:
 def test_silence_is_waited_for() -> None:
     assert found(called(SECOND)) == GateRequestPlan(requeue_after=PATIENCE - SECOND)
     assert found(called(PATIENCE - SECOND)) == GateRequestPlan(requeue_after=SECOND)
-    assert found(called(PATIENCE)) == GateRequestPlan(Cause.SILENCE)
+    assert found(called(PATIENCE)) == GateRequestPlan(WithdrawalCause.SILENCE)
 
 
 def test_cordoned_node_is_polled() -> None:
@@ -72,7 +72,7 @@ def test_cordoned_node_is_polled() -> None:
     assert found(called(SECOND, cordoned=True)) == expected
     late = found(called(PATIENCE - SECOND, cordoned=True))
     assert late == GateRequestPlan(requeue_after=SECOND, node=NODE)
-    assert found(called(PATIENCE, cordoned=True)) == GateRequestPlan(Cause.SILENCE)
+    assert found(called(PATIENCE, cordoned=True)) == GateRequestPlan(WithdrawalCause.SILENCE)
 
 
 def test_a_request_that_names_no_call_was_called_for_when_it_was_made() -> None:
@@ -205,7 +205,7 @@ def test_an_event_says_why() -> None:
     request = called(PATIENCE, cordoned=True)
     assert request.metadata.annotations[CORDONED_NODE_ANNOTATION] == NODE
     silence, uncordoned, preempted = (
-        withdrawn(cause, request, PATIENCE).message for cause in Cause
+        withdrawal_event(cause, request, PATIENCE).message for cause in WithdrawalCause
     )
     assert silence == "The eviction was withdrawn: the caller has not retried for 20m."
     assert uncordoned == "The eviction was withdrawn: node node-1 was uncordoned."

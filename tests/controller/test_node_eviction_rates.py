@@ -18,7 +18,7 @@ from controller.node_health.planning.zones import (
     NodeObject,
     Zone,
     ZoneState,
-    assess,
+    assess_zones,
 )
 from rules.decode import decode_model
 from rules.times import format_time
@@ -75,7 +75,7 @@ def cluster(*zones: tuple[int, int]) -> list[Node]:
 
 def standing(*zones: tuple[int, int]) -> tuple[ZoneState, float]:
     """The state and the rate of the zone a."""
-    status = assess(cluster(*zones)).zones[A]
+    status = assess_zones(cluster(*zones)).zones[A]
     return status.state, status.rate
 
 
@@ -97,7 +97,7 @@ def seconds(found: SimulationResult, zone: Zone = A) -> list[float]:
 def test_the_rate_is_a_tenth_of_a_node_per_second_unless_it_is_set() -> None:
     assert DEFAULTS.eviction_rate == 0.1
     assert standing((20, 3), (20, 0)) == (NORMAL, 0.1)
-    assert assess(cluster((20, 3)), Limits(eviction_rate=2)).zones[A].rate == 2
+    assert assess_zones(cluster((20, 3)), Limits(eviction_rate=2)).zones[A].rate == 2
 
 
 @sentence("one node in ten seconds")
@@ -135,7 +135,7 @@ def test_a_node_is_unhealthy_while_its_ready_condition_is_unknown_or_false(
 
 @sentence(THE_FRACTION)
 def test_the_fraction_is_of_the_nodes_of_the_zone_that_are_unhealthy_now() -> None:
-    status = assess(cluster((20, 5), (40, 1)))
+    status = assess_zones(cluster((20, 5), (40, 1)))
     assert [zone.unhealthy_fraction for zone in status.zones.values()] == [0.25, 0.025]
     one_after_another = [
         NodeChange(START + 600 * number * SECOND, (f"a-{node:03}",), health)
@@ -185,7 +185,7 @@ def test_a_zone_is_partially_disrupted_from_55_percent_on(
 def test_the_threshold_can_be_set() -> None:
     limits = Limits(unhealthy_zone_threshold=0.3)
     listed = cluster((10, 3), (100, 29))
-    assert [zone.state for zone in assess(listed, limits).zones.values()] == [PARTIAL, NORMAL]
+    assert [zone.state for zone in assess_zones(listed, limits).zones.values()] == [PARTIAL, NORMAL]
 
 
 @sentence("stopped in a cluster of at most 50 nodes")
@@ -219,7 +219,7 @@ def test_the_size_is_that_of_the_cluster_not_of_the_zone() -> None:
 def test_size_and_secondary_rate_can_be_set() -> None:
     limits = Limits(secondary_eviction_rate=1, large_cluster_size_threshold=4)
     rates = [
-        [zone.rate for zone in assess(cluster((3, 2), (others, 0)), limits).zones.values()]
+        [zone.rate for zone in assess_zones(cluster((3, 2), (others, 0)), limits).zones.values()]
         for others in (1, 2)
     ]
     assert rates == [[0, 0.1], [1, 0.1]]
@@ -240,7 +240,7 @@ def test_a_zone_that_is_cut_off_does_not_slow_down_the_others() -> None:
 @pytest.mark.parametrize("zone", [A, Zone(), Zone("eu-1")], ids=["one", "no-labels", "no-zone"])
 def test_without_several_zones_the_fraction_of_the_cluster_counts(zone: Zone) -> None:
     status = {
-        (total, unhealthy): assess(nodes(zone, total, unhealthy)).zones[zone]
+        (total, unhealthy): assess_zones(nodes(zone, total, unhealthy)).zones[zone]
         for total, unhealthy in ((100, 54), (100, 55), (50, 28), (100, 100))
     }
     assert [(each.state, each.rate) for each in status.values()] == [
@@ -270,14 +270,14 @@ def test_a_zone_without_a_healthy_node_is_evicted_at_the_normal_rate(
 @sentence("the corner case: no zone has a healthy node")
 @pytest.mark.parametrize("zones", [[(20, 20), (5, 5)], [(100, 100)], [(1, 1)], [(60, 60)] * 3])
 def test_the_cluster_is_down_when_no_zone_has_a_healthy_node(zones: list[tuple[int, int]]) -> None:
-    status = assess(cluster(*zones))
+    status = assess_zones(cluster(*zones))
     assert status.is_down
     assert {(zone.state, zone.rate) for zone in status.zones.values()} == {(FULL, 0)}
 
 
 @sentence("the corner case: no zone has a healthy node")
 def test_one_healthy_node_anywhere_makes_the_difference() -> None:
-    assert not assess(cluster((20, 20), (5, 4))).is_down
+    assert not assess_zones(cluster((20, 20), (5, 4))).is_down
 
 
 @sentence("then it is the connection, and nothing is evicted")

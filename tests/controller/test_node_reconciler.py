@@ -21,7 +21,7 @@ from cluster.failures import (
     Unreachable,
 )
 from controller.eviction.routing import NODE_REQUEST, PLANNING
-from controller.node_health.planning.zones import EVICTION_RATE, Health, Limits, assess
+from controller.node_health.planning.zones import EVICTION_RATE, Health, Limits, assess_zones
 from controller.node_health.reconciler import TICK, NodeHealthSettings
 from controller.node_health.requests import REFUSED_SECONDS
 from tests.controller import objects
@@ -514,7 +514,7 @@ def test_laws(
         course.calm_down()
         check_rate(world, rate)
         assert not {name for name in world.wanted() if world.nodes[name].is_healthy}
-        rates = assess(world.nodes.values()).zones
+        rates = assess_zones(world.nodes.values()).zones
         stay = {pod.node for pod in world.pods.values() if pod.uid not in world.asked()}
         assert not {n for n in stay if not world.nodes[n].is_healthy and rates[NODES[n]].rate > 0}
         world.turn(Health.READY, *NODES)

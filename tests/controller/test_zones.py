@@ -16,7 +16,7 @@ from controller.node_health.planning.zones import (
     OtherTaint,
     Zone,
     ZoneState,
-    assess,
+    assess_zones,
 )
 from rules.decode import decode_model
 from rules.times import format_time
@@ -32,28 +32,28 @@ def test_the_defaults_are_those_of_the_node_controller() -> None:
 
 def test_every_limit_can_be_set() -> None:
     limits = Limits(2, 1, 0.3, 4)
-    small = assess([*nodes(A, 3, 1), *nodes(B, 1)], limits)
-    large = assess([*nodes(A, 3, 1), *nodes(B, 2)], limits)
+    small = assess_zones([*nodes(A, 3, 1), *nodes(B, 1)], limits)
+    large = assess_zones([*nodes(A, 3, 1), *nodes(B, 2)], limits)
     assert [status.rate for status in small.zones.values()] == [0, 2]
     assert [status.rate for status in large.zones.values()] == [1, 2]
 
 
 def test_no_nodes_are_no_outage() -> None:
-    assert assess([]).zones == {}
-    assert not assess([]).is_down
+    assert assess_zones([]).zones == {}
+    assert not assess_zones([]).is_down
 
 
 def test_a_node_that_moves_counts_where_it_is_now() -> None:
     listed = [*nodes(A, 2, 1), *nodes(B, 3)]
     moved = [Node(n.name, B, n.health, n.since) if not n.is_healthy else n for n in listed]
-    assert [s.unhealthy for s in assess(listed).zones.values()] == [1, 0]
-    assert [(s.nodes, s.unhealthy) for s in assess(moved).zones.values()] == [(1, 0), (4, 1)]
+    assert [s.unhealthy for s in assess_zones(listed).zones.values()] == [1, 0]
+    assert [(s.nodes, s.unhealthy) for s in assess_zones(moved).zones.values()] == [(1, 0), (4, 1)]
 
 
 def test_a_new_zone_may_be_what_keeps_the_cluster_up() -> None:
     failed = nodes(A, 3, 3)
-    assert assess(failed).zones[A].rate == 0
-    assert assess([*failed, *nodes(B, 1)]).zones[A].rate == 0.1
+    assert assess_zones(failed).zones[A].rate == 0
+    assert assess_zones([*failed, *nodes(B, 1)]).zones[A].rate == 0.1
 
 
 # --- nodes that do not count --------------------------------------------------------------------
@@ -64,25 +64,25 @@ def excluded(node: Node) -> Node:
 
 
 def test_an_excluded_node_does_not_stand_for_a_connection() -> None:
-    status = assess([*nodes(A, 40, 40), *nodes(B, 40, 40), *map(excluded, nodes(C, 3))])
+    status = assess_zones([*nodes(A, 40, 40), *nodes(B, 40, 40), *map(excluded, nodes(C, 3))])
     assert status.is_down
     assert {zone.rate for zone in status.zones.values()} == {0}
 
 
 def test_an_excluded_node_counts_for_no_threshold() -> None:
-    status = assess([*nodes(A, 20, 11), *map(excluded, nodes(A, 40))]).zones[A]
+    status = assess_zones([*nodes(A, 20, 11), *map(excluded, nodes(A, 40))]).zones[A]
     assert (status.nodes, status.unhealthy, status.rate) == (20, 11, 0)
 
 
 def test_a_zone_of_excluded_nodes_is_normal_and_has_its_turns() -> None:
-    status = assess([*nodes(A, 3), *map(excluded, nodes(B, 2, 2))]).zones[B]
+    status = assess_zones([*nodes(A, 3), *map(excluded, nodes(B, 2, 2))]).zones[B]
     assert (status.nodes, status.unhealthy, status.unhealthy_fraction) == (0, 0, 0)
     assert (status.state, status.rate) == (ZoneState.NORMAL, 0.1)
 
 
 def test_where_all_are_excluded_all_count() -> None:
-    assert assess(map(excluded, nodes(A, 3, 3))).is_down
-    assert not assess(map(excluded, nodes(A, 3, 2))).is_down
+    assert assess_zones(map(excluded, nodes(A, 3, 3))).is_down
+    assert not assess_zones(map(excluded, nodes(A, 3, 2))).is_down
 
 
 # --- what is read from a node -------------------------------------------------------------------

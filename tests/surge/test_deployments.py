@@ -10,9 +10,9 @@ from controller.surge.deployments import (
     DeploymentObject,
     ReplicaObject,
     not_replaceable,
-    obstacle,
     planned_deployment,
     query,
+    surge_blocker,
 )
 from controller.surge.model import FailureReason
 from rules.api import OwnerReference
@@ -120,7 +120,7 @@ STUCK = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineEx
 def test_what_keeps_a_replacement_from_being_made(
     found: DeploymentObject, words: str | None
 ) -> None:
-    trouble = obstacle(found)
+    trouble = surge_blocker(found)
     assert (words or "") in (trouble.message if trouble else "")
     assert (trouble is None) == (words is None)
 

@@ -41,8 +41,6 @@ _MAX_CALLER: Final = 1024
 
 
 class HeldCall(NamedTuple):
-    """A call to record."""
-
     user: str
     time: datetime
     background: DeleteOptions | None = None

@@ -20,7 +20,7 @@ class CurrentState:
     """Reads from the API server's storage. Every method may raise ClusterFailure."""
 
     def __init__(self, cluster: Cluster, leases: Sequence[Key]) -> None:
-        """``leases`` are the places where the controller's Lease may be, the likeliest first."""
+        """Look for the controller's Lease at ``leases``, the likeliest first."""
         self._cluster = cluster
         self._leases = leases
         self._has_warned = False

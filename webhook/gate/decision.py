@@ -154,8 +154,6 @@ def caller_of(user: User, policy: Policy) -> CallerKind:
 
 
 class ClassifiedPod(NamedTuple):
-    """The result of looking up a call's pod."""
-
     state: PodState
     responders: tuple[EvictionResponder, ...] = ()
     problem: str = ""

@@ -205,7 +205,7 @@ class Gate:
         This never admits: the name may belong to a successor by now.
         """
         review = call.review
-        known = self._view.under_way(review.namespace, review.name, call.uid)
+        known = self._view.eviction_in_progress(review.namespace, review.name, call.uid)
         if known is None or call.is_from_descheduler:
             return False
         decision = decide(PodState.GUARDED, known.progress.state, call.caller, self._settings.gate)

@@ -38,7 +38,7 @@ class Holds:
         self._held: dict[str, _Hold] = {}
         """By the pod's UID."""
         metrics.held.set_function(lambda: len(self._held))
-        metrics.longest_hold.set_function(self._longest)
+        metrics.longest_hold.set_function(self._longest_hold)
 
     def begin(self, namespace: str, pod: PodReference, text: str) -> None:
         """Record that this replica has created or renewed the request for ``pod``."""
@@ -62,6 +62,6 @@ class Holds:
             text = f"{why} after {format_duration(waited)}; the caller's next retry is admitted."
             self._record(Event("EvictionAdmitted", text), [pod_reference(namespace, pod)])
 
-    def _longest(self) -> float:
+    def _longest_hold(self) -> float:
         first = min((hold.since for hold in self._held.values()), default=None)
         return (self._now() - first).total_seconds() if first is not None else 0.0

@@ -51,7 +51,9 @@ def waiting_for(
 ) -> str:
     """Describe the active responder's turn, or list ``responders`` if none is active yet."""
     if turn is not None:
-        return f"{OPENING}: waiting for {', '.join(_turn(turn, now))}{_message(turn)}"
+        details = ", ".join(_describe_turn(turn, now))
+        message = f": {cut(printable(turn.message), _MAX_MESSAGE)}" if turn.message else ""
+        return f"{OPENING}: waiting for {details}{message}"
     if not responders:
         return f"{OPENING}: waiting for the controller to call the pod's responders"
     names = ", ".join(each.name for each in responders)
@@ -78,7 +80,7 @@ def skipped_responders_warning(
     return f"pod {pod} is evicted without its responders; {why}"
 
 
-def _turn(turn: ActiveResponder, now: datetime) -> Iterator[str]:
+def _describe_turn(turn: ActiveResponder, now: datetime) -> Iterator[str]:
     yield f"responder {turn.responder} ({turn.place} of {turn.total})"
     if turn.start_time is not None:
         yield f"whose turn began {format_duration(now - turn.start_time)} ago"
@@ -93,7 +95,3 @@ def _expected_end(left: timedelta) -> str:
         return "expected to end now"
     span = format_duration(abs(left))
     return f"expected to end in {span}" if left > timedelta() else f"expected to end {span} ago"
-
-
-def _message(turn: ActiveResponder) -> str:
-    return f": {cut(printable(turn.message), _MAX_MESSAGE)}" if turn.message else ""

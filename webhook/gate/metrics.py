@@ -10,8 +10,6 @@ _BUCKETS: Final = (1, 5, 15, 60, 300, 900, 1800, 3600, 7200, 14400)
 
 
 class GateMetrics:
-    """The metrics of one webhook replica."""
-
     def __init__(self, registry: CollectorRegistry) -> None:
         self.calls = Counter(
             f"{_PREFIX}calls",

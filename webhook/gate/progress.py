@@ -53,7 +53,6 @@ class GateRequest(NamedTuple):
 
     @property
     def is_open(self) -> bool:
-        """Whether it is active or queued."""
         return self.stands or self.queued_time is not None
 
     def call_time_of(self, user: str | None) -> datetime | None:
@@ -95,8 +94,6 @@ def _callers(request: EvictionRequest) -> dict[str, datetime | None]:
 
 
 class GateProgress(NamedTuple):
-    """The state of a pod's eviction."""
-
     state: EvictionState
     turn: ActiveResponder | None = None
     own: GateRequest | None = None

@@ -25,8 +25,6 @@ Changed: TypeAlias = Callable[[str, PodReference], None]
 
 
 class CachedRequest(NamedTuple):
-    """A cached gate request and the progress of its eviction."""
-
     own: GateRequest
     progress: GateProgress
 
@@ -35,7 +33,7 @@ class GateView:
     """Watches Evictions and gate requests. Only the names of finished Evictions are kept."""
 
     def __init__(self, cluster: Cluster, failures: Counter, changed: Changed) -> None:
-        """``failures`` counts failed lists and watches, by resource and kind."""
+        """Create the informers, counting their errors in ``failures`` by resource and kind."""
         self._changed = changed
         self._evictions: Informer[Eviction | None] = Informer(
             cluster,
@@ -62,7 +60,6 @@ class GateView:
         return self._evictions, self._requests
 
     async def run(self) -> None:
-        """Run the informers until cancelled."""
         async with asyncio.TaskGroup() as group:
             for informer in self._informers:
                 group.create_task(informer.run())
@@ -78,7 +75,7 @@ class GateView:
         """Whether the cluster serves the API. Once it has, a 404 counts as a passing outage."""
         return all(each.is_served or each.synced.is_set() for each in self._informers)
 
-    def under_way(self, namespace: str, name: str, uid: str) -> CachedRequest | None:
+    def eviction_in_progress(self, namespace: str, name: str, uid: str) -> CachedRequest | None:
         """Return the started or blocked eviction of the pod with this name, if any.
 
         If ``uid`` is "", the pod with the most recent call is taken.
@@ -113,13 +110,13 @@ class GateView:
         return next((entry for entry in found if entry.value.pod.uid == pod.uid), None)
 
     def _eviction_changed(self, change: Change[Eviction | None]) -> None:
-        for namespace, eviction in _values(change):
+        for namespace, eviction in _changed_values(change):
             if eviction is not None and eviction.spec.target.pod is not None:
                 self._changed(namespace, eviction.spec.target.pod)
                 return
 
     def _request_changed(self, change: Change[GateRequest]) -> None:
-        for namespace, own in _values(change):
+        for namespace, own in _changed_values(change):
             self._changed(namespace, own.pod)
             return
 
@@ -128,7 +125,7 @@ def _last_call(own: GateRequest) -> float:
     return own.call_time.timestamp() if own.call_time is not None else 0.0
 
 
-def _values(change: Change[Any]) -> Iterator[tuple[str, Any]]:
+def _changed_values(change: Change[Any]) -> Iterator[tuple[str, Any]]:
     """Yield the namespace and the cached value, the new version first."""
     for entry in (change.new, change.old):
         if entry is not None:

@@ -7,7 +7,7 @@ Refused: a pod created by kubectl run, without --force
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 
 
 def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
@@ -20,4 +20,4 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("bare-pod", __doc__, (Effect.WARN, Effect.REFUSE), _check)
+REASON = PreflightCheck("bare-pod", __doc__, (Effect.WARN, Effect.REFUSE), _check)

@@ -10,7 +10,7 @@ Refused: a pod of a DaemonSet, without --ignore-daemonsets
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 
 
 def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
@@ -26,4 +26,6 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("daemon-set-pod", __doc__, (Effect.LEAVE, Effect.REFUSE), _check, ends_look=True)
+REASON = PreflightCheck(
+    "daemon-set-pod", __doc__, (Effect.LEAVE, Effect.REFUSE), _check, ends_look=True
+)

@@ -11,11 +11,11 @@ Refused: {status: {phase: Succeeded}}, which is skipped
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 
 
 def _check(pod: DrainedPod, _: PreflightContext) -> Remark | None:
     return Remark(Effect.LEAVE, "has ended") if pod.has_ended else None
 
 
-REASON = Reason("ended-pod", __doc__, (Effect.LEAVE,), _check, ends_look=True)
+REASON = PreflightCheck("ended-pod", __doc__, (Effect.LEAVE,), _check, ends_look=True)

@@ -10,7 +10,7 @@ Refused: {schedulingGroup: {podGroupName: training}}
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 
 
 def _check(pod: DrainedPod, _: PreflightContext) -> Remark | None:
@@ -23,4 +23,4 @@ def _check(pod: DrainedPod, _: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("grouped-pod", __doc__, (Effect.REFUSE,), _check)
+REASON = PreflightCheck("grouped-pod", __doc__, (Effect.REFUSE,), _check)

@@ -7,7 +7,7 @@ Refused: {volumes: [{name: data, emptyDir: {}}]}, without --delete-emptydir-data
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 
 
 def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
@@ -21,4 +21,4 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("local-data", __doc__, (Effect.WARN, Effect.REFUSE), _check)
+REASON = PreflightCheck("local-data", __doc__, (Effect.WARN, Effect.REFUSE), _check)

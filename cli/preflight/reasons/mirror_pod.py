@@ -7,7 +7,7 @@ Refused: a pod with the annotation kubernetes.io/config.mirror, which is skipped
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 from rules.api import MIRROR_ANNOTATION
 
 
@@ -17,4 +17,4 @@ def _check(pod: DrainedPod, _: PreflightContext) -> Remark | None:
     return Remark(Effect.LEAVE, "is a static pod")
 
 
-REASON = Reason("mirror-pod", __doc__, (Effect.LEAVE,), _check, ends_look=True)
+REASON = PreflightCheck("mirror-pod", __doc__, (Effect.LEAVE,), _check, ends_look=True)

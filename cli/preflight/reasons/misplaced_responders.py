@@ -11,7 +11,7 @@ Refused: only the annotation in native mode
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 from rules.api import RESPONDERS_ANNOTATION
 from rules.mutation import Mode
 from rules.responders import declaration_of, responders_of
@@ -37,4 +37,4 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("misplaced-responders", __doc__, (Effect.BLOCK,), _check)
+REASON = PreflightCheck("misplaced-responders", __doc__, (Effect.BLOCK,), _check)

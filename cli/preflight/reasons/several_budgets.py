@@ -7,7 +7,7 @@ Refused: one for {app: db} and one for {tier: data}, and a pod with both labels
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 from rules.budgets import budgets_for_pod
 
 
@@ -23,4 +23,4 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("several-budgets", __doc__, (Effect.BLOCK,), _check)
+REASON = PreflightCheck("several-budgets", __doc__, (Effect.BLOCK,), _check)

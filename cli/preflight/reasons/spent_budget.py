@@ -11,7 +11,7 @@ Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 from rules.budgets import DisruptionBudget, budgets_for_pod, refusal_of
 from rules.policies import SURGE_RESPONDER
 
@@ -41,4 +41,4 @@ def _surge_unblocks(pod: DrainedPod, budget: DisruptionBudget) -> bool:
     )
 
 
-REASON = Reason("spent-budget", __doc__, (Effect.WARN, Effect.BLOCK), _check)
+REASON = PreflightCheck("spent-budget", __doc__, (Effect.WARN, Effect.BLOCK), _check)

@@ -10,7 +10,7 @@ Refused: a responder whose name is misspelled
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.states import HEARTBEAT_DEADLINE
 from rules.times import format_duration
@@ -31,4 +31,4 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("unheard-responders", __doc__, (Effect.WARN,), _check)
+REASON = PreflightCheck("unheard-responders", __doc__, (Effect.WARN,), _check)

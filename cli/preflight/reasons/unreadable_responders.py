@@ -9,7 +9,7 @@ Refused: [{name: failover}]
 """
 
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reason import Effect, PreflightContext, Reason, Remark
+from cli.preflight.reason import Effect, PreflightCheck, PreflightContext, Remark
 from rules.responders import broken_declaration, declaration_of
 
 
@@ -24,4 +24,4 @@ def _check(pod: DrainedPod, surroundings: PreflightContext) -> Remark | None:
     )
 
 
-REASON = Reason("unreadable-responders", __doc__, (Effect.REFUSE,), _check)
+REASON = PreflightCheck("unreadable-responders", __doc__, (Effect.REFUSE,), _check)

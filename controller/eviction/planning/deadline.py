@@ -29,7 +29,7 @@ from rules.states import condition_of
 from rules.times import ZERO
 
 
-def ended_in_time(
+def with_deadline(
     plan: Plan,
     key: Key,
     snapshot: Snapshot,

@@ -14,7 +14,7 @@ from controller.eviction.planning.progression import (
     Progression,
     Situation,
     end_active_turn,
-    progressed,
+    next_responder_states,
 )
 from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
@@ -102,7 +102,7 @@ def _plan_progress(inputs: _Inputs, remembered: datetime | None) -> Plan:
     stored = eviction.status
     situation = _situation(target, requests)
     terminal_time = _terminal_time(target, situation, remembered, now)
-    progression = progressed(
+    progression = next_responder_states(
         ordered_responders(eviction, target),
         {report.name: report for report in stored.responders},
         situation,

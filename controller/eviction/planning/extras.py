@@ -11,7 +11,7 @@ from typing import Final
 from cluster.key import Key
 from controller.eviction.plan import Sync
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
-from controller.eviction.planning.deadline import ended_in_time, without_repetition
+from controller.eviction.planning.deadline import with_deadline, without_repetition
 from controller.eviction.planning.request import is_done
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
@@ -58,7 +58,7 @@ def with_extensions(
     """Apply deadlines and damping to ``plan``."""
     if sync == Sync.EVICTION:
         trusts = extras.trusts_clock
-        return ended_in_time(plan, key, snapshot, now, extras.deadline, trusts_clock=trusts)
+        return with_deadline(plan, key, snapshot, now, extras.deadline, trusts_clock=trusts)
     if sync == Sync.REQUEST:
         plan = without_repetition(plan, key, snapshot)
     if sync == Sync.REQUEST and extras.damping > _OFF:

@@ -49,7 +49,7 @@ class Progression(NamedTuple):
     """Whether all responders had finished before this step."""
 
 
-def progressed(
+def next_responder_states(
     ordered: Sequence[TargetResponder],
     reports: Mapping[str, ResponderStatus],
     situation: Situation,

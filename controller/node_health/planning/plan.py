@@ -26,7 +26,7 @@ from controller.node_health.planning.zones import (
     Limits,
     Node,
     Zone,
-    assess,
+    assess_zones,
 )
 
 REQUESTER: Final = "node-health.usher.dev/controller"
@@ -114,7 +114,7 @@ def plan_node_health(
     ``now`` must be the API server's time, because it is compared with the timestamps of nodes and
     stored buckets.
     """
-    status = assess(snapshot.nodes.values(), limits)
+    status = assess_zones(snapshot.nodes.values(), limits)
     outage = outage_after(snapshot.outage, now, is_down=status.is_down)
     snapshot = replace(snapshot, outage=outage)
     tainted, next_tainted = _taint_batches(snapshot, status, now, timing.lead)

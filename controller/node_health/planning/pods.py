@@ -245,7 +245,6 @@ def _grace(seconds: int | None) -> timedelta | None:
 
 @lru_cache(maxsize=1024)
 def _interned(tolerances: tuple[CompactToleration, ...]) -> tuple[CompactToleration, ...]:
-    """Intern ``tolerances``, which many pods have in common."""
     return tolerances
 
 
