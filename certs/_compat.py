@@ -22,6 +22,9 @@ ALIASES: dict[str, str] = {
     "certs.renewal:after": "certs.renewal:apply_step",
     "certs.inspection:InspectionReport.add_shown": "add_presented",
     "certs.inspection:InspectionReport.add_holdings": "add_store",
+    "certs.injection:WebhookConfiguration.agrees": "has_authorities",
+    "certs.inspection:InspectionReport.compare": "check_presented",
+    "certs.store:DirectoryStore.holds": "has_files",
 }
 
 install(ALIASES)

@@ -68,7 +68,9 @@ class _ObservedState:
         self.stored = stored
         self.holdings = decode(stored.files)
 
-    def after(self, step: RenewalStep, now: datetime, settings: AgentSettings) -> StoreContents:
+    def contents_after(
+        self, step: RenewalStep, now: datetime, settings: AgentSettings
+    ) -> StoreContents:
         """Return the store's contents after ``step``."""
         trusted = [ca for each in self.injected for cas in each.bundles.values() for ca in cas]
         return apply_step(
@@ -83,7 +85,9 @@ class _ObservedState:
     @property
     def out_of_step(self) -> list[WebhookConfiguration]:
         """The configurations whose caBundles differ from the store's CAs."""
-        return [each for each in self.injected if not each.agrees(self.holdings.authorities)]
+        return [
+            each for each in self.injected if not each.has_authorities(self.holdings.authorities)
+        ]
 
 
 class Agent:
@@ -215,7 +219,7 @@ class Agent:
     async def _apply_step(
         self, decision: RenewalDecision, view: _ObservedState, now: datetime
     ) -> None:
-        holdings = view.after(decision.step, now, self._settings)
+        holdings = view.contents_after(decision.step, now, self._settings)
         await self._store.write(view.stored, encode(holdings))
         if decision.step in _ISSUED_LABELS:
             self.metrics.issued.labels(_ISSUED_LABELS[decision.step]).inc()
@@ -267,7 +271,7 @@ class Agent:
             CA_CERTIFICATES: bundle(holdings.authorities),
         }
         try:
-            if not self._output.holds(files):
+            if not self._output.has_files(files):
                 self._output.put(files)
                 expires = serving.leaf.not_valid_after_utc.isoformat()
                 _log.info("key pair written", to=str(self._output), expires=expires)

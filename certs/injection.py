@@ -51,7 +51,7 @@ class WebhookConfiguration(NamedTuple):
         webhooks = self.document.get("webhooks") or ()
         return {webhook["name"]: _certificates(webhook) for webhook in webhooks}
 
-    def agrees(self, authorities: Sequence[x509.Certificate]) -> bool:
+    def has_authorities(self, authorities: Sequence[x509.Certificate]) -> bool:
         """Return whether every caBundle has exactly these CAs, in any order."""
         return all(set(found) == set(authorities) for found in self.bundles.values())
 

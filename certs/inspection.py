@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives import hashes
 from certs.handshake import PresentedCertificate
 from certs.holdings import StoreContents, is_valid, names_of
 from certs.injection import ConfigurationRef, WebhookConfiguration
-from rules.texts import counted
+from rules.texts import pluralize
 from rules.times import format_time
 
 ALARM: Final = Fraction(1, 4)
@@ -48,7 +48,7 @@ class InspectionReport:
         if shown.problem:
             self.problems.append(f"served certificate: is not accepted: {shown.problem}")
 
-    def compare(self, holdings: StoreContents, shown: PresentedCertificate) -> None:
+    def check_presented(self, holdings: StoreContents, shown: PresentedCertificate) -> None:
         """Check that the server presents the stored certificate."""
         if holdings.serving is not None and holdings.serving.leaf != shown.leaf:
             self.problems.append("served certificate: differs from the stored certificate")
@@ -100,10 +100,10 @@ class InspectionReport:
             verdict = "in sync" if each["agrees"] else "out of sync"
             count = len(each["fingerprints"])
             yield f"caBundle of {each['configuration']}, webhook {each['webhook']}: {verdict}"
-            yield f"  {counted(count, 'CA')}"
+            yield f"  {pluralize(count, 'CA')}"
         if older := sum(each["role"] == _OLDER_CA for each in self._certificates):
             yield (
-                f"{counted(older, 'older CA')} still trusted: anyone with its key, "
+                f"{pluralize(older, 'older CA')} still trusted: anyone with its key, "
                 "or the key of a certificate it signed, can impersonate the webhook. "
                 "After a leak: 'usher certs rotate --distrust-old'"
             )

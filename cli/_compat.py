@@ -112,7 +112,7 @@ ALIASES |= {
     "cli.validate": "cli.commands.validate",
     "cli.yaml_values": "cli.manifests.yaml_values",
     "cli.yaml_values:read_values": "cli.manifests.plain_yaml:read_values",
-    "cli.zones.text:counted": "rules.texts:counted",
+    "cli.zones.text:counted": "rules.texts:pluralize",
     "cli.preflight.pods:DrainedStatus": "rules.pod_parts:ConditionsStatus",
     "cli.nodes.budgets:ReadyStatus": "rules.pod_parts:ConditionsStatus",
     "cli.judgement.standing": "cli.judgement.stored_status",
@@ -165,6 +165,11 @@ ALIASES |= {
     "cli.status.live:Observer.is_pod": "pod_may_exist",
     "cli.status.live:Observer.look": "list_once",
     "cli.preflight.reason:Reason": "cli.preflight.reason:PreflightCheck",
+    "cli.drain.planning:remaining": "cli.drain.planning:remaining_pods",
+    "cli.judgement.placement:declared": "cli.judgement.placement:declared_responders",
+    "cli.judgement.placement:misplaced": "cli.judgement.placement:find_misplaced",
+    "cli.judgement.kinds:misnamed": "cli.judgement.kinds:check_kind",
+    "cli.conformance.judging:faults": "cli.conformance.judging:find_faults",
 }
 
 install(ALIASES)

@@ -74,7 +74,7 @@ def _truncate(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMappin
     room = _LineBudget()
     for key, value in event.items():
         if key not in (*_TRUSTED_KEYS, "exc_info"):
-            event[key] = room.fitted(value, _MAX_TRACE if key == "exception" else _MAX_VALUE)
+            event[key] = room.truncate(value, _MAX_TRACE if key == "exception" else _MAX_VALUE)
     return event
 
 
@@ -84,7 +84,7 @@ class _LineBudget:
     def __init__(self) -> None:
         self._left = _MAX_LINE
 
-    def fitted(self, value: Any, limit: int = _MAX_VALUE) -> Any:
+    def truncate(self, value: Any, limit: int = _MAX_VALUE) -> Any:
         """Truncate each string in ``value`` to ``limit`` and to the remaining bytes."""
         match value:
             case str():
@@ -92,9 +92,9 @@ class _LineBudget:
                 self._left -= _json_size(text)
                 return text
             case Mapping():
-                return {key: self.fitted(item, limit) for key, item in value.items()}
+                return {key: self.truncate(item, limit) for key, item in value.items()}
             case list():
-                return [self.fitted(item, limit) for item in value]
+                return [self.truncate(item, limit) for item in value]
             case _:
                 return value
 

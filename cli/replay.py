@@ -28,7 +28,7 @@ from cluster import clock
 from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Policy, Validation
 from rules.facts import Facts
-from rules.texts import counted, printable
+from rules.texts import pluralize, printable
 from webhook.response import respond
 from webhook.review import decode
 
@@ -97,7 +97,7 @@ class _Tally:
         if self.different is not None:
             parts.append(f"{self.different} not as recorded")
         if self.bad:
-            parts.append(f"{counted(self.bad, 'line')} could not be read")
+            parts.append(f"{pluralize(self.bad, 'line')} could not be read")
         return "; ".join(parts)
 
     def exit_code(self, *, fail_on_deny: bool) -> int:

@@ -47,6 +47,7 @@ ALIASES: dict[str, str] = {
     "cluster.resources:Resource.of_version": "discovery_endpoint",
     "cluster.server_time:ServerTime.heard": "record_date_header",
     "cluster.store:Store.saw": "advance_version",
+    "cluster.connections:context_of": "cluster.connections:tls_context",
 }
 
 install(ALIASES)

@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 import structlog
 
-from cluster.connections import TlsSettings, context_of
+from cluster.connections import TlsSettings, tls_context
 from cluster.kubeconfig import (
     IN_POD,
     SERVICE_ACCOUNT,
@@ -104,7 +104,7 @@ class Configuration:
             return None
         if self._loaded is not None and self._access.context and self._loaded.trust == read.trust:
             return self._access.context  # Keep the pooled connections.
-        return context_of(read.trust)
+        return tls_context(read.trust)
 
     async def access(self) -> ConnectionSettings:
         """Return credentials at most a minute old. The first load can raise ConfigurationError."""

@@ -37,7 +37,7 @@ class TlsSettings(NamedTuple):
     """The content of both files, to detect rotation."""
 
 
-def context_of(trust: TlsSettings) -> ssl.SSLContext:
+def tls_context(trust: TlsSettings) -> ssl.SSLContext:
     """Build a TLS context that accepts the same certificates as Go. Raises SSLError.
 
     Contexts are never modified: new settings get a new one, and open connections are unaffected.

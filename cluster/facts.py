@@ -45,7 +45,7 @@ from rules.facts import (
     Policies,
     TargetLookup,
     TargetPods,
-    may_evict,
+    evict_permission,
 )
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.policy.reading import read_policies
@@ -249,7 +249,7 @@ class FactFinder:
     ) -> tuple[EvictionAccess] | None:
         if self._cached_target(user, target, must=must) is None:
             return None
-        permission = may_evict(target.name, target.namespace)
+        permission = evict_permission(target.name, target.namespace)
         granted = self._cached(user, permission, must=must)
         return None if granted is None else (EvictionAccess(target.name, granted[0] is True),)
 
@@ -305,7 +305,7 @@ class FactFinder:
     ) -> EvictionAccess:
         found = cast("TargetPods", await asyncio.shield(batch.tasks[target]))
         pod = found.bearer.name if found.bearer is not None else target.name
-        permission = may_evict(pod, target.namespace)
+        permission = evict_permission(pod, target.namespace)
         return EvictionAccess(pod, await self._find_permission(batch, permission))
 
     async def _find_target(

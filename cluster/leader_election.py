@@ -122,7 +122,7 @@ class LeaderElector:
         _log.info("standing by", lease=str(self._key.name), identity=self._identity)
         while True:
             self.beat = monotonic()
-            if await self._attempt(self._take):
+            if await self._attempt(self._take_lease):
                 _log.info("leading", lease=self._key.name, identity=self._identity)
                 self._changed(True)  # noqa: FBT003 - the callback's only argument
                 return
@@ -146,7 +146,7 @@ class LeaderElector:
         if held is None:
             return
         self._changed(False)  # noqa: FBT003 - see acquire
-        lease = self._claim(held, released=True)
+        lease = self._updated_lease(held, released=True)
         try:
             await self._cluster.replace(LEASES, self._key, lease)
         except ClusterFailure as failure:
@@ -195,7 +195,7 @@ class LeaderElector:
         holder = (lease.get("spec") or {}).get("holderIdentity")
         return lease if holder == self._identity else None
 
-    async def _take(self) -> None:
+    async def _take_lease(self) -> None:
         began = monotonic()
         try:
             lease = await self._cluster.get(LEASES, self._key)
@@ -205,7 +205,7 @@ class LeaderElector:
                 "kind": "Lease",
                 "metadata": {"namespace": self._key.namespace, "name": self._key.name},
             }
-            body = self._claim(body)
+            body = self._updated_lease(body)
             body["spec"]["leaseTransitions"] = 0
             self._record_renewal(
                 await self._cluster.create(LEASES, self._key.namespace, body), began
@@ -215,10 +215,10 @@ class LeaderElector:
         if may_take(self._observed, self._identity, monotonic()):
             self._before_takeover(lease)
             self._record_renewal(
-                await self._cluster.replace(LEASES, self._key, self._claim(lease)), began
+                await self._cluster.replace(LEASES, self._key, self._updated_lease(lease)), began
             )
 
-    def _claim(self, lease: Document, *, released: bool = False) -> Document:
+    def _updated_lease(self, lease: Document, *, released: bool = False) -> Document:
         now = self._cluster.time.now()
         lease = claimed_lease(lease, self._identity, self._terms, now, released=released)
         return self._before_write(lease, is_leader=released or self._held is not None)
@@ -226,7 +226,7 @@ class LeaderElector:
     async def _renew(self) -> None:
         began = monotonic()
         if self._held is not None:
-            lease = self._claim(self._held)
+            lease = self._updated_lease(self._held)
             self._record_renewal(await self._cluster.replace(LEASES, self._key, lease), began)
 
     def _record_renewal(self, lease: Document, began: float) -> None:

@@ -164,11 +164,11 @@ class Transport:
                     proxy=access.proxy,
                 )
         except (aiohttp.ClientError, OSError) as error:
-            self._record(request.call, NO_ANSWER, asked)
+            self._record_response(request.call, NO_ANSWER, asked)
             is_trusted = not isinstance(error, aiohttp.ClientConnectorCertificateError)
             kind = Unreachable if is_trusted else Untrusted
             raise kind(f"{request.call}: {describe_error(error)}") from None
-        self._record(request.call, str(response.status), asked)
+        self._record_response(request.call, str(response.status), asked)
         self._compare_clocks(response.headers.get("Date", ""), asked)
         return response
 
@@ -187,7 +187,7 @@ class Transport:
         """How long the API server has been unreachable, or 0 if it is responding."""
         return max(0, monotonic() - self._silent_since)
 
-    def _record(self, call: Call, code: str, asked: float) -> None:
+    def _record_response(self, call: Call, code: str, asked: float) -> None:
         self._silent_since = min(self._silent_since, asked) if code == NO_ANSWER else inf
         if self._observe is not None:
             self._observe(call.verb, call.name, code, monotonic() - asked)

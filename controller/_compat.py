@@ -45,7 +45,7 @@ ALIASES |= {
     "controller.planning.node_pods": "controller.node_health.planning.pods",
     "controller.planning.occurrences": "controller.node_health.planning.events",
     "controller.planning.occurrences:Level": "cluster.event:Level",
-    "controller.planning.occurrences:refused": "controller.eviction.planning.events:refused",
+    "controller.planning.occurrences:refused": "controller.eviction.planning.events:refusal_event",
     "controller.planning.occurrences:Occurrence": "cluster.event:Event",
     "controller.planning.occurrences:occurrences": "controller.eviction.planning.events:events",
     "controller.planning.relevance": "rules.relevance",
@@ -149,6 +149,17 @@ ALIASES |= {
     "controller.eviction.planning.progression:progressed": "controller.eviction.planning.progression:next_responder_states",
     "controller.node_health.planning.zones:assess": "controller.node_health.planning.zones:assess_zones",
     "controller.surge.deployments:obstacle": "controller.surge.deployments:surge_blocker",
+    "controller.eviction.planning.events:refused": "controller.eviction.planning.events:refusal_event",
+    "controller.eviction.planning.events:references": "controller.eviction.planning.events:event_targets",
+    "controller.eviction.view:pod_of": "controller.eviction.view:unpack_pod",
+    "controller.node_health.planning.budget:stored": "controller.node_health.planning.budget:to_stored",
+    "controller.node_health.planning.budget:restored": "controller.node_health.planning.budget:from_stored",
+    "controller.node_health.planning.events:tainted": "controller.node_health.planning.events:taint_event",
+    "controller.surge.deployments:query": "controller.surge.deployments:selector_query",
+    "controller.node_health.zone_budgets:ZoneBudgets.before": "for_plan",
+    "controller.surge.model:ManagedCount.seen": "with_live_value",
+    "controller.surge.model:ManagedCount.changed": "with_pending_change",
+    "controller.evictor.planning:Attempts.left": "remaining_backoff",
 }
 
 install(ALIASES)

@@ -120,7 +120,13 @@ class Controller:
             view, writer, verifier, metrics, record, now, partial(termination_cause, cluster)
         )
         self._reconciler = Reconciler(
-            view, writer, verifier, extras=self._extras, record=record, metrics=metrics, now=now
+            view,
+            writer,
+            verifier,
+            extras=self._planning_options,
+            record=record,
+            metrics=metrics,
+            now=now,
         )
         core = Core(
             cluster, settings.mode, view, learn, writer, lead, record, metrics, self._enqueue
@@ -248,7 +254,7 @@ class Controller:
             return await self._reconciler.run(item)
         return await self._evictor.run(item) if self._settings.evictor else None
 
-    def _extras(self) -> Extras:
+    def _planning_options(self) -> Extras:
         is_settled = self._cluster.time.is_settled
         past_grace = monotonic() - self._lifecycle.resumed >= GRACE_SECONDS
         return replace(

@@ -52,8 +52,8 @@ class StateCollector(Collector):
             yield from self._queues()
             yield self._stored_object_metrics()
             yield from self._evictions()
-            yield from self._ages()
-            yield self._intents()
+            yield from self._age_metrics()
+            yield self._intent_metrics()
 
     def _watches(self) -> Metric:
         ages = GaugeMetricFamily(
@@ -105,7 +105,7 @@ class StateCollector(Collector):
             value=responders,
         )
 
-    def _ages(self) -> Iterator[Metric]:
+    def _age_metrics(self) -> Iterator[Metric]:
         """Yield the ages of the oldest active Evictions and responder turn, for alerts."""
         entries = self._view.evictions
         active = [
@@ -119,7 +119,7 @@ class StateCollector(Collector):
             f" waits for; of the {MAX_OLDEST} oldest; from the leader.",
             labels=("target_namespace", "reason"),
         )
-        for (namespace, reason), age in self._oldest(active):
+        for (namespace, reason), age in self._oldest_eviction_metric(active):
             oldest.add_metric((namespace, reason), age.total_seconds())
         yield oldest
         now = self._now()
@@ -130,7 +130,7 @@ class StateCollector(Collector):
             max(((now - start).total_seconds() for start in starts), default=0.0),
         )
 
-    def _oldest(
+    def _oldest_eviction_metric(
         self, active: Iterable[tuple[str, Eviction]]
     ) -> Iterable[tuple[tuple[str, WaitingLabel], timedelta]]:
         """Return the oldest Eviction's age for each namespace and waiting reason."""
@@ -143,7 +143,7 @@ class StateCollector(Collector):
                 ages[place] = max(now - created, ages.get(place, timedelta()))
         return nlargest(MAX_OLDEST, ages.items(), key=lambda each: each[1])
 
-    def _intents(self) -> Metric:
+    def _intent_metrics(self) -> Metric:
         intents: Tally[str] = Tally(dict.fromkeys(Intent, 0))
         intents.update(
             intent if (intent := summary_of(entry.kept).intent) in tuple(Intent) else "other"

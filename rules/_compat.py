@@ -39,6 +39,16 @@ ALIASES: dict[str, str] = {
     "rules.states:present_detail": "rules.states:clock_skew_detail",
     "rules.budgets:DisruptionBudget.wants_all": "never_allows_disruption",
     "rules.rule:Rule.may_judge": "is_affected_by",
+    "rules.states:is_true": "rules.states:is_condition_true",
+    "rules.states:progress": "rules.states:read_transition",
+    "rules.facts:may_evict": "rules.facts:evict_permission",
+    "rules.facts:may_respond": "rules.facts:respond_permission",
+    "rules.facts:may_request": "rules.facts:request_permission",
+    "rules.formats:fits": "rules.formats:fits_in_bytes",
+    "rules.constraints:repeated": "rules.constraints:duplicate_indexes",
+    "rules.field:show": "rules.field:format_value",
+    "rules.texts:cut": "rules.texts:truncate",
+    "rules.texts:counted": "rules.texts:pluralize",
 }
 
 install(ALIASES)

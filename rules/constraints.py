@@ -18,10 +18,10 @@ from rules.field import (
     FieldError,
     Path,
     duplicate,
+    format_value,
     invalid,
     not_supported,
     required,
-    show,
     too_long,
     too_many,
 )
@@ -101,7 +101,9 @@ class SetOnce(Constraint):
 
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
         if old is not None:
-            yield invalid(path, value, f"may not be changed or removed once set (is {show(old)})")
+            yield invalid(
+                path, value, f"may not be changed or removed once set (is {format_value(old)})"
+            )
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +119,7 @@ class NeverUnset(Constraint):
 
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
         if old is not None and value is None:
-            yield invalid(path, value, f"may not be removed once set (is {show(old)})")
+            yield invalid(path, value, f"may not be removed once set (is {format_value(old)})")
 
 
 @dataclass(frozen=True, slots=True)
@@ -214,7 +216,7 @@ class Unique(Constraint):
     """The merge key. It must be one word, so that its Python and JSON names are equal."""
 
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
-        for position in repeated([getattr(item, self.key) for item in value]):
+        for position in duplicate_indexes([getattr(item, self.key) for item in value]):
             yield duplicate(path.at(position), getattr(value[position], self.key))
 
 
@@ -340,7 +342,7 @@ class UnreservedPriority(Constraint):
             yield invalid(path, value, RESERVED_PRIORITY_DETAIL)
 
 
-def repeated(keys: Sequence[str]) -> Sequence[int]:
+def duplicate_indexes(keys: Sequence[str]) -> Sequence[int]:
     """The indexes of the keys that duplicate an earlier key."""
     if len(set(keys)) == len(keys):
         return ()

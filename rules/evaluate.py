@@ -19,7 +19,7 @@ from rules.pod.declaration import declarations
 from rules.reports import read_reports
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule
-from rules.states import progress
+from rules.states import read_transition
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,7 +199,7 @@ def _context(
         changed=changed,
     )
     if request.subresource == STATUS and isinstance(new, Eviction) and isinstance(old, Eviction):
-        context.progress = progress(new.status, old.status)
+        context.progress = read_transition(new.status, old.status)
         context.reports = read_reports(new.status, old.status)
         context.changeable_reports = [each for each in context.reports if not each.locked]
     return context

@@ -42,17 +42,17 @@ class Permission(NamedTuple):
         return f"{{{', '.join(parts)}}}"
 
 
-def may_respond(name: str, namespace: str) -> Permission:
+def respond_permission(name: str, namespace: str) -> Permission:
     """The permission to act as the responder ``name``."""
     return Permission("respond", GROUP, "evictionresponders", namespace, _resource_names(name))
 
 
-def may_request(name: str, namespace: str) -> Permission:
+def request_permission(name: str, namespace: str) -> Permission:
     """The permission to act as the requester ``name``."""
     return Permission("request", GROUP, "evictionrequesters", namespace, _resource_names(name))
 
 
-def may_evict(pod: str, namespace: str) -> Permission:
+def evict_permission(pod: str, namespace: str) -> Permission:
     """The permission to create ``pods/eviction`` for a pod."""
     return Permission("create", "", "pods", namespace, (pod,), "eviction")
 

@@ -82,7 +82,7 @@ def required(field: Path, detail: str = "must be set") -> FieldError:
 
 
 def invalid(field: Path, value: object, detail: str) -> FieldError:
-    return FieldError(ErrorType.INVALID, field, detail, show(value))
+    return FieldError(ErrorType.INVALID, field, detail, format_value(value))
 
 
 def forbidden(field: Path, detail: str) -> FieldError:
@@ -90,12 +90,14 @@ def forbidden(field: Path, detail: str) -> FieldError:
 
 
 def duplicate(field: Path, key: str) -> FieldError:
-    return FieldError(ErrorType.DUPLICATE, field, shown=show(key))
+    return FieldError(ErrorType.DUPLICATE, field, shown=format_value(key))
 
 
 def not_supported(field: Path, value: str, supported: Iterable[str]) -> FieldError:
-    listed = ", ".join(show(choice) for choice in supported)
-    return FieldError(ErrorType.NOT_SUPPORTED, field, f"supported values: {listed}", show(value))
+    listed = ", ".join(format_value(choice) for choice in supported)
+    return FieldError(
+        ErrorType.NOT_SUPPORTED, field, f"supported values: {listed}", format_value(value)
+    )
 
 
 def too_long(field: Path, limit: int, unit: str) -> FieldError:
@@ -106,7 +108,7 @@ def too_many(field: Path, count: int, limit: int) -> FieldError:
     return FieldError(ErrorType.TOO_MANY, field, f"must have at most {limit} items", str(count))
 
 
-def show(value: object) -> str:
+def format_value(value: object) -> str:
     """``value`` as JSON would write it, cut to :data:`MAX_SHOWN_VALUE` characters."""
     if isinstance(value, datetime):
         value = format_time(value)

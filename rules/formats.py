@@ -54,7 +54,7 @@ CONDITION_REASON_HELP: Final = (
 )
 
 
-def fits(text: str, limit: int) -> bool:
+def fits_in_bytes(text: str, limit: int) -> bool:
     """Whether ``text`` has at most ``limit`` bytes as UTF-8."""
     # A code point has at most four bytes, so short strings need not be encoded.
     length = len(text)
@@ -68,17 +68,17 @@ def byte_length(text: str) -> int:
 
 def is_short_name(text: str) -> bool:
     """Whether ``text`` is a DNS label, as a namespace name must be."""
-    return fits(text, MAX_LABEL_BYTES) and _is_dns_label(text) is not None
+    return fits_in_bytes(text, MAX_LABEL_BYTES) and _is_dns_label(text) is not None
 
 
 def is_long_name(text: str) -> bool:
     """Whether ``text`` is a DNS subdomain, as an object name must be."""
-    return fits(text, MAX_LONG_NAME_BYTES) and _is_dns_subdomain(text) is not None
+    return fits_in_bytes(text, MAX_LONG_NAME_BYTES) and _is_dns_subdomain(text) is not None
 
 
 def is_name_part(text: str) -> bool:
     """Whether ``text`` is valid after the slash of a key, or as a non-empty label value."""
-    return fits(text, MAX_LABEL_BYTES) and _is_name_part(text) is not None
+    return fits_in_bytes(text, MAX_LABEL_BYTES) and _is_name_part(text) is not None
 
 
 @memoized

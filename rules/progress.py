@@ -9,7 +9,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from rules.api import Condition, ConditionType, Eviction
-from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_true
+from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
 from rules.turns import ActiveResponder, turn_of
 
 # Storage formats: the evictor writes these status messages, and they are parsed back after a
@@ -64,10 +64,10 @@ _REJECTIONS: Final = {
 
 def classify(eviction: Eviction) -> EvictionProgress:
     conditions = eviction.status.conditions
-    if is_true(conditions, ConditionType.TARGET_EVICTED):
+    if is_condition_true(conditions, ConditionType.TARGET_EVICTED):
         return EvictionProgress(Stage.SUCCEEDED)
     failure = condition_of(conditions, ConditionType.FAILED)
-    if failure is not None and is_true(conditions, ConditionType.FAILED):
+    if failure is not None and is_condition_true(conditions, ConditionType.FAILED):
         return EvictionProgress(_FAILURES.get(failure.reason, Stage.FAILED), failure=failure)
     turn = turn_of(eviction.status)
     if turn is None:

@@ -9,7 +9,7 @@ from datetime import datetime
 
 from rules.api import ConditionType, Eviction
 from rules.formats import MAX_LONG_NAME_BYTES
-from rules.states import condition_of, is_final, is_true
+from rules.states import condition_of, is_condition_true, is_final
 from rules.times import ZERO
 
 _parts = re.compile(r"([a-z]+)-([0-9]{1,18})-(.*)", re.ASCII | re.DOTALL).fullmatch
@@ -38,7 +38,7 @@ def relevant_eviction(evictions: Iterable[Eviction]) -> Eviction | None:
 
 def has_succeeded(eviction: Eviction) -> bool:
     """Whether TargetEvicted is True."""
-    return is_true(eviction.status.conditions, ConditionType.TARGET_EVICTED)
+    return is_condition_true(eviction.status.conditions, ConditionType.TARGET_EVICTED)
 
 
 def _transition_time(eviction: Eviction, type_: ConditionType) -> datetime:

@@ -84,7 +84,7 @@ def condition_of(conditions: Iterable[Condition], type_: str) -> Condition | Non
     return None
 
 
-def is_true(conditions: Iterable[Condition], type_: str) -> bool:
+def is_condition_true(conditions: Iterable[Condition], type_: str) -> bool:
     condition = condition_of(conditions, type_)
     return condition is not None and condition.status == ConditionStatus.TRUE
 
@@ -103,8 +103,8 @@ def reverted_conditions(new: Sequence[Condition], old: Sequence[Condition]) -> l
 def is_final(new: Sequence[Condition], old: Sequence[Condition]) -> bool:
     """Whether the eviction has ended; a forbidden revert does not open it again."""
     return (
-        is_true(new, ConditionType.TARGET_EVICTED)
-        or is_true(new, ConditionType.FAILED)
+        is_condition_true(new, ConditionType.TARGET_EVICTED)
+        or is_condition_true(new, ConditionType.FAILED)
         or bool(reverted_conditions(new, old))
     )
 
@@ -173,7 +173,7 @@ class StateTransition(NamedTuple):
     final: bool
 
 
-def progress(new: EvictionStatus, old: EvictionStatus) -> StateTransition | None:
+def read_transition(new: EvictionStatus, old: EvictionStatus) -> StateTransition | None:
     """Describe the transition from ``old`` to ``new``; None if the lists are malformed.
 
     Other rules reject added, removed, duplicate and excess entries. State errors on top of those

@@ -6,12 +6,12 @@ from typing import Final
 ELLIPSIS: Final = "…"
 
 
-def cut(text: str, limit: int) -> str:
+def truncate(text: str, limit: int) -> str:
     """Truncate ``text`` to ``limit`` characters, ending with an ellipsis."""
     return text if len(text) <= limit else text[: limit - len(ELLIPSIS)] + ELLIPSIS
 
 
-def counted(number: int, noun: str) -> str:
+def pluralize(number: int, noun: str) -> str:
     """Format a count with its noun, such as "1 pod" or "2 pods"."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 

@@ -21,7 +21,7 @@ ALIASES: dict[str, str] = {
 
 # Names of the first release. A target may itself be an alias.
 ALIASES |= {
-    "webhook.app:every": "webhook.serving:every",
+    "webhook.app:every": "webhook.serving:run_periodically",
     "webhook.cluster": "cluster.lookups",
     "webhook.cluster:live_pod": "cluster.lookups:_live_pod",
     "webhook.connection:JSON": "webhook.content:JSON",
@@ -30,7 +30,7 @@ ALIASES |= {
     "webhook.handler:Validator": "webhook.handler:ReviewHandlers",
     "webhook.listening": "cluster.listening",
     "webhook.logs": "cli.logs",
-    "webhook.review:cut": "rules.texts:cut",
+    "webhook.review:cut": "rules.texts:truncate",
     "webhook.review:printable": "rules.texts:printable",
     "webhook.selfcheck": "webhook.health",
     "webhook.settings:BACKLOG": "cluster.listening:BACKLOG",
@@ -66,6 +66,7 @@ ALIASES |= {
     "webhook.metrics:WebhookMetrics.revised": "record_mutation",
     "webhook.recording.recorder:Recorder.beside": "write_in_background",
     "webhook.gate.view:GateView.under_way": "eviction_in_progress",
+    "webhook.serving:every": "webhook.serving:run_periodically",
 }
 
 install(ALIASES)

@@ -23,7 +23,7 @@ from webhook.handler import ReviewHandlers
 from webhook.health import ReadinessChecks, SelfCheck, Status
 from webhook.metrics import WebhookMetrics
 from webhook.recording.recorder import Recorder
-from webhook.serving import every, in_background, serving
+from webhook.serving import in_background, run_periodically, serving
 from webhook.settings import (
     LINGER_SECONDS,
     REFRESH_SECONDS,
@@ -119,7 +119,9 @@ class Server:
         self.status.trouble = gate.trouble
         app.cleanup_ctx.append(lambda _: in_background(gate.run()))
         periodic = (self._reload_certificate, self._log_overload)
-        app.cleanup_ctx.append(lambda _: in_background(every(REFRESH_SECONDS, *periodic)))
+        app.cleanup_ctx.append(
+            lambda _: in_background(run_periodically(REFRESH_SECONDS, *periodic))
+        )
         if cluster is None:
             self.status.knows_time = True
         else:

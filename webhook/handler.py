@@ -17,7 +17,7 @@ from rules.decode import DecodeError
 from rules.evaluate import Policy
 from rules.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
-from rules.texts import cut, printable
+from rules.texts import printable, truncate
 from rules.times import parse_duration
 from webhook.access import GateAccess
 from webhook.bounds import UID, ConnectionLimiter, OverloadedError
@@ -93,7 +93,9 @@ class ReviewHandlers:
                 pending = endpoint.take(review, began)
         except DecodeError as error:
             _log.info("refused", code=400, error=str(error))
-            raise web.HTTPBadRequest(text=f"{cut(printable(str(error)), _MAX_DETAIL)}\n") from None
+            raise web.HTTPBadRequest(
+                text=f"{truncate(printable(str(error)), _MAX_DETAIL)}\n"
+            ) from None
         facts = await self._fetch_facts(review, pending, len(body), began + seconds)
         answer = pending.decide(facts)
         if self._recorder and review.request is not None and isinstance(endpoint, Validating):

@@ -18,7 +18,7 @@ from rules.mutate import MutationResult
 from rules.patch import render
 from rules.request import Request
 from rules.rule import DenialReason, Enforcement
-from rules.texts import ELLIPSIS, cut, printable
+from rules.texts import ELLIPSIS, printable, truncate
 from webhook.review import KIND, Review, plural
 
 MAX_CAUSES: Final = 100
@@ -83,7 +83,9 @@ def _revision_annotations(revision: MutationResult) -> dict[str, str]:
     if revision.made:
         annotations["mutations"] = ",".join(made.mutation for made in revision.made)
         changes = "; ".join(made.note for made in revision.made)
-        annotations["changes"] = cut(printable(changes), MAX_ANNOTATION // _MAX_BYTES_PER_CHARACTER)
+        annotations["changes"] = truncate(
+            printable(changes), MAX_ANNOTATION // _MAX_BYTES_PER_CHARACTER
+        )
     if revision.unanswered:
         annotations["unanswered"] = ",".join(revision.unanswered)
     return annotations
@@ -105,7 +107,7 @@ def _status(review: Review, denied: tuple[Violation, ...]) -> dict[str, Any]:
     if len(denied) > len(shown):
         messages.append(f"{ELLIPSIS} and {len(denied) - len(shown)} more")
     listed = f"[{', '.join(messages)}]" if len(messages) > 1 else messages[0]
-    name = cut(review.name or _object_name(review.request), MAX_TEXT)
+    name = truncate(review.name or _object_name(review.request), MAX_TEXT)
     about = (
         review.kind if reason == DenialReason.INVALID else review.resource or plural(review.kind)
     )
@@ -129,8 +131,8 @@ def _cause(violation: Violation) -> dict[str, str]:
     error = violation.error
     return {
         "reason": error.type,
-        "message": cut(error.message, MAX_TEXT),
-        "field": cut(str(error.field), MAX_TEXT),
+        "message": truncate(error.message, MAX_TEXT),
+        "field": truncate(str(error.field), MAX_TEXT),
     }
 
 
@@ -162,7 +164,7 @@ def _cut_middle(text: str) -> str:
     if len(text) <= MAX_TEXT:
         return text
     half = MAX_TEXT // 2
-    return cut(text, half) + text[-half:]
+    return truncate(text, half) + text[-half:]
 
 
 def _annotations(verdict: Verdict) -> dict[str, str]:
@@ -192,9 +194,9 @@ def _audit_violations(violations: tuple[Violation, ...]) -> str:
         _AuditEntry(
             each.rule,
             each.enforcement,
-            cut(each.error.field, MAX_WARNING),
+            truncate(each.error.field, MAX_WARNING),
             each.error.type,
-            cut(each.error.detail, MAX_WARNING),
+            truncate(each.error.detail, MAX_WARNING),
         )
         for each in violations
     ]

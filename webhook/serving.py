@@ -48,7 +48,7 @@ async def serving(
         read_bufsize=READ_SIZE,
         shutdown_timeout=SHUTDOWN_SECONDS,
     )
-    app.cleanup_ctx.append(lambda _: in_background(every(SWEEP_SECONDS, bounds.sweep)))
+    app.cleanup_ctx.append(lambda _: in_background(run_periodically(SWEEP_SECONDS, bounds.sweep)))
     await runner.setup()
     protocol = cast("web.Server", runner.server)
     acceptor = Acceptor(bounds, lambda: Connection(bounds, protocol()), context)
@@ -75,7 +75,7 @@ async def in_background(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]:
         task.cancel()
 
 
-async def every(seconds: float, *steps: Callable[[], None]) -> None:
+async def run_periodically(seconds: float, *steps: Callable[[], None]) -> None:
     """Call ``steps`` periodically, logging their exceptions."""
     while True:
         for step in steps:

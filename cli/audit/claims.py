@@ -17,13 +17,15 @@ from rules.evaluate import Validation
 from rules.facts import Facts, NamedPod, TargetPods
 from rules.guards import target_truth
 from rules.request import STATUS, Operation, Request
-from rules.states import is_true
+from rules.states import is_condition_true
 
 
 def claimed_pod(manifest: Manifest) -> str:
     """Return the UID of the pod that the object reports as evicted, or ""."""
     claim = _read(manifest)
-    if claim is None or not is_true(claim.status.conditions, ConditionType.TARGET_EVICTED):
+    if claim is None or not is_condition_true(
+        claim.status.conditions, ConditionType.TARGET_EVICTED
+    ):
         return ""
     return claim.spec.target.pod.uid if claim.spec.target.pod is not None else ""
 

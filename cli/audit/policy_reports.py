@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from cli.judgement.findings import DocumentReport, Finding, Report, Severity
 from cluster.key import Key
 from cluster.resources import Resource
-from rules.texts import cut
+from rules.texts import truncate
 
 NAME: Final = "usher-audit"
 LABELS: Final = {"app.kubernetes.io/managed-by": NAME}
@@ -116,5 +116,5 @@ def _result(document: DocumentReport, finding: Finding) -> dict[str, Any]:
         "result": _RESULTS[finding.severity],
         "scored": finding.severity == Severity.ERROR,
         "resources": [{key: value for key, value in about.items() if value}],
-        "message": cut(finding.text, _MAX_MESSAGE),
+        "message": truncate(finding.text, _MAX_MESSAGE),
     }

@@ -11,7 +11,7 @@ from msgspec import Raw
 from cli.audit.claims import claimed_pod, false_claims
 from cli.judgement.findings import DocumentReport, FileReport
 from cli.judgement.judging import ValidationSettings, judge
-from cli.judgement.placement import declared
+from cli.judgement.placement import declared_responders
 from cli.manifests.objects import Manifest
 from cli.progress import Count
 from cluster.client import Cluster
@@ -133,7 +133,7 @@ def _manifest(kind: _Kind, value: dict[str, Any]) -> Manifest:
 
 def _has_rules(manifest: Manifest, shape: Shape) -> bool:
     """Whether any rule applies. None does to a pod without responders."""
-    return shape.model is not Pod or any(declared(manifest.value, shape.root))
+    return shape.model is not Pod or any(declared_responders(manifest.value, shape.root))
 
 
 def _has_audited_owner(value: dict[str, Any]) -> bool:

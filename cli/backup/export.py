@@ -21,7 +21,7 @@ from cli.progress import Count, counting
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
 from rules.api import API_VERSION
-from rules.texts import counted
+from rules.texts import pluralize
 
 _KINDS: Final = {EVICTION_REQUESTS: "EvictionRequest", EVICTIONS: "Eviction"}
 _DROPPED: Final = ("managedFields", "resourceVersion", "selfLink")
@@ -36,7 +36,7 @@ def export(file: str, namespace: str | None, options: ClusterOptions) -> None:
     with _new_file(file) as output, counting("Exporting") as count:
         kubeconfig = options.load_kubeconfig()
         counts = run(_export(kubeconfig, namespace or "", output, count), page=ROLE_PAGE)
-    found = ", ".join(counted(number, kind) for kind, number in counts.items())
+    found = ", ".join(pluralize(number, kind) for kind, number in counts.items())
     click.echo(f"{found} exported", err=True)
 
 

@@ -12,7 +12,7 @@ from cli.manifests.sources import find_sources
 from cli.output.junit import attribute, text
 from cluster import clock
 from rules.evaluate import Policy
-from rules.texts import counted, printable
+from rules.texts import pluralize, printable
 
 
 def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
@@ -35,7 +35,7 @@ def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
                 yield f"{file}: {click.style('failed', fg='red')}: {printable(result.name)}"
                 yield from (f"    {fault}" for fault in result.faults)
     total, failed = _totals([result for found in results.values() for result in found])
-    yield f"{counted(total, 'case')}: {total - failed} passed, {failed} failed"
+    yield f"{pluralize(total, 'case')}: {total - failed} passed, {failed} failed"
 
 
 def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:

@@ -9,7 +9,7 @@ from functools import partial
 from itertools import pairwise
 from typing import Final
 
-from cli.conformance.judging import EvictionRevision, faults
+from cli.conformance.judging import EvictionRevision, find_faults
 from cli.conformance.sentences import Fault
 from cluster.client import Cluster
 from cluster.informer import Informer
@@ -106,4 +106,4 @@ class Journal:
         versions = self._versions[eviction]
         for before, after in pairwise(sorted(versions)):
             if after not in self._own_versions:
-                yield from faults(self._responder, versions[before], versions[after], MANAGER)
+                yield from find_faults(self._responder, versions[before], versions[after], MANAGER)

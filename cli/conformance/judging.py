@@ -63,7 +63,7 @@ class EvictionRevision(NamedTuple):
         return max(filter(None, [manager.time for manager in self.managers]), default=None)
 
 
-def faults(
+def find_faults(
     responder: str, before: EvictionRevision, after: EvictionRevision, controller: str
 ) -> Iterator[Fault]:
     """Yield the protocol violations in the write from ``before`` to ``after``.

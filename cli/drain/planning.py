@@ -122,7 +122,7 @@ def plan_drain(
         due = []
     gone = len(memory.seen.keys() - present)
     standing = DrainState(tuple(due), tuple(waiting), tuple(left), gone, skipped=frozenset(skipped))
-    return _queue(standing, order, memory.blockers)
+    return _mark_queued(standing, order, memory.blockers)
 
 
 def _reason_to_stop(left: Iterable[RemainingPod], order: DrainSpec, now: datetime) -> str | None:
@@ -132,7 +132,7 @@ def _reason_to_stop(left: Iterable[RemainingPod], order: DrainSpec, now: datetim
     return _OVERDUE if order.is_overdue(now) and not order.then_evict else None
 
 
-def _queue(standing: DrainState, order: DrainSpec, blockers: Mapping[str, str]) -> DrainState:
+def _mark_queued(standing: DrainState, order: DrainSpec, blockers: Mapping[str, str]) -> DrainState:
     """Hold back the pods of all but the first unfinished nodes, and record why pods are queued."""
     unfinished = {pod.spec.node_name for pod in standing.unfinished}
     limit = order.parallel_nodes if order.is_node_drain else None
@@ -192,7 +192,7 @@ def progress_of(overview: Overview, standing: DrainState) -> DrainProgress:
     """Narrow ``overview`` to the drain's unfinished pods, adding those that have no request yet."""
     known = {eviction.uid: eviction for eviction in overview.evictions}
     evictions = [
-        known.get(pod.metadata.uid) or _unrequested(pod, standing, overview.now)
+        known.get(pod.metadata.uid) or _unrequested_eviction(pod, standing, overview.now)
         for pod in standing.unfinished
     ]
     evictions.sort(key=lambda eviction: (eviction.since == ZERO, eviction.since, eviction.pod))
@@ -200,7 +200,7 @@ def progress_of(overview: Overview, standing: DrainState) -> DrainProgress:
     return DrainProgress(overview._replace(evictions=evictions, present=staying), standing)
 
 
-def _unrequested(pod: DrainedPod, standing: DrainState, now: datetime) -> PodEviction:
+def _unrequested_eviction(pod: DrainedPod, standing: DrainState, now: datetime) -> PodEviction:
     uid = pod.metadata.uid
     phase = Phase.EVICTING if pod.is_deleted else Phase.PENDING
     cause = standing.causes.get(uid, "")
@@ -214,7 +214,7 @@ def _describe(eviction: PodEviction) -> str:
     return f"is still {words.state(eviction)}" + (f": {message}" if message else "")
 
 
-def remaining(progress: DrainProgress) -> tuple[RemainingPod, ...]:
+def remaining_pods(progress: DrainProgress) -> tuple[RemainingPod, ...]:
     """List the pods that remain if the command stops waiting now."""
     waiting = (
         RemainingPod(each.pod, each.uid, each.node, _describe(each))

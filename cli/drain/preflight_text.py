@@ -12,7 +12,7 @@ from rich.text import Text
 from cli.preflight.outlook import PreflightResult
 from cli.preflight.reason import Effect
 from cluster.key import Key
-from rules.texts import counted, printable
+from rules.texts import pluralize, printable
 from rules.times import format_duration
 
 _HEADINGS: Final = {
@@ -73,7 +73,7 @@ def _total(outlooks: Sequence[PreflightResult], evicted: Sequence[PreflightResul
     nodes = dict.fromkeys(outlook.pod.spec.node_name for outlook in outlooks)
     where = f" on {', '.join(nodes)}" if nodes else ""
     skipped = f", {len(outlooks) - len(evicted)} skipped" if len(evicted) < len(outlooks) else ""
-    return f"{counted(len(evicted), 'pod')} to evict{where}{skipped}."
+    return f"{pluralize(len(evicted), 'pod')} to evict{where}{skipped}."
 
 
 def _table(outlooks: Sequence[PreflightResult]) -> Table:

@@ -9,7 +9,7 @@ from typing import Final
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
 from cli.drain.order import DrainSpec
-from cli.drain.planning import remaining
+from cli.drain.planning import remaining_pods
 from cli.drain.screen import Screen
 from cli.drain.slots import list_budgets
 from cli.drain.targets import Targets
@@ -92,7 +92,7 @@ class DrainRun:
         progress = drain.progress()
         self.is_finished = progress.standing.is_over
         self._screen.end(progress)
-        return VIOLATIONS if remaining(progress) else CLEAN
+        return VIOLATIONS if remaining_pods(progress) else CLEAN
 
     def _drain_spec(self, cluster: Cluster, targets: Targets) -> DrainSpec:
         now, span = cluster.time.now().replace(microsecond=0), self._settings.deadline

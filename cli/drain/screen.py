@@ -12,14 +12,14 @@ from rich.live import Live
 from cli.drain import preflight_text, progress_text
 from cli.drain.as_json import preflight_json, remaining_pods_json
 from cli.drain.drain import Show
-from cli.drain.planning import DrainProgress, remaining
+from cli.drain.planning import DrainProgress, remaining_pods
 from cli.drain.withdrawal import Withdrawal
 from cli.preflight.outlook import PreflightResult
 from cli.status.as_json import change_json
 from cli.status.changes import changes
 from cli.status.lines import change_line
 from cli.status.overview import Overview
-from rules.texts import counted, printable
+from rules.texts import pluralize, printable
 
 _PIPE_WIDTH: Final = 10_000
 """The console width for pipes, wide enough that no line wraps."""
@@ -59,7 +59,7 @@ class Screen:
             )
 
     def end(self, progress: DrainProgress) -> None:
-        left = remaining(progress)
+        left = remaining_pods(progress)
         if self._as_json:
             click.echo(json.dumps(remaining_pods_json(left)))
             return
@@ -79,7 +79,7 @@ class Screen:
         suffix = " (dry run)" if is_dry_run else ""
         for node in result.uncordoned:
             click.echo(f"node/{node} uncordoned{suffix}")
-        click.echo(f"{counted(result.count, 'request')} withdrawn{suffix}")
+        click.echo(f"{pluralize(result.count, 'request')} withdrawn{suffix}")
         self._print(
             *preflight_text.group_by_message((each.pod, each.reason) for each in result.left)
         )

@@ -40,9 +40,9 @@ class SlotChecker:
         for namespace in {pod.metadata.namespace for pod in candidates}:
             # Read pods both before and after the PDBs, so that neither a pod that has just been
             # evicted nor one that another drain has just requested goes uncounted.
-            started = await self._started(namespace, {})
+            started = await self._started_pods(namespace, {})
             budgets = await list_budgets(self._cluster, namespace)
-            started = await self._started(namespace, started)
+            started = await self._started_pods(namespace, started)
             for pod in candidates:
                 uid = pod.metadata.uid
                 if pod.metadata.namespace != namespace or uid in started:
@@ -53,7 +53,7 @@ class SlotChecker:
                     started[uid] = _slot_pod(pod)
         return blockers
 
-    async def _started(self, namespace: str, known: dict[str, SlotPod]) -> dict[str, SlotPod]:
+    async def _started_pods(self, namespace: str, known: dict[str, SlotPod]) -> dict[str, SlotPod]:
         """Return ``known`` plus the pods with an active request, on any node, by UID."""
         started, cached, now = dict(known), self._observer.pods(), self._cluster.time.now()
         for key, request in self._observer.requests().items():

@@ -7,7 +7,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS
-from rules.texts import counted
+from rules.texts import pluralize
 
 
 class Severity(StrEnum):
@@ -153,19 +153,19 @@ class Report:
     @property
     def summary(self) -> str:
         counts = [
-            counted(self.count(Severity.ERROR), "error"),
-            counted(self.count(Severity.WARNING), "warning"),
+            pluralize(self.count(Severity.ERROR), "error"),
+            pluralize(self.count(Severity.WARNING), "warning"),
             f"{self.skipped} skipped",
         ]
         notes = self.count(Severity.NOTE)
         if notes:
-            counts.insert(2, counted(notes, "note"))
+            counts.insert(2, pluralize(notes, "note"))
         if self.suppressed:
             counts.append(f"{self.suppressed} suppressed")
         if self.left_out:
             counts.append(f"{len(self.left_out)} left out")
-        files = counted(len(self.files), self.units[0])
-        documents = counted(sum(1 for _ in self.documents), self.units[1])
+        files = pluralize(len(self.files), self.units[0])
+        documents = pluralize(sum(1 for _ in self.documents), self.units[1])
         return f"{files}, {documents}: {', '.join(counts)}"
 
     @property

@@ -9,13 +9,13 @@ from msgspec.structs import replace
 
 from cli.judgement import checks
 from cli.judgement.findings import DocumentReport, Finding, Severity
-from cli.judgement.kinds import misnamed
+from cli.judgement.kinds import check_kind
 from cli.judgement.placement import (
     Mention,
-    declared,
+    declared_responders,
+    find_misplaced,
     inherited_annotations,
     mentions,
-    misplaced,
     pod_at,
     pod_roots,
 )
@@ -140,7 +140,7 @@ def _validate_known_kind(
     assert shape is not None  # noqa: S101 - checked by judge()
     if terms.operation != Operation.DELETE:
         findings = [*_unknown_fields(manifest, shape, strict=terms.strict)]
-        findings += misplaced(manifest, mode=terms.mode, strict=terms.strict)
+        findings += find_misplaced(manifest, mode=terms.mode, strict=terms.strict)
     else:
         findings = []
     unanswered: tuple[str, ...] = ()
@@ -158,7 +158,7 @@ def _validate_known_kind(
 
 def _validate_other_kind(manifest: Manifest, terms: ValidationSettings) -> DocumentReport:
     """Validate the pod templates and responder annotations in any other kind."""
-    findings = list(misplaced(manifest, mode=terms.mode, strict=terms.strict))
+    findings = list(find_misplaced(manifest, mode=terms.mode, strict=terms.strict))
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
         message = "skipped: a manifest is an object, not a single value"
         findings.append(
@@ -219,7 +219,7 @@ def _read(manifest: Manifest) -> tuple[ValidatedObject | None, list[Finding]]:
         if found:
             return None, found
     if shape is None:
-        return None, list(misnamed(manifest))
+        return None, list(check_kind(manifest))
     try:
         return decode_object(shape, manifest.value), []
     except DecodeError as error:
@@ -253,7 +253,7 @@ def _unknown_fields(manifest: Manifest, shape: Shape, *, strict: bool) -> Iterat
 
 def _unknown_in_pod(manifest: Manifest, root: Path, *, strict: bool) -> Iterator[Finding]:
     """Report unknown fields in a pod's responders. The rest of the pod is not checked."""
-    for path, responders in declared(manifest.value, root):
+    for path, responders in declared_responders(manifest.value, root):
         for position, responder in enumerate(responders):
             paths = unknown_fields(EvictionResponder, responder, path.at(position))
             yield from _unknown_findings(manifest, paths, strict=strict)

@@ -24,7 +24,7 @@ _TYPO_SIMILARITY: Final = 0.8
 """The similarity at which an API group counts as a typo of one of ours."""
 
 
-def misnamed(manifest: Manifest) -> Iterator[Finding]:
+def check_kind(manifest: Manifest) -> Iterator[Finding]:
     """Report a wrong or missing apiVersion or kind. Unrelated kinds give no finding."""
     (group, _), kind = manifest.group_version, manifest.name.kind
     if not isinstance(manifest.value, dict):

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from cli.judgement.findings import Notice, Report
 from cli.judgement.skipped_guards import explain_skipped_guards
 from rules.decode import SHAPES
-from rules.texts import counted
+from rules.texts import pluralize
 
 _MAX_NAMED = 3
 """How many excluded paths to list."""
@@ -27,7 +27,7 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
         yield Notice(explain_skipped_guards(report.unanswered, given))
     if ignored := sum(document.ignores_status for document in documents):
         yield Notice(
-            f"the status of {counted(ignored, 'object')} was ignored, as by an API server "
+            f"the status of {pluralize(ignored, 'object')} was ignored, as by an API server "
             "in such a write; use --stored to validate it"
         )
     if report.left_out:

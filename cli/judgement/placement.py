@@ -141,7 +141,7 @@ def inherited_annotations(manifest: Manifest) -> Iterator[Mention]:
             yield mention
 
 
-def misplaced(manifest: Manifest, *, mode: str, strict: bool) -> Iterator[Finding]:
+def find_misplaced(manifest: Manifest, *, mode: str, strict: bool) -> Iterator[Finding]:
     """Report responders that are declared where they have no effect.
 
     ``mode`` is ``crd``, ``native``, or ``auto`` if unknown. ``strict`` makes unknown fields errors.
@@ -149,12 +149,12 @@ def misplaced(manifest: Manifest, *, mode: str, strict: bool) -> Iterator[Findin
     found = mentions(manifest.value)
     if found:
         roots = pod_roots(manifest)
-        yield from _ineffective(manifest, found, roots, strict=strict)
+        yield from _ineffective_mentions(manifest, found, roots, strict=strict)
         for root in roots if mode != "auto" else ():
             yield from _wrong_for_mode(manifest, root, mode)
 
 
-def declared(value: Any, root: Path) -> Iterator[tuple[Path, list[Any]]]:
+def declared_responders(value: Any, root: Path) -> Iterator[tuple[Path, list[Any]]]:
     """Yield the parseable responder lists of the pod or template at ``root``."""
     try:
         pod = pod_at(value, root)
@@ -182,7 +182,7 @@ def _nested_value(value: Any, *keys: str) -> Any:
 def _wrong_for_mode(manifest: Manifest, root: Path, mode: str) -> Iterator[Finding]:
     """A warning where all responders are declared in the place that the cluster does not read."""
     native, annotation = root.child(NATIVE), annotation_path(root)
-    paths = [path for path, _ in declared(manifest.value, root)]
+    paths = [path for path, _ in declared_responders(manifest.value, root)]
     if mode == "crd" and paths == [native]:
         message = f"has no effect: API servers without this field drop it; add {annotation}"
     elif mode == "native" and paths == [annotation]:
@@ -194,7 +194,7 @@ def _wrong_for_mode(manifest: Manifest, root: Path, mode: str) -> Iterator[Findi
     )
 
 
-def _ineffective(
+def _ineffective_mentions(
     manifest: Manifest, found: tuple[Mention, ...], roots: tuple[Path, ...], *, strict: bool
 ) -> Iterator[Finding]:
     """Report the mentions that are misspelled, misplaced or unknown."""

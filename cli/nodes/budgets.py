@@ -8,7 +8,7 @@ from controller.node_health.planning.pods import GRACE, NodePod, NodePodMeta, Po
 from controller.node_health.planning.zones import Node
 from rules.budgets import READY, DisruptionBudget, GuardedPod, budgets_for_pod, refusal_of
 from rules.pod_parts import ConditionsStatus
-from rules.states import is_true
+from rules.states import is_condition_true
 
 
 class LabelledMeta(NodePodMeta):
@@ -22,7 +22,7 @@ class BudgetCheckPod(PodObject):
     @property
     def guarded(self) -> GuardedPod:
         """The fields for a PDB check. Terminating pods need no eviction and are not checked."""
-        is_ready = is_true(self.status.conditions, READY)
+        is_ready = is_condition_true(self.status.conditions, READY)
         metadata = self.metadata
         return GuardedPod(metadata.namespace, metadata.labels, self.status.phase, is_ready)
 

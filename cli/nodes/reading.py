@@ -13,7 +13,7 @@ from cli.progress import track
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_ELEMENTS
 from cluster.key import Key
-from controller.node_health.planning.budget import StoredBudgets, restored
+from controller.node_health.planning.budget import StoredBudgets, from_stored
 from controller.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller.node_health.planning.pods import NodePod, NodeRequest, Pods
 from controller.node_health.planning.zones import Node, NodeObject
@@ -83,7 +83,7 @@ class ObjectCollector:
         return ClusterState(
             self._snapshot(pods, StoredBudgets()),
             knows_pods=bool(self._pods),
-            refusals=self._refusals(),
+            refusals=self._pdb_refusals(),
         )
 
     def live(self, state: StoredBudgets | None) -> ClusterState:
@@ -93,17 +93,17 @@ class ObjectCollector:
             snapshot,
             knows_pods=True,
             knows_budgets=state is not None,
-            refusals=self._refusals(),
+            refusals=self._pdb_refusals(),
         )
 
-    def _refusals(self) -> tuple[Refusal, ...] | None:
+    def _pdb_refusals(self) -> tuple[Refusal, ...] | None:
         if self._guards is None:
             return None
         return tuple(sorted(refusals(self.nodes, self._guarded, self._guards)))
 
     def _snapshot(self, pods: Iterable[NodePod], state: StoredBudgets) -> NodeHealthSnapshot:
         return NodeHealthSnapshot(
-            self.nodes, Pods.of(pods), self._requests, restored(state), outage=state.outage
+            self.nodes, Pods.of(pods), self._requests, from_stored(state), outage=state.outage
         )
 
 

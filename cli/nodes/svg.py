@@ -10,7 +10,7 @@ from cli.nodes.outlook import NodeForecast
 from cli.nodes.text import rate_text
 from controller.node_health.planning.simulation import SimulationResult, ZoneChange
 from controller.node_health.planning.zones import Zone, ZoneState, ZoneStatus
-from rules.texts import counted, printable
+from rules.texts import pluralize, printable
 from rules.times import format_time
 
 # Lengths are in the picture's own units, which are pixels unless it is scaled.
@@ -120,7 +120,7 @@ def _panel(course: SimulationResult, zone: Zone, top: float) -> Iterator[str]:
 def _total(course: SimulationResult, zone: Zone) -> str:
     turns = [item.pods for item in course.departures if item.zone == zone]
     spared = sum(item.pods for item in course.withdrawals if item.zone == zone)
-    asked = f"{counted(sum(turns), 'eviction')} requested in {counted(len(turns), 'round')}"
+    asked = f"{pluralize(sum(turns), 'eviction')} requested in {pluralize(len(turns), 'round')}"
     return f"{asked}, {spared} withdrawn"
 
 

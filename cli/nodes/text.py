@@ -14,7 +14,7 @@ from controller.node_health.planning.simulation import (
     ZoneChange,
 )
 from controller.node_health.planning.zones import Zone, ZoneState
-from rules.texts import counted, printable
+from rules.texts import pluralize, printable
 from rules.times import format_time
 
 _SHOWN: Final = 10
@@ -81,7 +81,7 @@ def _budget_refusal_lines(refusals: Sequence[Refusal]) -> Iterator[str]:
         name = f"{pod.namespace}/{pod.name}"
         yield printable(f"  {name} on {node}: {budget}: {reason}")
     if len(refusals) > _SHOWN:
-        yield f"  and {counted(len(refusals) - _SHOWN, 'more pod')}"
+        yield f"  and {pluralize(len(refusals) - _SHOWN, 'more pod')}"
 
 
 def _next_evictions(course: SimulationResult) -> Iterator[str]:
@@ -118,14 +118,14 @@ def _summary(course: SimulationResult) -> Iterator[str]:
         pods = sum(item.pods for item in asked)
         spared = sum(item.pods for item in course.withdrawals if item.zone == zone)
         yield (
-            f"  {printable(str(zone))}: {counted(pods, 'eviction')} requested "
-            f"in {counted(len(asked), 'round')}, {spared} withdrawn; "
-            f"{counted(course.waiting[zone], 'node')} waiting"
+            f"  {printable(str(zone))}: {pluralize(pods, 'eviction')} requested "
+            f"in {pluralize(len(asked), 'round')}, {spared} withdrawn; "
+            f"{pluralize(course.waiting[zone], 'node')} waiting"
         )
 
 
 def _node_line(departure: SimulatedEviction, what: str) -> str:
-    pods = counted(departure.pods, "pod")
+    pods = pluralize(departure.pods, "pod")
     place = _line_prefix(departure.time, departure.zone)
     return f"{place}  {printable(departure.node)}: {pods} {what}"
 

@@ -8,7 +8,7 @@ import jsonpatch
 
 from cli.patching import PatchError
 from cli.suggestions import nearest
-from rules.texts import cut
+from rules.texts import truncate
 
 _OPERATIONS: Final = ("add", "remove", "replace", "move", "copy", "test")
 _MAX_COPIED_BYTES: Final = 3 * 2**20
@@ -47,7 +47,7 @@ def apply_json_patch(stored: Any, steps: Sequence[Any]) -> Any:
                 copied += len(json.dumps(jsonpatch.JsonPointer(step["from"]).resolve(document)))
             document = jsonpatch.apply_patch(document, [step], in_place=True)
         except (jsonpatch.JsonPatchException, jsonpatch.JsonPointerException) as error:
-            raise PatchError(f"{where}: {cut(str(error), _MAX_MESSAGE)}") from None
+            raise PatchError(f"{where}: {truncate(str(error), _MAX_MESSAGE)}") from None
         except (LookupError, TypeError, ValueError):
             raise PatchError(f"{where}: the path does not match the object") from None
         if copied > _MAX_COPIED_BYTES:

@@ -24,7 +24,7 @@ from controller.eviction.planning.snapshot import Snapshot
 from rules.api import Time
 from rules.decode import DecodeError, decode_model
 from rules.field import Path
-from rules.texts import counted, printable
+from rules.texts import pluralize, printable
 
 
 class _SnapshotLine(Snapshot):
@@ -55,7 +55,7 @@ def print_plans(source: Source, now: datetime) -> int:
         sys.stdout.buffer.flush()
     if not planned and not bad:
         warn_empty(source)
-    unread = f"; {counted(bad, 'line')} could not be read" if bad else ""
+    unread = f"; {pluralize(bad, 'line')} could not be read" if bad else ""
     click.echo(f"{planned} planned{unread}", err=True)
     return BAD_INPUT if bad else CLEAN
 

@@ -7,7 +7,7 @@ from rules.api import TERMINAL_PHASES, ApiType, OwnerReference, Pod
 from rules.budgets import READY, GuardedPod
 from rules.pod_parts import ConditionsStatus, ScheduledPodSpec
 from rules.responders import declaration_of, responders_of
-from rules.states import is_true
+from rules.states import is_condition_true
 
 
 class Volume(ApiType):
@@ -55,6 +55,6 @@ class DrainedPod(Pod):
             self.metadata.namespace,
             self.metadata.labels,
             self.status.phase,
-            is_true(self.status.conditions, READY),
+            is_condition_true(self.status.conditions, READY),
             self.is_deleted,
         )

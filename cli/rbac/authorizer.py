@@ -29,7 +29,7 @@ from rules.facts import (
     Lookup,
     LookupResult,
     Permission,
-    may_evict,
+    evict_permission,
 )
 from rules.request import User
 
@@ -88,7 +88,7 @@ class Authorizer:
             elif isinstance(question, EvictionAccessLookup):
                 pod, namespace = question.target.name, question.target.namespace
                 answers[question] = EvictionAccess(
-                    pod, self.permits(user, may_evict(pod, namespace))
+                    pod, self.permits(user, evict_permission(pod, namespace))
                 )
         return Facts(answers)
 
@@ -96,7 +96,7 @@ class Authorizer:
         """Whether ``user`` has ``permission`` under any of its names."""
         if SUPERUSERS in user.groups:
             return True
-        granted = self._granted(user)
+        granted = self._granted_rules(user)
         return any(
             _allows(rule, permission)
             for namespace in {_EVERYWHERE, permission.namespace}
@@ -107,14 +107,14 @@ class Authorizer:
         """Whether ``binding`` applies to ``user``, but refers to a role that is not here."""
         return _applies(binding, user) and self._rules_of(binding) is None
 
-    def _granted(self, user: User) -> Mapping[str, list[PolicyRule]]:
+    def _granted_rules(self, user: User) -> Mapping[str, list[PolicyRule]]:
         """What ``user`` is granted, by namespace."""
         granted = self._known.get(user)
         if granted is None:
             granted = self._known[user] = defaultdict(list)
             for binding in self._bindings:
                 if _applies(binding, user):
-                    granted[_scope(binding)] += self._rules_of(binding) or ()
+                    granted[_binding_namespace(binding)] += self._rules_of(binding) or ()
         return granted
 
     def _rules_of(self, binding: Binding) -> Iterable[PolicyRule] | None:
@@ -123,7 +123,7 @@ class Authorizer:
         if reference.kind == "ClusterRole":
             cluster_role = self._cluster_roles.get(reference.name)
             return self._effective_rules(cluster_role) if cluster_role is not None else None
-        role = self._roles.get((_scope(binding), reference.name))
+        role = self._roles.get((_binding_namespace(binding), reference.name))
         return role.rules if role is not None else None
 
     def _effective_rules(self, role: ClusterRole) -> Iterable[PolicyRule]:
@@ -142,12 +142,14 @@ class Authorizer:
         return summed
 
 
-def _scope(binding: Binding) -> str:
+def _binding_namespace(binding: Binding) -> str:
     return binding.metadata.namespace if isinstance(binding, RoleBinding) else _EVERYWHERE
 
 
 def _applies(binding: Binding, user: User) -> bool:
-    return any(_is_subject(user, subject, _scope(binding)) for subject in binding.subjects)
+    return any(
+        _is_subject(user, subject, _binding_namespace(binding)) for subject in binding.subjects
+    )
 
 
 def _is_subject(user: User, subject: Subject, namespace: str) -> bool:

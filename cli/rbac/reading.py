@@ -71,7 +71,7 @@ class RbacManifests:
             if isinstance(binding, Role | ClusterRole):
                 continue
             if self.authorizer.is_dangling(binding, user):
-                yield f"{entry.file}:{_missing(entry.manifest, binding)}"
+                yield f"{entry.file}:{_missing_role_message(entry.manifest, binding)}"
 
     def _read(self, sources: Iterable[Source]) -> Iterator[FileReport]:
         for source in sources:
@@ -99,7 +99,7 @@ class RbacManifests:
             return
         kind = KINDS.get(manifest.name.kind)
         if kind is None or manifest.group_version[1] != VERSION:
-            yield _misnamed(manifest)
+            yield _wrong_kind_finding(manifest)
             return
         try:
             item = decode_model(kind, manifest.value)
@@ -112,9 +112,11 @@ class RbacManifests:
         ]
         yield from found
         if not found:
-            yield from self._keep(_Entry(_with_namespace(item, self._namespace), manifest, file))
+            yield from self._store_entry(
+                _Entry(_with_namespace(item, self._namespace), manifest, file)
+            )
 
-    def _keep(self, entry: _Entry) -> Iterator[Finding]:
+    def _store_entry(self, entry: _Entry) -> Iterator[Finding]:
         meta = entry.object.metadata
         key = (entry.manifest.name.kind, meta.namespace, meta.name)
         first = self._entries.setdefault(key, entry)
@@ -131,7 +133,7 @@ def _with_namespace(item: RbacObject, namespace: str) -> RbacObject:
     return replace(item, metadata=replace(meta, namespace=namespace))
 
 
-def _misnamed(manifest: Manifest) -> Finding:
+def _wrong_kind_finding(manifest: Manifest) -> Finding:
     kind = manifest.name.kind
     if kind in KINDS:
         message = f"must be '{GROUP}/{VERSION}', the only supported version"
@@ -140,7 +142,7 @@ def _misnamed(manifest: Manifest) -> Finding:
     return input_error_at(manifest, checks.KNOWN_KIND, message, Path("kind"))
 
 
-def _missing(manifest: Manifest, binding: Binding) -> str:
+def _missing_role_message(manifest: Manifest, binding: Binding) -> str:
     place, reference = manifest.locate("roleRef"), binding.role_ref
     return (
         f"{place.line}:{place.column}: {reference.kind} '{printable(reference.name)}' is not among "

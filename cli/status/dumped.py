@@ -35,7 +35,7 @@ def overview_of_dump(
     keys = [Key(pod.metadata.namespace, pod.metadata.name) for pod in snapshot.pods]
     pods = dict(zip(keys, map(summarize_pod, placed), strict=True))
     selection = _selection(names, namespace, {pod.node for pod in pods.values()})
-    if missing := next((pod for pod in selection.pods if not _exists(pod, pods)), None):
+    if missing := next((pod for pod in selection.pods if not _has_pod(pod, pods)), None):
         raise InputError(f"{source.name}: there is no node and no pod '{missing.name}'")
     found = pod_evictions(pods, snapshot.evictions, snapshot.eviction_requests)
     return Overview(
@@ -58,5 +58,5 @@ def _selection(names: Sequence[str], namespace: str, nodes: set[str]) -> Selecti
     return Selection(namespace, pods, frozenset(name.removeprefix(NODE) for name in node_names))
 
 
-def _exists(pod: Key, pods: Collection[Key]) -> bool:
+def _has_pod(pod: Key, pods: Collection[Key]) -> bool:
     return pod in pods or (not pod.namespace and any(key.name == pod.name for key in pods))

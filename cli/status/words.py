@@ -11,7 +11,7 @@ from controller.evictor.planning import AttemptResult, Attempts, refusing_budget
 from rules.api import EVICTOR, EvictionRequest
 from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
 from rules.request_metadata import CALLER_ANNOTATION, call_time_of
-from rules.texts import counted, cut, printable
+from rules.texts import pluralize, printable, truncate
 from rules.times import format_duration
 from rules.turns import ActiveResponder
 
@@ -38,7 +38,7 @@ def state(eviction: PodEviction) -> str:
 
 def _rejected_state(refusal: Attempts) -> str:
     if budget := refusing_budget(refusal.words):
-        attempts = f" ({counted(refusal.count, 'attempt')})" if refusal.count else ""
+        attempts = f" ({pluralize(refusal.count, 'attempt')})" if refusal.count else ""
         return f"blocked by PDB {printable(budget)}{attempts}"
     if refusal.answer is AttemptResult.REFUSED:
         return "rejected by the API server"
@@ -65,7 +65,7 @@ def message(eviction: PodEviction) -> str:
         text = text.removeprefix(AWAITING_RETRY_MESSAGE).lstrip()
     else:
         text = eviction.turn.message if eviction.turn is not None else ""
-    return cut(printable(text), MAX_MESSAGE)
+    return truncate(printable(text), MAX_MESSAGE)
 
 
 def next_step(turn: ActiveResponder) -> str:
@@ -104,7 +104,7 @@ def total(evictions: Sequence[PodEviction], namespace: str = "") -> str:
         return f"No evictions in progress{where}"
     count = Counter(eviction.phase for eviction in evictions)
     phases = ", ".join(f"{count[phase]} {phase}" for phase in Phase if count[phase])
-    return f"{counted(len(evictions), 'eviction')}: {phases}"
+    return f"{pluralize(len(evictions), 'eviction')}: {phases}"
 
 
 def ago(instant: datetime, now: datetime) -> str:

@@ -96,7 +96,9 @@ class _Child:
             elif not self.fault and not self.is_stopped:
                 silence = time.monotonic() - max(self._began, probe.last_success)
                 self.fault = kill_reason(
-                    silence, _anonymous_memory(self._pid) + _anonymous_memory(os.getpid()), _limit()
+                    silence,
+                    _anonymous_memory(self._pid) + _anonymous_memory(os.getpid()),
+                    _memory_limit(),
                 )
                 if self.fault:
                     os.kill(self._pid, signal.SIGKILL)
@@ -110,7 +112,7 @@ def _anonymous_memory(pid: int) -> int:
     return 0  # a zombie
 
 
-def _limit() -> float:
+def _memory_limit() -> float:
     for path in _LIMITS:
         if path.exists():
             text = path.read_text(encoding="ascii").strip()

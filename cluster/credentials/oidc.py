@@ -16,7 +16,7 @@ import aiohttp
 import structlog
 
 from cluster import clock
-from cluster.connections import TlsSettings, context_of
+from cluster.connections import TlsSettings, tls_context
 from cluster.files.content import read_file
 from cluster.kubeconfig import ConfigurationError, Settings
 
@@ -60,7 +60,7 @@ async def _refresh(config: Settings) -> Settings:
     authority = b64decode(config.get("idp-certificate-authority-data") or "")
     if not authority and (file := config.get("idp-certificate-authority")):
         authority = read_file(Path(file))
-    tls = context_of(TlsSettings(authority.decode("ascii", "ignore") or None))
+    tls = tls_context(TlsSettings(authority.decode("ascii", "ignore") or None))
     discovery = f"{config['idp-issuer-url'].rstrip('/')}/.well-known/openid-configuration"
     form = {"grant_type": "refresh_token", "refresh_token": config["refresh-token"]}
     headers = {}

@@ -22,7 +22,7 @@ from cluster.files.yaml_values import (
     read_with_positions,
 )
 from rules.decode import DecodeError, load
-from rules.texts import counted
+from rules.texts import pluralize
 
 MAX_ELEMENTS: Final = 4_000_000
 """The most lines, items and collections in a file. Tiny values take 100 times their size in memory,
@@ -301,7 +301,7 @@ def _yaml_error(number: int, error: yaml.MarkedYAMLError, text: str, index: int)
     if error.context_mark is not None and error.problem_mark is not None:
         lines_before = error.problem_mark.line - error.context_mark.line
         if lines_before:
-            context = f"{error.context} that starts {counted(lines_before, 'line')} before, "
+            context = f"{error.context} that starts {pluralize(lines_before, 'line')} before, "
     message = f"must be valid YAML: {context}{error.problem}"
     previous = text.rfind("\n", 0, max(start - 1, 0)) + 1
     nearby = text[previous:start] + text[start:].partition("\n")[0]

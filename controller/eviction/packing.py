@@ -18,7 +18,7 @@ from controller.eviction.planning.writes import request_reference
 from rules.api import EVICTOR, Eviction, EvictionRequest, EvictionStatus
 from rules.decode import read
 from rules.request_metadata import wants_eviction
-from rules.states import FINAL_CONDITIONS, is_true
+from rules.states import FINAL_CONDITIONS, is_condition_true
 
 ModelT = TypeVar("ModelT", Eviction, EvictionRequest)
 
@@ -111,7 +111,9 @@ def summary_of(kept: Eviction | EvictionRequest | Compressed[Any]) -> Summary:
         return kept.summary
     if isinstance(kept, EvictionRequest):
         return _summary(wants=wants_eviction(kept), intent=str(kept.spec.intent))
-    ended = (str(type_) for type_ in FINAL_CONDITIONS if is_true(kept.status.conditions, type_))
+    ended = (
+        str(type_) for type_ in FINAL_CONDITIONS if is_condition_true(kept.status.conditions, type_)
+    )
     states = tuple(sorted(str(responder.state) for responder in kept.status.target_responders))
     return _summary(outcome=next(ended, ""), states=states)
 

@@ -13,7 +13,7 @@ from controller.eviction.plan import Sync, plan
 from controller.eviction.planning.admission import as_request
 from controller.eviction.planning.claims import claims_of
 from controller.eviction.planning.deferral import with_deferral
-from controller.eviction.planning.events import events, references
+from controller.eviction.planning.events import event_targets, events
 from controller.eviction.planning.extras import Extras, expiry, with_extensions
 from controller.eviction.planning.metadata import complete_creation
 from controller.eviction.planning.owners import bounded_owners, with_bounded_owners
@@ -122,7 +122,7 @@ class Reconciler:
         before, after = judged.old_object, judged.object
         if isinstance(before, Eviction) and isinstance(after, Eviction):
             for event in events(before.status, after.status):
-                self._record(event, references(before))
+                self._record(event, event_targets(before))
             self._metrics.measure(before, after, now)
         facts = _log_fields(write)
         # Only the start and the end of an eviction are logged at info level.

@@ -104,10 +104,10 @@ class Router:
         for entry in self._view.evictions:
             if not has_ended(entry.value):
                 yield _item(Sync.EVICTION, entry)
-                yield from self._evictor(entry)
+                yield from self._evictor_items(entry)
             yield _item(Sync.METADATA, entry)
         for request in self._view.requests:
-            yield from self._request(request)
+            yield from self._request_items(request)
 
     def pod(self, change: Change[KnownPod]) -> Iterator[Item]:
         """Yield the items for a changed pod."""
@@ -118,11 +118,11 @@ class Router:
         for eviction in self._view.evictions_of(entry.key.namespace, entry.uid):
             if not has_ended(eviction.value):
                 is_under_way = True
-                yield from self._evictor(eviction)
+                yield from self._evictor_items(eviction)
                 yield _item(Sync.EVICTION, eviction)
         # A pod that ends after its eviction has failed makes its requests succeed after all.
         if change.old is None or not is_under_way:
-            yield from self._requests(entry.key.namespace, entry.uid)
+            yield from self._request_items_for_pod(entry.key.namespace, entry.uid)
 
     def eviction(self, change: Change[Eviction]) -> Iterator[Item]:
         """Yield the items for a changed Eviction."""
@@ -132,7 +132,7 @@ class Router:
                 if self._view.settled.get(new.uid) != new.value.status:
                     self._view.settled.pop(new.uid, None)
                     yield _item(Sync.EVICTION, new)
-                yield from self._evictor(new)
+                yield from self._evictor_items(new)
             if (
                 self._lacks_label_or_owner(new)
                 if old is None
@@ -143,27 +143,27 @@ class Router:
         if entry is None:
             return
         if new is None or _outcome(old) != _outcome(new):
-            yield from self._requests(entry.key.namespace, target_uid(entry.value))
+            yield from self._request_items_for_pod(entry.key.namespace, target_uid(entry.value))
             if new is not None and has_ended(new.value) and not new.value.metadata.owner_references:
                 yield _item(Sync.METADATA, new)  # starts the TTL of an orphan
         if new is None:  # a former duplicate may now be the relevant Eviction
-            yield from self._evictions(entry, Sync.EVICTION)
+            yield from self._eviction_items(entry, Sync.EVICTION)
 
     def request(self, change: Change[EvictionRequest]) -> Iterator[Item]:
         """Yield the items for a changed EvictionRequest."""
         old, new = change
         if new is not None:
-            yield from self._request(new)
+            yield from self._request_items(new)
         entry = new or old
         if entry is None:
             return
         if old and new and _intent_fields(old.value) == _intent_fields(new.value):
             return
-        yield from self._evictions(entry, Sync.EVICTION)
-        yield from self._evictions(entry, Sync.METADATA)
+        yield from self._eviction_items(entry, Sync.EVICTION)
+        yield from self._eviction_items(entry, Sync.METADATA)
         # Without an active request, the evictor has set no timer of its own.
         for eviction in self._view.evictions_of(entry.key.namespace, target_uid(entry.value)):
-            yield from self._evictor(eviction)
+            yield from self._evictor_items(eviction)
 
     def budget(self, change: Change[DisruptionBudget]) -> Iterator[Item]:
         """Wake the evictor for the namespace of a changed PDB, which may now allow an eviction."""
@@ -171,22 +171,22 @@ class Router:
         for entry in self._view.evictions.find("evicting", namespace):
             yield _item(EVICTOR, entry)
 
-    def _evictor(self, entry: Entry[Eviction]) -> Iterator[Item]:
+    def _evictor_items(self, entry: Entry[Eviction]) -> Iterator[Item]:
         if evictor_turn(entry.value) is not None:
             yield _item(EVICTOR, entry)
 
-    def _evictions(self, entry: Entry[ValueT], work: Sync) -> Iterator[Item]:
+    def _eviction_items(self, entry: Entry[ValueT], work: Sync) -> Iterator[Item]:
         evictions: Iterable[Entry[Eviction]] = self._view.evictions_of(
             entry.key.namespace, target_uid(entry.value)
         )
         for eviction in evictions:
             yield _item(work, eviction)
 
-    def _requests(self, namespace: str, uid: str) -> Iterator[Item]:
+    def _request_items_for_pod(self, namespace: str, uid: str) -> Iterator[Item]:
         for request in self._view.requests_of(namespace, uid):
-            yield from self._request(request)
+            yield from self._request_items(request)
 
-    def _request(self, entry: Entry[EvictionRequest]) -> Iterator[Item]:
+    def _request_items(self, entry: Entry[EvictionRequest]) -> Iterator[Item]:
         if self._removes_requests or not is_done(entry.value):
             yield _item(Sync.REQUEST, entry)
 

@@ -132,7 +132,7 @@ class View:
         found = {entry.key: entry for entry in self.pods.find("uid", (namespace, pod.uid))}
         found |= {named.key: named} if named else {}
         return Snapshot(
-            pods=tuple(pod_of(entry.value.kept) for entry in found.values()),
+            pods=tuple(unpack_pod(entry.value.kept) for entry in found.values()),
             evictions=tuple(known.values()),
             eviction_requests=tuple(requests.values()),
             terminal_times={
@@ -318,6 +318,6 @@ def pack_pod(pod: TargetPod, mode: Mode) -> bytes:
     return bytes(memoryview(msgspec.json.encode(kept)))
 
 
-def pod_of(kept: bytes) -> TargetPod:
+def unpack_pod(kept: bytes) -> TargetPod:
     """Decode the result of :func:`pack_pod`. Raises DecodeError."""
     return read(TargetPod, kept)

@@ -24,7 +24,7 @@ from cluster.key import Key
 from cluster.recorder import Record
 from controller.eviction.budgets import budgets_in, guarded_pod
 from controller.eviction.ownership import EVICTOR_MANAGER
-from controller.eviction.planning.events import references, refused
+from controller.eviction.planning.events import event_targets, refusal_event
 from controller.eviction.planning.progression import evictor_turn
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.routing import Item
@@ -127,7 +127,7 @@ class Evictor:
             plan = next_plan()
         if plan.stuck is not None and plan.stuck.reason not in observed.event_reasons:
             observed.event_reasons.add(plan.stuck.reason)
-            self._record(plan.stuck, references(eviction))
+            self._record(plan.stuck, event_targets(eviction))
         if plan.claim is not None:
             await self._verifier.prove(key.namespace, [plan.claim])
         if plan.report is not None:
@@ -202,7 +202,7 @@ class Evictor:
         )
         if is_first:
             self._metrics.failed_evictions.inc()
-        self._record(refused(attempts.words), references(eviction))
+        self._record(refusal_event(attempts.words), event_targets(eviction))
 
 
 def _result_of(failure: ClusterFailure) -> AttemptResult:

@@ -105,7 +105,7 @@ class Attempts:
         count = self.count if answer is AttemptResult.NONE else self.count + 1
         return Attempts(count, now, answer, words, retry_after)
 
-    def left(self, now: datetime) -> timedelta:
+    def remaining_backoff(self, now: datetime) -> timedelta:
         """Return the remaining backoff. A call in the future (the clock was set back) has none."""
         if self.last_time is None or self.last_time > now + CLOCK_SKEW:
             return timedelta()
@@ -165,7 +165,7 @@ def plan_evictor(
         is_held = any(map(wants_eviction, requests))
         return _wait_for_caller(stored, budget_refusal, now) if is_held else EvictorPlan()
     attempts = attempts or recover_attempts(eviction)
-    left = attempts.left(now)
+    left = attempts.remaining_backoff(now)
     if left <= timedelta():
         return EvictorPlan(calls=reference)
     return _wait_for_attempt(stored, attempts, left, now)

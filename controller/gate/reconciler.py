@@ -14,7 +14,7 @@ from cluster.resources import EVICTION_REQUESTS, PODS
 from cluster.store import Change, Entry
 from controller.eviction.loop import Handler
 from controller.eviction.planning.admission import as_request
-from controller.eviction.planning.events import references
+from controller.eviction.planning.events import event_targets
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import request_write
 from controller.eviction.routing import GATE_REQUEST, Item, target_uid
@@ -157,4 +157,4 @@ class GateReconciler:
         evictions = self._view.evictions_of(namespace, pod.uid)
         eviction = relevant_eviction(entry.value for entry in evictions)
         if eviction is not None:
-            self._record(event, references(eviction))
+            self._record(event, event_targets(eviction))

@@ -10,7 +10,7 @@ from cluster.key import Key
 from cluster.store import Change, Entry
 from controller.eviction.budgets import budgets_in, guarded_pod
 from controller.eviction.planning.target import ResolvedTarget
-from controller.eviction.view import KnownPod, View, pod_of
+from controller.eviction.view import KnownPod, View, unpack_pod
 from rules.api import EVICTOR, EvictionRequest, PodReference
 from rules.budgets import DisruptionBudget, GuardedPod, covers
 from rules.slots import STUCK_TIME, SlotPod
@@ -27,7 +27,7 @@ def target_of(view: View, request: EvictionRequest) -> Entry[KnownPod] | None:
 
 
 def slot_pod(entry: Entry[KnownPod], now: datetime, *, is_node_draining: bool = False) -> SlotPod:
-    pod = pod_of(entry.value.kept)
+    pod = unpack_pod(entry.value.kept)
     target = ResolvedTarget(PodReference(name=entry.key.name, uid=entry.uid), pod)
     responders = tuple(each.name for each in target.responders if each.name != EVICTOR)
     if now - (pod.metadata.deletion_timestamp or now) >= STUCK_TIME:

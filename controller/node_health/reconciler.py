@@ -173,7 +173,7 @@ class NodeReconciler:
             for item in (*self._requests.schedule(plan), *self._deadline.schedule(plan)):
                 self._add(item, 0.0)
         finally:
-            self._close(plan.turns)
+            self._finish_batches(plan.turns)
         waits = [plan.requeue_after, self._requests.next_release()]
         if len(plan.turns + plan.tainted) < len(planned + tainted):
             waits.append(timedelta(seconds=BLIND_SECONDS))
@@ -183,7 +183,7 @@ class NodeReconciler:
         now = self._budgets.now()
         snapshot = self._nodes.snapshot(
             self._requests.known(),
-            self._budgets.before(now),
+            self._budgets.for_plan(now),
             self._budgets.elapsed,
             self._budgets.outage,
         )
@@ -200,8 +200,8 @@ class NodeReconciler:
         for turn in planned:
             self._budgets.open(turn.node.zone)
         try:
-            verified = await self._verified(tainted)
-            turns = await self._verified(planned)
+            verified = await self._confirm_batches(tainted)
+            turns = await self._confirm_batches(planned)
             if turns and not self._settings.dry_run:
                 await self._lead.keep()
         except ClusterFailure:
@@ -210,7 +210,7 @@ class NodeReconciler:
         self._cancel([turn for turn in planned if turn not in turns])
         return turns, verified
 
-    async def _verified(self, turns: tuple[NodeBatch, ...]) -> tuple[NodeBatch, ...]:
+    async def _confirm_batches(self, turns: tuple[NodeBatch, ...]) -> tuple[NodeBatch, ...]:
         """Return the batches whose node is unchanged on the API server. Raises ClusterFailure."""
         verified = await asyncio.gather(*(self._is_unchanged(turn.node) for turn in turns))
         return tuple(compress(turns, verified))
@@ -228,11 +228,11 @@ class NodeReconciler:
 
     def _cancel(self, turns: Iterable[NodeBatch]) -> None:
         """Cancel the batches and refund their tokens."""
-        self._close(turns)
+        self._finish_batches(turns)
         for turn in turns:
             self._budgets.refund_token(turn.node.zone, turn.node.name)
 
-    def _close(self, turns: Iterable[NodeBatch]) -> None:
+    def _finish_batches(self, turns: Iterable[NodeBatch]) -> None:
         """Stop counting the batches as in flight. Their requests now count individually."""
         for turn in turns:
             self._budgets.close(turn.node.zone, has_arrived=False)

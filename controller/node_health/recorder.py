@@ -12,7 +12,7 @@ from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.events import (
     eviction_requested,
     eviction_withdrawn,
-    tainted,
+    taint_event,
     zone_changed,
 )
 from controller.node_health.planning.plan import NodeHealthPlan
@@ -54,7 +54,7 @@ class NodeRecorder:
             self._metrics.turns.labels(*node.zone).inc()
             self._record_node(node.name, eviction_requested(node, len(pods)))
         for node, pods in plan.tainted:
-            self._record_node(node.name, tainted(node, len(pods)))
+            self._record_node(node.name, taint_event(node, len(pods)))
         found = (self._nodes.node_of(own.pod_uid) for own in withdrawals)
         withdrawn = Counter(node.name for node in found if node is not None)
         for name, number in withdrawn.items():

@@ -18,8 +18,8 @@ from controller.node_health.planning.budget import (
     Budget,
     StoredBudgets,
     as_document,
-    restored,
-    stored,
+    from_stored,
+    to_stored,
 )
 from controller.node_health.planning.outage import Outage
 from controller.node_health.planning.zones import Zone
@@ -58,9 +58,9 @@ class ZoneBudgets:
                 error=str(error),
             )
         else:
-            self._budgets, self.outage = restored(state), state.outage
+            self._budgets, self.outage = from_stored(state), state.outage
 
-    def before(self, now: datetime) -> dict[Zone, Budget]:
+    def for_plan(self, now: datetime) -> dict[Zone, Budget]:
         """Return the buckets for a plan at ``now``."""
         return self._emptied_if_in_flight(self._budgets, now)
 
@@ -112,7 +112,7 @@ class ZoneBudgets:
             zone: replace(budget, time=later) if self._in_flight[zone] > 0 else budget
             for zone, budget in self.refilled().items()
         }
-        return msgspec.json.encode(as_document(stored(budgets, self.outage))).decode()
+        return msgspec.json.encode(as_document(to_stored(budgets, self.outage))).decode()
 
     def _emptied_if_in_flight(
         self, budgets: Mapping[Zone, Budget], now: datetime

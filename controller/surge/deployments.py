@@ -103,7 +103,7 @@ class SpreadConstraint(ApiType):
         if self.label_selector is None:
             return ""
         same = [f"{key}={labels[key]}" for key in self.match_label_keys if key in labels]
-        return ",".join(filter(None, (query(self.label_selector), *same)))
+        return ",".join(filter(None, (selector_query(self.label_selector), *same)))
 
 
 class ReplicaSpec(NodeNameSpec):
@@ -256,7 +256,7 @@ def _condition(conditions: Sequence[Condition], type_: str) -> Condition:
     return next((each for each in conditions if each.type == type_), Condition())
 
 
-def query(selector: LabelSelector) -> str:
+def selector_query(selector: LabelSelector) -> str:
     """Format ``selector`` as a ``labelSelector`` query parameter."""
     labels = [f"{key}={value}" for key, value in selector.match_labels.items()]
     return ",".join(labels + [_requirement(each) for each in selector.match_expressions])

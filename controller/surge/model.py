@@ -84,11 +84,11 @@ class ManagedCount(ApiType):
         """Start tracking a count that Usher has not changed."""
         return cls(users=found, previous=found, wanted=found)
 
-    def seen(self, found: int) -> "ManagedCount":
+    def with_live_value(self, found: int) -> "ManagedCount":
         """Adopt the live value ``found`` if another client set it."""
         return self if found in (self.previous, self.wanted) else self.of(found)
 
-    def changed(self, found: int, wanted: int) -> "ManagedCount":
+    def with_pending_change(self, found: int, wanted: int) -> "ManagedCount":
         """Record an upcoming change from ``found`` to ``wanted``."""
         if wanted == self.wanted:
             return self

@@ -83,8 +83,10 @@ def _adopt_live_counts(surge: Surge | None, deployment: Deployment) -> Surge:
     surge = surge or Surge(ManagedCount.of(deployment.replicas))
     minimum = surge.minimum
     if scaler := deployment.autoscaler:
-        minimum = minimum.seen(scaler.minimum) if minimum else ManagedCount.of(scaler.minimum)
-    replicas = surge.replicas.seen(deployment.replicas)
+        minimum = (
+            minimum.with_live_value(scaler.minimum) if minimum else ManagedCount.of(scaler.minimum)
+        )
+    replicas = surge.replicas.with_live_value(deployment.replicas)
     is_idle = not surge.in_phases(*_MARKED) and replicas.users == deployment.replicas
     baseline = Baseline.of(deployment.pods) if is_idle else surge.baseline
     return replace(surge, replicas=replicas, minimum=minimum, baseline=baseline)
@@ -297,8 +299,8 @@ def _set_counts(surge: Surge, deployment: Deployment, requested: Collection[str]
     if minimum and deployment.autoscaler:
         # An autoscaler would remove the added replica at once.
         least = max(minimum.users, needed) if adding else minimum.users
-        minimum = minimum.changed(deployment.autoscaler.minimum, least)
-    replicas = surge.replicas.changed(deployment.replicas, wanted)
+        minimum = minimum.with_pending_change(deployment.autoscaler.minimum, least)
+    replicas = surge.replicas.with_pending_change(deployment.replicas, wanted)
     return replace(surge, replicas=replicas, minimum=minimum)
 
 

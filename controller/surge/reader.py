@@ -20,7 +20,7 @@ from controller.surge.deployments import (
     controller_of,
     not_replaceable,
     planned_deployment,
-    query,
+    selector_query,
     surge_blocker,
 )
 from controller.surge.model import ReplacementProblem
@@ -86,7 +86,7 @@ class Reader:
     async def _pods(self, namespace: str, deployment: DeploymentObject) -> list[ReplicaObject]:
         """List the pods that the Deployment's ReplicaSets count."""
         pods = []
-        for pod in await self._active_pods(namespace, query(deployment.spec.selector)):
+        for pod in await self._active_pods(namespace, selector_query(deployment.spec.selector)):
             owner = await self._owner(namespace, controller_of(pod.metadata))
             if owner.uid == deployment.metadata.uid:
                 pods.append(pod)

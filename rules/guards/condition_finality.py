@@ -25,7 +25,9 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
 
 
 def _was_final(type_: str, old: Eviction) -> bool:
-    return type_ in states.FINAL_CONDITIONS and states.is_true(old.status.conditions, type_)
+    return type_ in states.FINAL_CONDITIONS and states.is_condition_true(
+        old.status.conditions, type_
+    )
 
 
 RULE: Rule[Eviction] = Rule(

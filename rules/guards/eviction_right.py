@@ -33,7 +33,7 @@ Example:
 from collections.abc import Iterator
 
 from rules.api import EvictionRequest, Intent
-from rules.facts import EvictionAccessLookup, Lookup, TargetLookup, may_evict
+from rules.facts import EvictionAccessLookup, Lookup, TargetLookup, evict_permission
 from rules.field import FieldError, Path, forbidden
 from rules.request_metadata import is_background, is_queued
 from rules.rule import Context, DenialReason, Rule
@@ -55,7 +55,7 @@ def _check(
         return
     right = context.facts.right(question)
     if not right.is_granted:
-        permission = may_evict(right.pod, context.namespace)
+        permission = evict_permission(right.pod, context.namespace)
         whose = "" if right.pod == question.target.name else ", whose UID this is,"
         yield forbidden(
             _FIELD,

@@ -58,8 +58,8 @@ def _newly_evicted_target(
 ) -> PodReference | None:
     """The pod that the write newly claims to be evicted."""
     evicted = ConditionType.TARGET_EVICTED
-    claims = states.is_true(new.status.conditions, evicted)
-    if not claims or states.is_true(old.status.conditions, evicted):
+    claims = states.is_condition_true(new.status.conditions, evicted)
+    if not claims or states.is_condition_true(old.status.conditions, evicted):
         return None
     return old.spec.target.pod
 

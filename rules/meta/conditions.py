@@ -13,7 +13,7 @@ from typing import Final
 
 from rules import formats
 from rules.api import Condition, ConditionStatus, Eviction, EvictionRequest
-from rules.constraints import repeated
+from rules.constraints import duplicate_indexes
 from rules.field import FieldError, Path, duplicate, invalid, not_supported, required, too_long
 from rules.rule import Context, Rule
 from rules.times import ZERO
@@ -30,7 +30,7 @@ def _check(
     new: Eviction | EvictionRequest, *, old: Eviction | EvictionRequest, context: Context
 ) -> Iterator[FieldError]:
     conditions = new.status.conditions
-    for position in repeated([condition.type for condition in conditions]):
+    for position in duplicate_indexes([condition.type for condition in conditions]):
         yield duplicate(_FIELD.at(position), conditions[position].type)
     for position, condition in enumerate(conditions):
         yield from _validate(position, condition)
@@ -54,14 +54,14 @@ def _validate(position: int, condition: Condition) -> Iterator[FieldError]:
         yield required(_field_path(position, "reason"))
     else:
         yield from _validate_reason(position, condition.reason)
-    if not formats.fits(condition.message, MAX_MESSAGE_BYTES):
+    if not formats.fits_in_bytes(condition.message, MAX_MESSAGE_BYTES):
         yield too_long(_field_path(position, "message"), MAX_MESSAGE_BYTES, "bytes")
 
 
 def _validate_reason(position: int, reason: str) -> Iterator[FieldError]:
     if not formats.is_condition_reason(reason):
         yield invalid(_field_path(position, "reason"), reason, formats.CONDITION_REASON_HELP)
-    if not formats.fits(reason, MAX_REASON):
+    if not formats.fits_in_bytes(reason, MAX_REASON):
         yield too_long(_field_path(position, "reason"), MAX_REASON, "bytes")
 
 

@@ -20,7 +20,7 @@ from rules.facts import (
     PodLookup,
     TargetLookup,
     TargetPods,
-    may_evict,
+    evict_permission,
 )
 from rules.request import User
 
@@ -107,7 +107,7 @@ def fact_about(
         found = fact_about(question.target, pods, permits)
         assert isinstance(found, TargetPods)
         pod = found.bearer.name if found.bearer else question.target.name
-        return EvictionAccess(pod, permits(may_evict(pod, question.target.namespace)))
+        return EvictionAccess(pod, permits(evict_permission(pod, question.target.namespace)))
     assert isinstance(question, TargetLookup)
     bearers = (NamedPod(name, pod) for name, pod in pods.items() if pod.uid == question.uid)
     return TargetPods(pods.get(question.name), next(bearers, None))

@@ -16,7 +16,7 @@ import aiohttp
 import pytest
 from aiohttp import web
 
-from cluster.connections import TlsSettings, context_of, make_connector
+from cluster.connections import TlsSettings, make_connector, tls_context
 from tests.cluster.authority import HOST, Signed, server_context, serving
 from tests.controlplane.availability import skip_or_fail
 from tests.patience import PATIENCE
@@ -147,7 +147,7 @@ async def asked(folder: Path, chain: Chain, trust: TlsSettings | ssl.SSLContext)
         return web.Response(text="ok")
 
     application.router.add_get("/", answer)
-    context = context_of(trust) if isinstance(trust, TlsSettings) else trust
+    context = tls_context(trust) if isinstance(trust, TlsSettings) else trust
     async with (
         serving(application, server_context(folder, *chain)) as port,
         aiohttp.ClientSession(connector=make_connector()) as session,
@@ -177,7 +177,7 @@ async def test_a_live_connection_is_probed(tmp_path: Path) -> None:
         serving(application, server_context(tmp_path, *chain)) as port,
         aiohttp.ClientSession(connector=make_connector()) as session,
         session.get(
-            f"https://{HOST}:{port}", ssl=context_of(TlsSettings(authorities.decode()))
+            f"https://{HOST}:{port}", ssl=tls_context(TlsSettings(authorities.decode()))
         ) as response,
     ):
         assert response.connection is not None

@@ -15,8 +15,8 @@ from controller.node_health.planning.budget import (
     StoredBudgets,
     WaitingNode,
     as_document,
-    restored,
-    stored,
+    from_stored,
+    to_stored,
 )
 from controller.node_health.planning.zones import EVICTION_RATE
 from rules.decode import DecodeError, decode_model
@@ -55,7 +55,9 @@ def test_never_more_than_the_rate_in_any_window(steps: list[tuple[timedelta, flo
     for span, rate, is_leader_new in steps:
         now, earned = now + span, earned + rate_before * span.total_seconds()
         if is_leader_new:
-            budget = restored(decode_model(StoredBudgets, as_document(stored({A: budget}))))[A]
+            budget = from_stored(decode_model(StoredBudgets, as_document(to_stored({A: budget}))))[
+                A
+            ]
         budget, rate_before = budget.advanced(rate, now), rate
         if budget.allows:
             budget = budget.spent("node")
@@ -119,7 +121,7 @@ def test_a_rate_near_zero_is_a_long_wait() -> None:
 
 def test_stored_budgets_are_rounded_down() -> None:
     budgets = {B: Budget(START + 0.3 * SECOND, 0.1234567, 0.1), A: Budget(START, CAPACITY, 0.01)}
-    document = as_document(stored(budgets))
+    document = as_document(to_stored(budgets))
     assert document == {
         "zones": [
             {
@@ -139,7 +141,7 @@ def test_stored_budgets_are_rounded_down() -> None:
         ]
     }
     later = CLOCK_ERROR
-    assert restored(decode_model(StoredBudgets, document)) == {
+    assert from_stored(decode_model(StoredBudgets, document)) == {
         A: Budget(START + later, CAPACITY, 0.01),
         B: Budget(START + SECOND + later, 0.123456, 0.1),
     }

@@ -18,8 +18,8 @@ from controller.node_health.planning.budget import (
     StoredBudgets,
     WaitingNode,
     as_document,
-    restored,
-    stored,
+    from_stored,
+    to_stored,
 )
 from controller.node_health.planning.outage import Outage
 from controller.node_health.planning.plan import (
@@ -117,7 +117,7 @@ class World:
     def lead(self, document: Any, error: float = 0) -> None:
         """Somebody else leads from now on, who knows what is stored."""
         state = decode_model(StoredBudgets, document)
-        self.budgets, self.outage = restored(state), state.outage
+        self.budgets, self.outage = from_stored(state), state.outage
         self.last, self.error = None, error * CLOCK_ERROR
 
     def plan(self) -> NodeHealthPlan:
@@ -134,7 +134,7 @@ class World:
         plan = self.plan()
         if until == "storing":
             return plan
-        document = as_document(stored(plan.budgets, plan.outage))
+        document = as_document(to_stored(plan.budgets, plan.outage))
         changed = _rates(document) != _rates(self.document) or plan.outage != self.outage
         if plan.turns or changed:
             self.document = document
@@ -169,7 +169,7 @@ class World:
                 self.tick()
                 self.error = NO_TIME
                 plan = self.tick()
-                self.document = as_document(stored(self.budgets, self.outage))
+                self.document = as_document(to_stored(self.budgets, self.outage))
                 return plan
         return self.tick()
 

@@ -11,7 +11,7 @@ from cluster.event import Event, Level
 from cluster.failures import ClusterFailure, Denied, Unreachable
 from cluster.recorder import MAX_MESSAGE, MAX_WAITING, REPEAT_SECONDS, EventRecorder
 from cluster.resources import EVENTS, Resource
-from controller.eviction.planning.events import references
+from controller.eviction.planning.events import event_targets
 from rules.api import Eviction
 from rules.decode import decode_model
 from tests.controller import objects
@@ -75,7 +75,7 @@ def bench(monkeypatch: pytest.MonkeyPatch) -> Bench:
 
 
 async def test_an_event_is_recorded_for_the_eviction_and_its_pod(bench: Bench) -> None:
-    bench.recorder.record(REFUSED, references(eviction()))
+    bench.recorder.record(REFUSED, event_targets(eviction()))
     first, second = await bench.send()
     assert [e["involvedObject"]["kind"] for e in (first, second)] == ["Eviction", "Pod"]
     assert second["involvedObject"]["uid"] == objects.uid(1)
@@ -87,21 +87,21 @@ async def test_an_event_is_recorded_for_the_eviction_and_its_pod(bench: Bench) -
 
 async def test_what_is_repeated_is_counted_and_sent_later(bench: Bench) -> None:
     for _ in range(5):
-        bench.recorder.record(REFUSED, references(eviction()))
+        bench.recorder.record(REFUSED, event_targets(eviction()))
     assert len(await bench.send()) == 2
     bench.seconds += REPEAT_SECONDS
-    bench.recorder.record(REFUSED, references(eviction()))
+    bench.recorder.record(REFUSED, event_targets(eviction()))
     *_, last = await bench.send()
     assert last["count"] == 5
     bench.seconds += REPEAT_SECONDS
-    bench.recorder.record(REFUSED, references(eviction()))
+    bench.recorder.record(REFUSED, event_targets(eviction()))
     *_, last = await bench.send()
     assert last["count"] == 1
 
 
 async def test_another_eviction_of_the_pod_is_another_object(bench: Bench) -> None:
-    bench.recorder.record(REFUSED, references(eviction(7)))
-    bench.recorder.record(REFUSED, references(eviction(8)))
+    bench.recorder.record(REFUSED, event_targets(eviction(7)))
+    bench.recorder.record(REFUSED, event_targets(eviction(8)))
     kinds = [event["involvedObject"]["kind"] for event in await bench.send()]
     assert kinds == ["Eviction", "Pod", "Eviction"]
 
@@ -111,27 +111,27 @@ async def test_another_eviction_of_the_pod_is_another_object(bench: Bench) -> No
 )
 async def test_levels(level: Level, types: list[str] | None) -> None:
     bench = Bench(level)
-    bench.recorder.record(QUIET, references(eviction()))
-    bench.recorder.record(REFUSED, references(eviction()))
+    bench.recorder.record(QUIET, event_targets(eviction()))
+    bench.recorder.record(REFUSED, event_targets(eviction()))
     wanted = ["Normal", "Warning"] if types is None else types
     assert [e["type"] for e in await bench.send()][::2] == wanted
 
 
 async def test_a_long_message_is_cut(bench: Bench) -> None:
-    bench.recorder.record(Event("EvictionRefused", "x" * 5000), references(eviction()))
+    bench.recorder.record(Event("EvictionRefused", "x" * 5000), event_targets(eviction()))
     assert [len(event["message"]) for event in await bench.send()] == [MAX_MESSAGE] * 2
 
 
 async def test_more_than_can_wait_are_dropped(bench: Bench) -> None:
     for number in range(MAX_WAITING // 2 + 5):
-        bench.recorder.record(Event("EvictionRefused", str(number)), references(eviction()))
+        bench.recorder.record(Event("EvictionRefused", str(number)), event_targets(eviction()))
     assert bench.count("dropped") == 10
 
 
 @pytest.mark.parametrize("failure", [Unreachable("no"), Denied("no", "create events")])
 async def test_an_event_that_can_not_be_sent_is_lost(failure: ClusterFailure) -> None:
     bench = Bench(Level.NOTABLE, failure)
-    bench.recorder.record(REFUSED, references(eviction()))
+    bench.recorder.record(REFUSED, event_targets(eviction()))
     assert await bench.send() == []
     assert bench.count("lost") == 2
 

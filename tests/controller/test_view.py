@@ -13,7 +13,7 @@ from controller.eviction.plan import EVICTOR, Sync, plan
 from controller.eviction.planning.deferral import INTERIM_DELAY, with_deferral
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.routing import Item, Router
-from controller.eviction.view import View, pod_of, read_eviction, read_pod, read_request
+from controller.eviction.view import View, read_eviction, read_pod, read_request, unpack_pod
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
@@ -110,9 +110,9 @@ def test_a_pod_means_the_same_before_and_after_it_is_cut_down() -> None:
         {**pod(), "status": {"phase": "Failed", "containerStatuses": [ended]}},
     ]
     for document in documents:
-        cut = pod_of(read_pod(document).kept)
+        cut = unpack_pod(read_pod(document).kept)
         assert cut == replace(decode_model(TargetPod, document), status=cut.status)
-    assert pod_of(read_pod(documents[-1]).kept) == decode_model(TargetPod, documents[-1])
+    assert unpack_pod(read_pod(documents[-1]).kept) == decode_model(TargetPod, documents[-1])
 
 
 @pytest.mark.parametrize(
@@ -126,7 +126,7 @@ def test_a_pod_means_the_same_before_and_after_it_is_cut_down() -> None:
 def test_the_mode_says_which_declarations_of_responders_count(mode: Mode, places: set[str]) -> None:
     document = pod(evictionResponders=[{"name": "a.io/b", "priority": 5000}])
     document["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: "[]"}
-    cut = pod_of(read_pod(document, mode).kept)
+    cut = unpack_pod(read_pod(document, mode).kept)
     kept = {"field": cut.spec.eviction_responders, "annotation": cut.metadata.annotations}
     assert {place for place, declared in kept.items() if declared} == places
 

@@ -64,7 +64,7 @@ def test_a_clock_that_jumps_earns_what_has_elapsed(budgets: ZoneBudgets, clocks:
 def test_what_is_on_its_way_stops_one_zone(budgets: ZoneBudgets, clocks: Clocks) -> None:
     budgets.open(A)
     clocks.pass_by(5)
-    assert budgets.before(clocks.now())[A] == Budget(clocks.now(), 0, RATE)
+    assert budgets.for_plan(clocks.now())[A] == Budget(clocks.now(), 0, RATE)
     found = budgets.refilled()
     assert (found[A].tokens, found[B].tokens) == (0, pytest.approx(0.5))
     budgets.close(A, has_arrived=True)
@@ -83,13 +83,13 @@ def test_what_has_not_arrived_costs_nothing(budgets: ZoneBudgets, clocks: Clocks
 def test_a_turn_that_did_not_come_to_be_is_given_back(budgets: ZoneBudgets) -> None:
     budgets.after({A: Budget(START, CAPACITY, RATE, {"n1": START}).spent("n2")}, None)
     budgets.refund_token(A, "n2")
-    assert budgets.before(START)[A] == Budget(START, CAPACITY, RATE, {"n1": START})
+    assert budgets.for_plan(START)[A] == Budget(START, CAPACITY, RATE, {"n1": START})
 
 
 def test_the_next_leader_goes_on(budgets: ZoneBudgets, clocks: Clocks) -> None:
     clocks.pass_by(5)
     heir = inherited(budgets, clocks)
-    found = heir.before(clocks.now())[A]
+    found = heir.for_plan(clocks.now())[A]
     assert (found.tokens, found.time) == (pytest.approx(0.5), clocks.now() + CLOCK_ERROR)
     assert heir.elapsed == timedelta.max
     assert heir.stored() == budgets.stored()  # until it has planned itself
@@ -100,7 +100,7 @@ def test_the_next_leader_waits_for_what_may_be_on_its_way(
 ) -> None:
     budgets.open(A)
     clocks.pass_by(5)
-    found = inherited(budgets, clocks).before(clocks.now())[A]
+    found = inherited(budgets, clocks).for_plan(clocks.now())[A]
     assert (found.tokens, found.time) == (0, clocks.now() + MARGIN + CLOCK_ERROR)
 
 
@@ -122,4 +122,4 @@ def test_what_is_stored_without_an_outage_has_none(budgets: ZoneBudgets, clocks:
 @pytest.mark.parametrize("inherited", ["{", "[]", '{"zones": [{"tokens": 2}]}'])
 def test_what_can_not_be_read_is_worth_nothing(budgets: ZoneBudgets, inherited: str) -> None:
     budgets.begin(inherited)
-    assert budgets.before(START) == {}
+    assert budgets.for_plan(START) == {}

@@ -6,10 +6,10 @@ from rules.field import (
     Path,
     duplicate,
     forbidden,
+    format_value,
     invalid,
     not_supported,
     required,
-    show,
     too_long,
     too_many,
 )
@@ -40,9 +40,9 @@ def test_messages() -> None:
 
 
 def test_values_are_shown_as_json() -> None:
-    assert show(parse_time("2026-07-01T12:00:00Z")) == '"2026-07-01T12:00:00Z"'
-    assert show([parse_time("2026-07-01T12:00:00Z")]) == '["2026-07-01T12:00:00Z"]'
-    assert show(Target(pod=PodReference(name="web"))) == '{"pod": {"name": "web"}}'
-    assert show(["a", None, 1]) == '["a", null, 1]'
-    assert show(frozenset()) == '"frozenset()"'
-    assert len(show("x" * 1000)) == MAX_SHOWN_VALUE + 1
+    assert format_value(parse_time("2026-07-01T12:00:00Z")) == '"2026-07-01T12:00:00Z"'
+    assert format_value([parse_time("2026-07-01T12:00:00Z")]) == '["2026-07-01T12:00:00Z"]'
+    assert format_value(Target(pod=PodReference(name="web"))) == '{"pod": {"name": "web"}}'
+    assert format_value(["a", None, 1]) == '["a", null, 1]'
+    assert format_value(frozenset()) == '"frozenset()"'
+    assert len(format_value("x" * 1000)) == MAX_SHOWN_VALUE + 1

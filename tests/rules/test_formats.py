@@ -24,6 +24,6 @@ def test_formats(accepts: object, good: tuple[str, ...], bad: tuple[str, ...]) -
 
 
 def test_lengths_are_bytes() -> None:
-    assert formats.fits("ä" * 5, 10)
-    assert not formats.fits("ä" * 5, 9)
+    assert formats.fits_in_bytes("ä" * 5, 10)
+    assert not formats.fits_in_bytes("ä" * 5, 9)
     assert formats.byte_length("\ud800") == 3

@@ -2,12 +2,12 @@
 
 import pytest
 
-from rules.texts import counted, cut, printable
+from rules.texts import pluralize, printable, truncate
 
 
 def test_a_text_that_is_too_long_ends_in_an_ellipsis() -> None:
-    assert cut("abc", 3) == "abc"
-    assert cut("abcd", 3) == "ab…"
+    assert truncate("abc", 3) == "abc"
+    assert truncate("abcd", 3) == "ab…"
 
 
 @pytest.mark.parametrize(
@@ -19,4 +19,4 @@ def test_control_characters_are_written_out(text: str, shown: str) -> None:
 
 
 def test_numbers_of_things() -> None:
-    assert [counted(number, "pod") for number in (0, 1, 2)] == ["0 pods", "1 pod", "2 pods"]
+    assert [pluralize(number, "pod") for number in (0, 1, 2)] == ["0 pods", "1 pod", "2 pods"]

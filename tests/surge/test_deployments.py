@@ -11,7 +11,7 @@ from controller.surge.deployments import (
     ReplicaObject,
     not_replaceable,
     planned_deployment,
-    query,
+    selector_query,
     surge_blocker,
 )
 from controller.surge.model import FailureReason
@@ -157,4 +157,4 @@ def test_selectors_as_kubectl_has_them() -> None:
     ]
     selector = {"matchLabels": {"app": "web"}, "matchExpressions": expressions}
     wanted = "app=web,tier in (a,b),!old,app,track notin (canary)"
-    assert query(decode_model(LabelSelector, selector)) == wanted
+    assert selector_query(decode_model(LabelSelector, selector)) == wanted

@@ -23,13 +23,13 @@ from rules.facts import (
     Policies,
     TargetLookup,
     TargetPods,
-    may_respond,
+    respond_permission,
 )
 from rules.request import User
 from tests.webhook.reviews import POD_UID
 from webhook.metrics import WebhookMetrics
 
-RESPOND = may_respond("db.acme.io/failover", "db")
+RESPOND = respond_permission("db.acme.io/failover", "db")
 GHOST = TargetLookup("db", "ghost", POD_UID)
 JANE = User("jane")
 

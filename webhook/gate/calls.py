@@ -25,7 +25,7 @@ from rules.request_metadata import (
     QUEUED_ANNOTATION,
     RETRY_WINDOW,
 )
-from rules.texts import cut
+from rules.texts import truncate
 from rules.times import format_time
 from webhook.gate.progress import GateRequest, caller_annotation
 
@@ -52,7 +52,7 @@ def request_document(
 ) -> dict[str, Any]:
     """Return an active gate request. It is named after the pod's UID, so a pod has at most one."""
     annotations = {
-        CALLER_ANNOTATION: cut(caller, _MAX_CALLER),
+        CALLER_ANNOTATION: truncate(caller, _MAX_CALLER),
         CALL_TIME_ANNOTATION: format_time(now),
     }
     if cordoned_node:

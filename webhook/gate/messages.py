@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from rules.api import EvictionResponder
-from rules.texts import cut, printable
+from rules.texts import printable, truncate
 from rules.times import format_duration
 from rules.turns import ActiveResponder
 from webhook.gate.decision import ClassifiedPod, EvictionState
@@ -34,7 +34,7 @@ def hold_message(found: ClassifiedPod, progress: GateProgress, now: datetime) ->
 
 
 def paused(reason: str) -> str:
-    because = f": {cut(printable(reason), _MAX_MESSAGE)}" if reason else ""
+    because = f": {truncate(printable(reason), _MAX_MESSAGE)}" if reason else ""
     return f"pods with responders are held until `usher resume`{because}"
 
 
@@ -52,7 +52,7 @@ def waiting_for(
     """Describe the active responder's turn, or list ``responders`` if none is active yet."""
     if turn is not None:
         details = ", ".join(_describe_turn(turn, now))
-        message = f": {cut(printable(turn.message), _MAX_MESSAGE)}" if turn.message else ""
+        message = f": {truncate(printable(turn.message), _MAX_MESSAGE)}" if turn.message else ""
         return f"{OPENING}: waiting for {details}{message}"
     if not responders:
         return f"{OPENING}: waiting for the controller to call the pod's responders"

@@ -19,7 +19,7 @@ from rules.request_metadata import (
     is_queued,
     wants_eviction,
 )
-from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_true
+from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
 from rules.turns import ActiveResponder
 from webhook.gate.decision import EvictionState
 
@@ -77,10 +77,10 @@ def own_request(request: EvictionRequest) -> GateRequest:
         )
     if request.status.observed_generation != request.metadata.generation:
         return own  # the status is about an earlier intent
-    if is_true(conditions, ConditionType.TARGET_EVICTED):
+    if is_condition_true(conditions, ConditionType.TARGET_EVICTED):
         return own._replace(is_successful=True)
     failed = condition_of(conditions, ConditionType.FAILED)
-    if failed is None or not is_true(conditions, ConditionType.FAILED):
+    if failed is None or not is_condition_true(conditions, ConditionType.FAILED):
         return own
     return own._replace(failure=failed.reason, message=failed.message)
 

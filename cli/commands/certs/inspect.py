@@ -89,7 +89,7 @@ async def _inspection(
             raise ClusterError(f"{address}: {reason}. Is 'usher serve' running there?") from None
         report.add_presented(shown, names)
         if holdings is not None:
-            report.compare(holdings, shown)
+            report.check_presented(holdings, shown)
     return report
 
 

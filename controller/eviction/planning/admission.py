@@ -30,7 +30,7 @@ def as_request(write: Write, snapshot: Snapshot, now: datetime) -> Request:
     return Request(
         operation=Operation.UPDATE if stored else Operation.CREATE,
         subresource=write.subresource,
-        object=_applied(written, stored, write.subresource) if stored else written,
+        object=_object_after_apply(written, stored, write.subresource) if stored else written,
         old_object=stored,
         name=write.key.name,
         namespace=write.key.namespace,
@@ -38,13 +38,13 @@ def as_request(write: Write, snapshot: Snapshot, now: datetime) -> Request:
     )
 
 
-def _applied(
+def _object_after_apply(
     written: Eviction | EvictionRequest, stored: Eviction | EvictionRequest, subresource: str
 ) -> Eviction | EvictionRequest:
     if subresource != STATUS:
         changed = {"metadata": _metadata(written, stored), "spec": written.spec}
         return replace(stored, **changed)
-    conditions = _merged(
+    conditions = _merge_by_key(
         stored.status.conditions, written.status.conditions, lambda condition: condition.type
     )
     changes: dict[str, object] = {
@@ -60,7 +60,7 @@ def _metadata(written: Eviction | EvictionRequest, stored: Eviction | EvictionRe
     return replace(
         stored.metadata,
         labels=stored.metadata.labels | written.metadata.labels,
-        owner_references=_merged(
+        owner_references=_merge_by_key(
             stored.metadata.owner_references,
             written.metadata.owner_references,
             lambda owner: owner.uid,
@@ -77,7 +77,7 @@ def _responders(written: EvictionStatus, stored: EvictionStatus) -> dict[str, ob
     return {
         "requesters": written.requesters,
         "target_responders": written.target_responders,
-        "responders": _merged(stored.responders, started, lambda report: report.name),
+        "responders": _merge_by_key(stored.responders, started, lambda report: report.name),
     }
 
 
@@ -87,7 +87,7 @@ def _with_start_time(stored: ResponderStatus | None, written: ResponderStatus) -
     return replace(stored, start_time=written.start_time)
 
 
-def _merged(
+def _merge_by_key(
     stored: Iterable[ItemT], written: Iterable[ItemT], key: Callable[[ItemT], Hashable]
 ) -> tuple[ItemT, ...]:
     items = {key(item): item for item in stored} | {key(item): item for item in written}

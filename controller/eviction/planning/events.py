@@ -19,7 +19,7 @@ from rules.states import HEARTBEAT_DEADLINE, is_final
 from rules.turns import has_responders
 
 
-def references(eviction: Eviction) -> Iterator[ObjectReference]:
+def event_targets(eviction: Eviction) -> Iterator[ObjectReference]:
     """Yield the involved objects of an Event: the Eviction and its pod."""
     metadata, pod = eviction.metadata, eviction.spec.target.pod
     known = [(API_VERSION, "Eviction", metadata.name, metadata.uid)]
@@ -29,7 +29,7 @@ def references(eviction: Eviction) -> Iterator[ObjectReference]:
         yield {"apiVersion": version, "kind": kind, **place}
 
 
-def refused(refusal: str) -> Event:
+def refusal_event(refusal: str) -> Event:
     """Return the Event for an eviction that the API server denied."""
     return Event("EvictionRefused", refusal, is_warning=True)
 

@@ -100,7 +100,7 @@ def _plan_invalid(key: Key, eviction: Eviction, message: str, now: datetime) -> 
 def _plan_progress(inputs: _Inputs, remembered: datetime | None) -> Plan:
     key, eviction, target, requests, now, counts_silence = inputs
     stored = eviction.status
-    situation = _situation(target, requests)
+    situation = _classify_target(target, requests)
     terminal_time = _terminal_time(target, situation, remembered, now)
     progression = next_responder_states(
         ordered_responders(eviction, target),
@@ -118,7 +118,7 @@ def _plan_progress(inputs: _Inputs, remembered: datetime | None) -> Plan:
     return Plan(writes, progression.requeue_after, None if ends else terminal_time)
 
 
-def _situation(target: ResolvedTarget, requests: Sequence[EvictionRequest]) -> Situation:
+def _classify_target(target: ResolvedTarget, requests: Sequence[EvictionRequest]) -> Situation:
     if target.pod is None:
         return Situation.GONE
     if target.is_terminal:

@@ -28,7 +28,7 @@ from rules.relevance import (
     relevant_eviction,
 )
 from rules.request_metadata import blocker_of, is_queued, wants_eviction
-from rules.states import EVICTION_INVALID, condition_of, is_true
+from rules.states import EVICTION_INVALID, condition_of, is_condition_true
 from rules.times import ZERO
 
 POD_WAIT: Final = timedelta(seconds=3)
@@ -87,7 +87,7 @@ def is_done(request: EvictionRequest) -> bool:
         and failed.status == ConditionStatus.TRUE
         and failed.reason == EVICTION_INVALID
     )
-    has_ended = is_invalid or is_true(status.conditions, ConditionType.TARGET_EVICTED)
+    has_ended = is_invalid or is_condition_true(status.conditions, ConditionType.TARGET_EVICTED)
     return has_ended and status.observed_generation == request.metadata.generation
 
 

@@ -131,8 +131,8 @@ class StoredBudgets(ApiType):
     """The last total outage; to be stored when it begins and when it ends."""
 
 
-def stored(budgets: Mapping[Zone, Budget], outage: Outage | None = None) -> StoredBudgets:
-    """Convert buckets for storage, rounding so that :func:`restored` never exceeds the rate."""
+def to_stored(budgets: Mapping[Zone, Budget], outage: Outage | None = None) -> StoredBudgets:
+    """Convert buckets for storage, rounding so that :func:`from_stored` never exceeds the rate."""
     return StoredBudgets(
         outage=outage,
         zones=tuple(
@@ -148,7 +148,7 @@ def stored(budgets: Mapping[Zone, Budget], outage: Outage | None = None) -> Stor
     )
 
 
-def restored(state: StoredBudgets) -> dict[Zone, Budget]:
+def from_stored(state: StoredBudgets) -> dict[Zone, Budget]:
     """Convert stored buckets back, allowing for :data:`CLOCK_ERROR`."""
     return {
         Zone(item.region, item.zone): Budget(item.time + CLOCK_ERROR, item.tokens, item.rate)

@@ -2,19 +2,19 @@
 
 from cluster.event import Event
 from controller.node_health.planning.zones import Node, Zone, ZoneState, ZoneStatus
-from rules.texts import counted
+from rules.texts import pluralize
 
 
 def eviction_requested(node: Node, pods: int) -> Event:
-    message = f"The node is {node.health}: requesting eviction of {counted(pods, 'pod')}."
+    message = f"The node is {node.health}: requesting eviction of {pluralize(pods, 'pod')}."
     return Event("EvictingPods", message, is_warning=True)
 
 
-def tainted(node: Node, pods: int) -> Event:
+def taint_event(node: Node, pods: int) -> Event:
     """Return the Event for evicting pods that do not tolerate a node's NoExecute taints."""
     keys = ", ".join(sorted({taint.key for taint in node.taints}))
     message = (
-        f"The node has NoExecute taints ({keys}): requesting eviction of {counted(pods, 'pod')}."
+        f"The node has NoExecute taints ({keys}): requesting eviction of {pluralize(pods, 'pod')}."
     )
     return Event("EvictingPods", message)
 
@@ -26,7 +26,7 @@ def deleted_overdue(node: Node) -> Event:
 
 def eviction_withdrawn(pods: int, *, is_down: bool) -> Event:
     why = "No node of the cluster is healthy" if is_down else "The node has recovered"
-    return Event("EvictionsWithdrawn", f"{why}: withdrawing eviction of {counted(pods, 'pod')}.")
+    return Event("EvictionsWithdrawn", f"{why}: withdrawing eviction of {pluralize(pods, 'pod')}.")
 
 
 def zone_changed(zone: Zone, status: ZoneStatus) -> Event:

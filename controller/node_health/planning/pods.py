@@ -27,7 +27,7 @@ from rules.api import (
 )
 from rules.mutation import Mode
 from rules.pod_parts import BasePodMeta, NodeNameSpec, PhaseStatus
-from rules.states import is_true
+from rules.states import is_condition_true
 
 _EXISTS: Final = "Exists"
 _EQUAL: Final = frozenset({"", "Equal"})
@@ -65,7 +65,7 @@ class CompactToleration(NamedTuple):
         if self.operator == _EXISTS:
             return True
         if self.operator in _COMPARISONS:
-            return bool(self.key) and _compare(self.operator, value, self.value)
+            return bool(self.key) and _compare_taint_value(self.operator, value, self.value)
         return bool(self.key) and self.operator in _EQUAL and value == self.value
 
 
@@ -168,7 +168,8 @@ class NodeRequest:
             pod.name if pod is not None else "",
             wants_eviction=request.spec.intent == Intent.EVICTION,
             is_seen=status.observed_generation == metadata.generation,
-            is_evicted=is_over and is_true(status.conditions, ConditionType.TARGET_EVICTED),
+            is_evicted=is_over
+            and is_condition_true(status.conditions, ConditionType.TARGET_EVICTED),
             is_done=is_over,
             is_deleted=metadata.deletion_timestamp is not None,
             created=metadata.creation_timestamp,
@@ -231,13 +232,15 @@ def _has_responders(pod: PodObject, mode: Mode) -> bool:
 
 def _compact_tolerations(tolerations: Iterable[Toleration]) -> list[CompactToleration]:
     return [
-        CompactToleration(each.key, each.operator, each.value, _grace(each.toleration_seconds))
+        CompactToleration(
+            each.key, each.operator, each.value, _toleration_period(each.toleration_seconds)
+        )
         for each in tolerations
         if each.effect in ("", NO_EXECUTE)
     ]
 
 
-def _grace(seconds: int | None) -> timedelta | None:
+def _toleration_period(seconds: int | None) -> timedelta | None:
     if seconds is None or seconds > _MAX_TOLERATION_SECONDS:
         return None
     return timedelta(seconds=max(seconds, 0))
@@ -248,7 +251,7 @@ def _interned(tolerances: tuple[CompactToleration, ...]) -> tuple[CompactTolerat
     return tolerances
 
 
-def _compare(operator: str, taint: str, toleration: str) -> bool:
+def _compare_taint_value(operator: str, taint: str, toleration: str) -> bool:
     """Whether the value of a taint is greater or less than that of a toleration."""
     try:
         left, right = int(taint), int(toleration)
