@@ -77,10 +77,12 @@ def drained(patroni, pods, *, switchovers):
     ids=["primary", "replica", "both"],
 )
 def test_drain_loses_no_write(patroni, positions, switchovers):
-    pods = [members(patroni)[position] for position in positions]
+    before = members(patroni)
+    pods = [before[position] for position in positions]
     with drained(patroni, pods, switchovers=switchovers):
         pass
-    assert members(patroni)[0] not in pods
+    # A drained replica may return on another node first, and then be promoted under its old name.
+    assert (members(patroni)[0] != before[0]) == bool(switchovers)
 
 
 def test_drain_waits_for_a_fit_replica(patroni):
