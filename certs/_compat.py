@@ -24,7 +24,6 @@ ALIASES: dict[str, str] = {
     "certs.inspection:InspectionReport.add_holdings": "add_store",
     "certs.injection:WebhookConfiguration.agrees": "has_authorities",
     "certs.inspection:InspectionReport.compare": "check_presented",
-    "certs.store:DirectoryStore.holds": "has_files",
 }
 
 install(ALIASES)

@@ -271,7 +271,7 @@ class Agent:
             CA_CERTIFICATES: bundle(holdings.authorities),
         }
         try:
-            if not self._output.has_files(files):
+            if not self._output.holds(files):
                 self._output.put(files)
                 expires = serving.leaf.not_valid_after_utc.isoformat()
                 _log.info("key pair written", to=str(self._output), expires=expires)

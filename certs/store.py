@@ -109,7 +109,7 @@ class DirectoryStore:
                 raise Conflict(f"{self._path}: was changed by another process")
             self._swap(files)
 
-    def has_files(self, files: Files) -> bool:
+    def holds(self, files: Files) -> bool:
         """Return whether the directory already contains ``files``."""
         return all(self._content(name) == content for name, content in files.items())
 
