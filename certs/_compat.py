@@ -28,7 +28,7 @@ ALIASES: dict[str, str] = {
     "certs.contents:StoreContents.newest": "newest_ca",
     "certs.agent:Agent.tick": "reconcile",
     "certs.agent:Agent.settle": "reconcile_until_settled",
-    "certs.agent:Agent.force": "force_step",
+    "certs.agent:Agent.force": "force_renewal_step",
     "certs.metrics:AgentMetrics.show": "record_store",
     "certs.metrics:AgentMetrics.show_bundles": "record_bundles",
     "certs.holdings": "certs.contents",
@@ -41,6 +41,9 @@ ALIASES: dict[str, str] = {
     "certs.inspection:InspectionReport.add_missing": "add_missing_configurations",
     "certs.injection:Bundles": "certs.injection:CaBundleClient",
     "certs.issue:Pair": "certs.issue:PemKeyPair",
+    "certs.issue:Authority.pair": "pem_key_pair",
+    "certs.renewal:RenewalDecision.is_settled": "is_up_to_date",
+    "certs.contents:has_signed": "certs.contents:is_issuer_of",
 }
 
 install(ALIASES)

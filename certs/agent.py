@@ -29,7 +29,7 @@ from certs.injection import CaBundleClient, WebhookConfiguration
 from certs.metrics import CA, LEAF, AgentMetrics
 from certs.renewal import DEFAULT_LIVES, Lifetimes, RenewalDecision, RenewalStep, apply_step, decide
 from certs.store import CertificateStore, DirectoryStore, VersionedFiles
-from cluster.failures import ClusterFailure, Conflict, Denied
+from cluster.failures import ClusterFailure, Conflict, Forbidden
 from rules.states import CLOCK_SKEW
 
 _log = structlog.get_logger()
@@ -101,7 +101,7 @@ class Agent:
         self._bundles = bundles
         self._settings = settings
         self._output = output
-        self._wall = wall
+        self._wall_clock = wall
         self._monotonic = steady
         self._offset: timedelta | None = None
         self._in_sync_since: tuple[object, float] = (None, 0.0)
@@ -147,7 +147,7 @@ class Agent:
                 decision = await self.reconcile()
             except Conflict:
                 decision = RenewalDecision(RenewalStep.NONE, "write conflict; retrying")
-            if decision.is_settled:
+            if decision.is_up_to_date:
                 return
             await asyncio.sleep(0 if decision.step is not RenewalStep.NONE else RETRY_SECONDS)
 
@@ -159,7 +159,7 @@ class Agent:
         state = await self._read_state()
         self.metrics.record_store(state.contents)
         self.metrics.record_bundles(state.configurations, state.stale_configurations)
-        now = self._wall()
+        now = self._wall_clock()
         if self._clock_jumped(now):  # the jump may yet be corrected
             return RenewalDecision(RenewalStep.NONE, "the clock has jumped; retrying")
         self._write_key_pair(state.contents, now)
@@ -167,7 +167,7 @@ class Agent:
             state.contents,
             now,
             names=self._settings.names,
-            agreed_for=self._time_in_sync(state),
+            agreed_for=self._time_since_bundles_synced(state),
             lives=self._settings.lives,
         )
         # Repair caBundles before the handshake, which can block on an unresponsive server.
@@ -185,7 +185,7 @@ class Agent:
             await self._update_store(decision, state, now)
         return decision
 
-    async def force_step(self, step: RenewalStep) -> None:
+    async def force_renewal_step(self, step: RenewalStep) -> None:
         """Take a renewal step, such as issuing a CA, even if it is not due.
 
         Raises ClusterFailure or OSError. Raises Conflict after a concurrent write, or if API
@@ -198,7 +198,7 @@ class Agent:
             contents.signer is None or state.stale_configurations or is_in_rotation
         ):
             raise Conflict("a CA rotation must be finished first: run 'usher certs issue'")
-        await self._update_store(RenewalDecision(step, "requested"), state, self._wall())
+        await self._update_store(RenewalDecision(step, "requested"), state, self._wall_clock())
 
     async def _read_state(self) -> _ObservedState:
         # In this order: see certs.injection.
@@ -231,7 +231,7 @@ class Agent:
             self.metrics.bundle_writes.inc()
             _log.info("caBundle written", configuration=str(each.target), cas=len(authorities))
 
-    def _time_in_sync(self, state: _ObservedState) -> timedelta | None:
+    def _time_since_bundles_synced(self, state: _ObservedState) -> timedelta | None:
         """Return how long this agent has seen all caBundles in sync, or None if they are not."""
         newest = None if state.stale_configurations else state.contents.newest_ca
         present = self._monotonic()
@@ -311,7 +311,7 @@ class Agent:
             return list(filter(None, map(self._last_logged.get, _READINESS_TOPICS))) or [
                 "no key pair yet"
             ]
-        if not is_valid(serving.leaf, self._wall()):
+        if not is_valid(serving.leaf, self._wall_clock()):
             return ["the serving certificate has expired or is not valid yet"]
         return []
 
@@ -323,14 +323,14 @@ class Agent:
 
 def describe_failure(failure: ClusterFailure | OSError) -> str:
     """Describe a failure, naming the missing RBAC permission if there is one."""
-    if isinstance(failure, Denied) and not failure.is_terminating:
+    if isinstance(failure, Forbidden) and not failure.is_terminating:
         return f"{failure.explanation}: {failure}"
     return str(failure)
 
 
 def failure_label(failure: ClusterFailure | OSError) -> str:
     """Return a failure's ``kind`` metric label. All OSErrors share one value."""
-    return type(failure).__name__ if isinstance(failure, ClusterFailure) else OSError.__name__
+    return failure.metric_label if isinstance(failure, ClusterFailure) else OSError.__name__
 
 
 def _certificate_expiry(contents: StoreContents, step: RenewalStep) -> str:

@@ -66,7 +66,7 @@ class StoreContents:
     def issuer(self) -> x509.Certificate | None:
         """The stored CA that signed the serving certificate."""
         leaf = self.serving.leaf if self.serving else None
-        signers = (ca for ca in self.authorities if leaf is not None and has_signed(ca, leaf))
+        signers = (ca for ca in self.authorities if leaf is not None and is_issuer_of(ca, leaf))
         return next(signers, None)
 
     def has_valid_certificate(self, now: datetime) -> bool:
@@ -97,7 +97,7 @@ def encode(holdings: StoreContents) -> dict[str, bytes]:
     signer, serving = holdings.signer, holdings.serving
     return {
         CA_CERTIFICATES: encode_bundle(holdings.authorities),
-        CA_KEY: signer.pair.key if signer else b"",
+        CA_KEY: signer.pem_key_pair.key if signer else b"",
         CERTIFICATE: serving.pair.certificate if serving else b"",
         KEY: serving.pair.key if serving else b"",
     }
@@ -122,8 +122,7 @@ def is_valid(certificate: x509.Certificate, now: datetime) -> bool:
     return certificate.not_valid_before_utc <= now < certificate.not_valid_after_utc
 
 
-def has_signed(authority: x509.Certificate, certificate: x509.Certificate) -> bool:
-    """Return whether ``authority`` signed ``certificate``."""
+def is_issuer_of(authority: x509.Certificate, certificate: x509.Certificate) -> bool:
     try:
         certificate.verify_directly_issued_by(authority)  # Usher's CAs all have the same name
     except (ValueError, TypeError, InvalidSignature):

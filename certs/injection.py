@@ -14,7 +14,7 @@ from cryptography import x509
 
 from certs.contents import decode_bundle, encode_bundle
 from cluster.client import Cluster, Document
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import (
     MUTATING_CONFIGURATIONS,
@@ -72,7 +72,7 @@ class CaBundleClient:
         for target in self._targets:
             try:
                 document = await self._cluster.get(target.resource, Key("", target.name))
-            except Missing:
+            except NotFound:
                 continue  # it may be installed later
             found.append(WebhookConfiguration(target, document))
         return found

@@ -27,8 +27,6 @@ _LEAF_SUBJECT: Final = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "usher
 
 @dataclass(frozen=True, slots=True)
 class PemKeyPair:
-    """A certificate and its key, in PEM."""
-
     certificate: bytes
     key: bytes
 
@@ -39,8 +37,7 @@ class Authority:
     key: ec.EllipticCurvePrivateKey
 
     @property
-    def pair(self) -> PemKeyPair:
-        """The CA's certificate and private key, in PEM."""
+    def pem_key_pair(self) -> PemKeyPair:
         return _pem_pair(self.certificate, self.key)
 
 

@@ -20,7 +20,7 @@ from typing import Final
 
 from cryptography import x509
 
-from certs.contents import ServingKeyPair, StoreContents, has_signed, is_valid, issued_at
+from certs.contents import ServingKeyPair, StoreContents, is_issuer_of, is_valid, issued_at
 from certs.issue import (
     AUTHORITY_LIFETIME,
     AUTHORITY_SUBJECT,
@@ -66,7 +66,7 @@ class RenewalDecision:
     reason: str = ""
 
     @property
-    def is_settled(self) -> bool:
+    def is_up_to_date(self) -> bool:
         """Whether the certificates and caBundles are up to date, with no renewal step pending."""
         return self.step is RenewalStep.NONE and not self.reason
 
@@ -161,7 +161,7 @@ def _leaf_renewal_reason(holdings: StoreContents, now: datetime, names: Sequence
         return "there is no usable serving certificate"
     if not is_valid(serving.leaf, now):
         return "the serving certificate has expired, or was issued by a clock that is ahead"
-    if newest is None or not has_signed(newest, serving.leaf):
+    if newest is None or not is_issuer_of(newest, serving.leaf):
         return "the serving certificate is not signed by the newest CA"
     if missing := sorted(set(names) - set(serving.names)):
         return f"the serving certificate lacks the names {', '.join(missing)}"

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple, Protocol
 
 from certs.contents import CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY, Files
 from cluster.client import Cluster, Document
-from cluster.failures import Conflict, Missing
+from cluster.failures import Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import SECRETS
 
@@ -59,7 +59,7 @@ class SecretStore:
         """Read the Secret. Values that are not base64 count as empty."""
         try:
             secret = await self._cluster.get(SECRETS, self._key)
-        except Missing:
+        except NotFound:
             return VersionedFiles({}, None)
         data = secret.get("data") or {}
         return VersionedFiles({name: _decode_base64(data.get(name)) for name in _FILES}, secret)
@@ -74,7 +74,7 @@ class SecretStore:
         changed = {**secret, "data": {**(secret.get("data") or {}), **data}}
         try:
             await self._cluster.replace(SECRETS, self._key, changed)
-        except Missing as failure:
+        except NotFound as failure:
             raise Conflict(str(failure)) from None  # deleted since the read
 
     def _new_secret(self, data: Mapping[str, str]) -> Document:

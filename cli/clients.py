@@ -13,7 +13,7 @@ import click
 
 from cli.exits import ClusterError, InputError
 from cli.settings.model import Option, Options
-from cluster.failures import ClusterFailure, Denied, Gone, Missing, Unauthenticated
+from cluster.failures import ClusterFailure, Forbidden, Gone, NotFound, Unauthenticated
 from cluster.kubeconfig import (
     DEFAULT_NAMESPACE,
     ConfigurationError,
@@ -133,14 +133,14 @@ def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
 
 def explain_failure(failure: ClusterFailure, *, page: str) -> str:
     """Describe a cluster failure and how to fix it."""
-    if isinstance(failure, Missing):
+    if isinstance(failure, NotFound):
         return (
             f"the cluster does not serve {API_VERSION}. Install the CustomResourceDefinitions "
             "(usher crds | kubectl apply --server-side -f -) or turn the API on."
         )
     if isinstance(failure, Gone):
         return "the cluster changed while it was read page by page. Try again."
-    if isinstance(failure, Denied):
+    if isinstance(failure, Forbidden):
         role = "" if isinstance(failure, Unauthenticated) else f" {page} has a complete Role."
         return printable(f"{failure.explanation}: {str(failure).rstrip('.')}.{role}")
     reason = str(failure).rstrip(".")

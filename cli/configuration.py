@@ -67,25 +67,25 @@ def configurable_options(command: click.Command) -> Iterator[tuple[str, str, cli
 
 
 def _apply_as_defaults(ctx: click.Context, file: str, document: "Document") -> None:
-    from cluster.files.models import field_problem, file_error  # noqa: PLC0415 - see above
+    from cluster.files.models import field_error, file_error  # noqa: PLC0415 - see above
 
     content = document.value or {}
     if not isinstance(content, dict):
-        raise file_error(file, [field_problem(document, (), "must be a map of flags to values")])
+        raise file_error(file, [field_error(document, (), "must be a map of flags to values")])
     own = {key: option for _, key, option in configurable_options(ctx.command)}
     errors, defaults, locations = list(document.problems), {}, {}
     for key, value in content.items():
         option = own.get(key)
         if option and not _validation_error(ctx, option, value):
             defaults[option.name] = _to_flag_values(option, value)
-            locations[key] = option.name, f"{file}:{field_problem(document, (key,), '').line}"
+            locations[key] = option.name, f"{file}:{field_error(document, (key,), '').line}"
             continue
         try:
             if warning := _warn_or_reject_key(ctx, key, value, option):
-                located = file_error(file, [field_problem(document, (key,), warning)])
+                located = file_error(file, [field_error(document, (key,), warning)])
                 click.echo(f"Warning: {located}", err=True)
         except ValueError as error:
-            errors.append(field_problem(document, (key,), str(error)))
+            errors.append(field_error(document, (key,), str(error)))
             if len(errors) > _MAX_ERRORS:
                 break
     if errors:

@@ -21,7 +21,7 @@ _LISTS: Final = {
     ("policy", "PodDisruptionBudget"): "podDisruptionBudgets",
 }
 """(group, kind) → the list of a snapshot that holds them."""
-_SYNCS: Final = {
+_RECONCILE_KINDS: Final = {
     "evictionRequests": (ReconcileKind.REQUEST,),
     "evictions": (ReconcileKind.EVICTION, ReconcileKind.METADATA, EVICTOR),
 }
@@ -55,7 +55,7 @@ def read_dump(name: str, data: bytes) -> Dump:
             continue
         value.setdefault(kind, []).append(manifest.value)
         key = f"{manifest.name.namespace}/{manifest.name.name}"
-        due += ((sync, key) for sync in _SYNCS.get(kind, ()))
+        due += ((sync, key) for sync in _RECONCILE_KINDS.get(kind, ()))
     try:
         decode_model(Snapshot, value)
     except DecodeError as error:

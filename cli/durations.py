@@ -18,7 +18,7 @@ class Duration(click.ParamType[timedelta]):
     name = "duration"
 
     def __init__(self, least: str = "0s", most: str = "36500d") -> None:
-        self._least, self._most = parse_duration(least), parse_duration(most)
+        self._minimum, self._maximum = parse_duration(least), parse_duration(most)
         self._limits = f"from {least} to {most}"
 
     def convert(
@@ -28,7 +28,7 @@ class Duration(click.ParamType[timedelta]):
             span = value if isinstance(value, timedelta) else parse_duration(str(value))
         except ValueError as error:
             self.fail(f"'{value}' {error}", param, ctx)
-        if not self._least <= span <= self._most:
+        if not self._minimum <= span <= self._maximum:
             self.fail(f"'{value}' must be {self._limits}", param, ctx)
         return span
 

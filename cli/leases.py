@@ -14,8 +14,6 @@ _NAME: Final = "usher-controller"
 
 
 class LeaseHolderOptions(Options):
-    """The Lease options of the controller, which holds the Lease."""
-
     lease_name: Annotated[str, Option("Name of the controller's Lease.", metavar="NAME")] = _NAME
     lease_namespace: Annotated[
         str | None,

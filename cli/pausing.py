@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from cli.exits import InputError
-from cli.status.leadership import Leadership, leadership_of
+from cli.status.leadership import Leadership, read_leader_status
 from cluster.client import Cluster, Document
 from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import LEASES
 from rules.times import format_time
@@ -16,7 +16,7 @@ from rules.times import format_time
 async def find_lease(cluster: Cluster, keys: Sequence[Key]) -> tuple[Key, Document]:
     """Fetch the first Lease among ``keys`` that exists. Raises InputError or ClusterFailure."""
     for key in keys:
-        with suppress(Missing):
+        with suppress(NotFound):
             return key, await cluster.get(LEASES, key)
     names = " or ".join("/".join(key) for key in keys)
     raise InputError(f"there is no Lease {names}; name the controller's with --lease")
@@ -31,7 +31,7 @@ async def pause(
     """
     key, lease = await find_lease(cluster, keys)
     now = cluster.time.now()
-    before = leadership_of(key, lease, now)
+    before = read_leader_status(key, lease, now)
     stored = before.pause or Pause("", now)
     changes = {
         PAUSED: stored.reason if reason is None else reason,
@@ -43,7 +43,7 @@ async def pause(
 async def resume(cluster: Cluster, keys: Sequence[Key]) -> tuple[Leadership, Leadership]:
     """Resume the controller and return its state before and after."""
     key, lease = await find_lease(cluster, keys)
-    before = leadership_of(key, lease, cluster.time.now())
+    before = read_leader_status(key, lease, cluster.time.now())
     return before, await _annotate_lease(cluster, key, {PAUSED: None, PAUSED_TIME: None})
 
 
@@ -51,4 +51,4 @@ async def _annotate_lease(
     cluster: Cluster, key: Key, annotations: Mapping[str, str | None]
 ) -> Leadership:
     lease = await cluster.merge(LEASES, key, {"metadata": {"annotations": annotations}})
-    return leadership_of(key, lease, cluster.time.now())
+    return read_leader_status(key, lease, cluster.time.now())

@@ -9,8 +9,7 @@ from typing import TypeVar
 ItemT = TypeVar("ItemT")
 
 
-def track(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
-    """Iterate over ``items`` with a progress bar."""
+def with_progress_bar(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
     if not sys.stderr.isatty() or (isinstance(items, Sized) and len(items) == 1):
         return items
     # rich is imported lazily here and below: loading it takes longer than validating a file.
@@ -22,7 +21,7 @@ def track(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
 
 def progress_bar_if_piped(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
     """Iterate over ``items``, with a progress bar only if standard output is redirected."""
-    return items if sys.stdout.isatty() else track(items, description)
+    return items if sys.stdout.isatty() else with_progress_bar(items, description)
 
 
 Count = Callable[..., object]

@@ -17,7 +17,7 @@ from rules.decode import DecodeError, load
 from rules.facts import NO_FACTS, Facts
 from rules.field import Path
 from rules.times import parse_time
-from webhook.recording.entry import read_facts
+from webhook.recording.entry import decode_recorded_lookups
 
 MAX_LINE: Final = 8 * 2**20
 """The longest line that is read, in bytes. API servers send up to about 7 MiB: two objects at
@@ -59,7 +59,7 @@ class JsonLine:
 
 def read_recording(source: Source) -> Iterator[JsonLine]:
     """Yield the JSON values in a file, and warn if there are none. Raises InputError."""
-    with source.input_errors(), source.open() as file:
+    with source.raise_as_input_error(), source.open() as file:
         is_empty = True
         for line in read_lines(source.name, file):
             is_empty = False
@@ -114,7 +114,6 @@ def _numbered_lines(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
 
 class RecordedReview(NamedTuple):
     review: Any
-    """The AdmissionReview."""
     now: datetime
     facts: Facts = NO_FACTS
     """The results of the guards' cluster lookups."""
@@ -127,7 +126,7 @@ def read_recorded_review(line: JsonLine, now: datetime) -> RecordedReview:
         return RecordedReview(value, now)
     if "now" in value:
         now = _parse_timestamp(value["now"])
-    return RecordedReview(value["review"], now, read_facts(value.get("facts", {})))
+    return RecordedReview(value["review"], now, decode_recorded_lookups(value.get("facts", {})))
 
 
 def _parse_timestamp(text: Any) -> datetime:
@@ -172,7 +171,7 @@ def summarize_response(value: Any) -> ResponseSummary:
     )
 
 
-def differences(recorded: ResponseSummary, now: ResponseSummary) -> Iterator[str]:
+def response_differences(recorded: ResponseSummary, now: ResponseSummary) -> Iterator[str]:
     """Describe each difference between the recorded response and the current one."""
     if recorded.uid and recorded.uid != now.uid:
         yield f"uid: recorded '{recorded.uid}', the request has '{now.uid}'"

@@ -18,9 +18,9 @@ from cli.rbac.options import RbacOptions
 from cli.rbac.reading import RbacManifests
 from cli.recordings import (
     JsonLine,
-    differences,
     read_recorded_review,
     read_recording,
+    response_differences,
     summarize_response,
 )
 from cli.settings.model import Option
@@ -193,4 +193,4 @@ def _response_diffs(replayed: _ReplayedLine, line: JsonLine, tally: _ReplayCount
         return []
     if "error" in replayed.content:
         return []  # counted as a bad line already
-    return list(differences(recorded, summarize_response(replayed.content)))
+    return list(response_differences(recorded, summarize_response(replayed.content)))

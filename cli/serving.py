@@ -81,9 +81,9 @@ def _cluster_connector(options: ServeOptions) -> Connect:
         raise InputError(f"{error.message} {_OFFLINE_HINT}") from None
     context = kubeconfig.context if kubeconfig else ""
     _log.info("cluster", mode=mode, context=context, offline=False, off=[])
-    from cluster.lookups import connected  # noqa: PLC0415 - offline servers need no client
+    from cluster.lookups import open_lookup_client  # noqa: PLC0415 - offline servers need no client
 
-    connect = partial(connected, kubeconfig)
+    connect = partial(open_lookup_client, kubeconfig)
 
     async def load_credentials() -> None:
         async with connect():
@@ -102,7 +102,7 @@ def _write_self_signed_certs(folder: Path) -> None:
     issued = now()
     authority = issue_authority(issued)
     serving = issue_serving(authority, _LOCAL_NAMES, issued)
-    (folder / "ca.crt").write_bytes(authority.pair.certificate)
+    (folder / "ca.crt").write_bytes(authority.pem_key_pair.certificate)
     (folder / "tls.crt").write_bytes(serving.certificate)
     (folder / "tls.key").write_bytes(serving.key)
 

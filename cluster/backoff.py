@@ -5,12 +5,12 @@ from itertools import repeat
 from random import uniform  # noqa: TID251 - no verdict depends on it
 from typing import Final
 
-from cluster.failures import Busy, ClusterFailure, ServerFailure, Unreachable
+from cluster.failures import ClusterFailure, ServerFailure, TooManyRequests, Unreachable
 
 JITTER: Final = 0.2
 """The largest fraction added to a delay to spread out retries. client-go uses 0.1 to 1.2."""
 
-TRANSIENT: Final = (Busy, ServerFailure, Unreachable)
+TRANSIENT: Final = (TooManyRequests, ServerFailure, Unreachable)
 """Errors worth retrying. A restarting API server resets its connections, and a busy one answers 429
 under API Priority and Fairness.
 """
@@ -36,5 +36,7 @@ def backoff_delays() -> Iterator[float]:
 
 def retry_delay(failure: ClusterFailure, wait: float) -> float:
     """Return the seconds until a retry: Retry-After plus a random 50% to 100% of ``wait``."""
-    retry_after = failure.retry_after if isinstance(failure, Busy | ServerFailure) else None
+    retry_after = (
+        failure.retry_after if isinstance(failure, TooManyRequests | ServerFailure) else None
+    )
     return (retry_after or 0) + uniform(wait / 2, wait)  # noqa: S311 - not used for security

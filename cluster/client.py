@@ -10,7 +10,7 @@ from msgspec import Raw, field
 
 from cluster.backoff import jittered
 from cluster.failures import (
-    Missing,
+    NotFound,
     ServerFailure,
     Unreachable,
 )
@@ -124,8 +124,8 @@ class Cluster(Transport):
         """Yield watch events after the resourceVersion ``version``, until the watch ends.
 
         ``selector`` and ``fields`` are label and field selectors. ``opened`` is called once the API
-        server accepts the watch. Raises Gone if ``version`` is too old, and Silent if the watch
-        times out without any data.
+        server accepts the watch. Raises Gone if ``version`` is too old, and WatchStalled if the
+        watch times out without any data.
         """
         query = _selector_params(selector, fields) | {
             "watch": "1",
@@ -170,7 +170,7 @@ class Cluster(Transport):
         """
         try:
             await self._request_json("GET", RequestAttributes("get", resource.discovery_endpoint))
-        except Missing:
+        except NotFound:
             return False
         return True
 
@@ -250,8 +250,8 @@ class Cluster(Transport):
     ) -> None:
         """Call ``pods/<name>/eviction`` for the pod with that UID, with these ``deleteOptions``.
 
-        Raises Busy with its causes if a PodDisruptionBudget refuses, Missing if there is no such
-        pod, Conflict if it has another UID.
+        Raises TooManyRequests with its causes if a PDB blocks it, NotFound if there is no such
+        pod, and Conflict if it has another UID.
         """
         call = RequestAttributes("create", PODS, pod.namespace, "eviction")
         options = options or {}

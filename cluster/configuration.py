@@ -24,11 +24,11 @@ from cluster.kubeconfig import (
     ConfigurationError,
     Kubeconfig,
     Settings,
-    contents_of,
     context_settings,
+    read_files,
 )
 from cluster.proxies import environment_proxy
-from rules.texts import is_control
+from rules.texts import is_control_character
 
 _log = structlog.get_logger()
 
@@ -50,7 +50,6 @@ class ConnectionSettings(NamedTuple):
     proxy: str | None
     """The URL of an HTTP proxy."""
     impersonation: tuple[tuple[str, str], ...] = ()
-    """The Impersonate-* headers."""
 
 
 class _LoadedConfig(NamedTuple):
@@ -92,7 +91,7 @@ class Configuration:
             _check_proxy(proxy)
         impersonation = self._kubeconfig.impersonation.headers(loaded.user)
         for header, value in (("Authorization", loaded.authorization), *impersonation):
-            if any(map(is_control, value)):
+            if any(map(is_control_character, value)):
                 raise ConfigurationError(f"the {header} header would contain a control character")
         self._current = ConnectionSettings(
             loaded.server, loaded.authorization, context, loaded.server_name, proxy, impersonation
@@ -115,7 +114,7 @@ class Configuration:
         if monotonic() >= self._next_check:
             self._next_check = monotonic() + _RELOAD_SECONDS
             with suppress(ConfigurationError):  # the reload logs an unreadable file
-                if contents_of(self._loaded.files) == self._loaded.files:
+                if read_files(self._loaded.files) == self._loaded.files:
                     return self._current
             async with self._lock:
                 await self._try_reload()
@@ -191,15 +190,15 @@ async def _load_kubeconfig(kubeconfig: Kubeconfig) -> _LoadedConfig:
     from cluster.credentials.loader import load_context  # noqa: PLC0415 - see the module docstring
 
     # Read these first, so that a change during loading is detected later.
-    source_files = contents_of(kubeconfig.files)
+    source_files = read_files(kubeconfig.files)
     settings = context_settings(source_files, kubeconfig.context)
     user = settings["users"][0]["user"]
     if "tokenFile" in user:
-        source_files |= contents_of([Path(user["tokenFile"])])
+        source_files |= read_files([Path(user["tokenFile"])])
     config = await load_context(settings, kubeconfig.files)
     chain = [Path(path) for path in (config.cert_file, config.key_file) if path]
     ca_paths = [Path(config.ssl_ca_cert)] if config.ssl_ca_cert else []
-    tls_files = contents_of([*ca_paths, *chain])
+    tls_files = read_files([*ca_paths, *chain])
     return _LoadedConfig(
         server=config.host,
         authorization=config.api_key.get("BearerToken", ""),

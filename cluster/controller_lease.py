@@ -15,7 +15,7 @@ from cluster.key import Key
 from cluster.leader_election import ElectionTimings, LeaderElector
 from rules.times import ZERO, format_time
 
-BUDGETS: Final = "usher.dev/node-health-budgets"
+RATE_LIMITS_ANNOTATION: Final = "usher.dev/node-health-budgets"
 """The annotation with node health's per-zone token buckets."""
 
 STEADY_SINCE: Final = "usher.dev/time-steady-since"
@@ -58,7 +58,7 @@ class Pause(NamedTuple):
     since: datetime | None
 
 
-def pause_of(lease: Document) -> Pause | None:
+def read_pause_state(lease: Document) -> Pause | None:
     if PAUSED not in (lease["metadata"].get("annotations") or {}):
         return None
     return Pause(annotation(lease, PAUSED), parse_lease_time(annotation(lease, PAUSED_TIME)))
@@ -153,10 +153,10 @@ class ControllerElector(LeaderElector):
     ) -> None:
         """Create an elector that sets ``annotations()`` when it renews or releases the Lease.
 
-        ``budgets`` does the same for :data:`BUDGETS` alone; None keeps the stored value.
+        ``budgets()`` sets :data:`RATE_LIMITS_ANNOTATION`; None keeps the stored value.
         """
         super().__init__(cluster, key, identity, terms, changed)
-        self._budgets = budgets
+        self._rate_limits = budgets
         self._annotations = annotations
         self._pause_changes = asyncio.Event()
         self.pause: Pause | None = None
@@ -168,7 +168,7 @@ class ControllerElector(LeaderElector):
 
     @property
     def inherited(self) -> str:
-        return annotation(self._held_lease, BUDGETS)
+        return annotation(self._held_lease, RATE_LIMITS_ANNOTATION)
 
     @property
     def reference(self) -> dict[str, str] | None:
@@ -194,18 +194,21 @@ class ControllerElector(LeaderElector):
         """Read from the previous leader's Lease when the API server's clock last jumped."""
         renewed = parse_lease_time((lease.get("spec") or {}).get("renewTime"))
         since = parse_lease_time(annotation(lease, STEADY_SINCE))
-        self._cluster.time.restore_last_jump(renewed or ZERO, since)
+        self._cluster.time.restore_last_clock_jump(renewed or ZERO, since)
 
     def _before_write(self, lease: Document, *, is_leader: bool) -> Document:
         # A candidate has no state yet, and must not overwrite the previous leader's.
         if is_leader:
-            for name, value in {BUDGETS: self._budgets(), **self._annotations()}.items():
+            for name, value in {
+                RATE_LIMITS_ANNOTATION: self._rate_limits(),
+                **self._annotations(),
+            }.items():
                 lease = with_annotation(lease, name, value)
-        since = self._cluster.time.steady_since
+        since = self._cluster.time.last_clock_jump
         return with_annotation(lease, STEADY_SINCE, format_time(since) if since else None)
 
     def _after_write(self, lease: Document) -> None:
-        if (pause := pause_of(lease)) != self.pause:
+        if (pause := read_pause_state(lease)) != self.pause:
             self.pause = pause
             self._pause_changes.set()
             self._pause_changes = asyncio.Event()

@@ -11,7 +11,7 @@ ObjectReference: TypeAlias = Mapping[str, str]
 """The object that an Event is about: apiVersion, kind, namespace ("" for none), name and uid."""
 
 
-class Level(IntEnum):
+class EventVerbosity(IntEnum):
     """The verbosity of Event recording. Each level includes the Events of lower levels."""
 
     NONE = 0
@@ -26,13 +26,12 @@ class Event:
     reason: str
     """In CamelCase, for machines."""
     message: str
-    level: Level = Level.NOTABLE
+    level: EventVerbosity = EventVerbosity.NOTABLE
     """The lowest level at which the Event is recorded."""
     is_warning: bool = False
 
 
 def pod_reference(namespace: str, pod: PodReference) -> ObjectReference:
-    """Return ``pod`` as the involved object of an Event."""
     return {
         "apiVersion": "v1",
         "kind": "Pod",

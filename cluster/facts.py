@@ -29,22 +29,22 @@ from rules.decode import DecodeError
 from rules.facts import (
     NO_FACTS,
     CordonLookup,
-    Evictee,
-    EvicteeLookup,
-    EvictionAccess,
-    EvictionAccessLookup,
+    EvictPermissionLookup,
+    EvictPermissionResult,
     Facts,
     LivePod,
     Lookup,
     LookupResult,
     NamedPod,
-    NamespaceLabels,
+    NamespaceLabelsLookup,
     NativeApiLookup,
     Permission,
     PodLookup,
+    PodsByNameAndUid,
+    PodToEvict,
+    PodToEvictLookup,
     PoliciesLookup,
     TargetLookup,
-    TargetPods,
     evict_permission,
 )
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
@@ -99,7 +99,12 @@ class _PodListKey(NamedTuple):
 
 
 _SharedLookup: TypeAlias = (
-    PodLookup | PoliciesLookup | NamespaceLabels | NativeApiLookup | EvicteeLookup | CordonLookup
+    PodLookup
+    | PoliciesLookup
+    | NamespaceLabelsLookup
+    | NativeApiLookup
+    | PodToEvictLookup
+    | CordonLookup
 )
 """Lookups with the same result for every user. Each is its own cache key."""
 _Key: TypeAlias = _AccessReviewKey | _PodListKey | _SharedLookup
@@ -117,7 +122,7 @@ Connect: TypeAlias = Callable[[], AbstractAsyncContextManager[LookupClient | Non
 """Connects to the cluster in the running event loop. Yields None if there is no cluster."""
 
 
-class Finder(Protocol):
+class ClusterStateFinder(Protocol):
     """Looks up cluster state for admission. ``questions`` says whether each lookup is required."""
 
     def recall(self, user: User, questions: Mapping[Lookup, bool]) -> Facts | None:
@@ -133,7 +138,7 @@ class Finder(Protocol):
         """
 
 
-class OfflineFinder:
+class OfflineStateFinder:
     """Resolves no lookups, so guards and mutations that need a cluster are skipped."""
 
     def recall(self, user: User, questions: Mapping[Lookup, bool]) -> Facts:  # noqa: ARG002
@@ -156,7 +161,7 @@ class _LookupBatch:
     tasks: dict[Lookup, asyncio.Future[LookupResult]] = field(default_factory=dict)
 
 
-class CachingFinder:
+class CachingStateFinder:
     """Looks up pods, policies and permissions for admission, in a TTL cache or the API server."""
 
     def __init__(self, cluster: LookupClient, metrics: LookupMetrics) -> None:
@@ -186,10 +191,10 @@ class CachingFinder:
     async def find(
         self, user: User, questions: Mapping[Lookup, bool], seconds: float = inf
     ) -> Facts:
-        """Run the lookups concurrently. See :meth:`Finder.find`."""
+        """Run the lookups concurrently. See :meth:`ClusterStateFinder.find`."""
         batch = _LookupBatch(user, monotonic() + seconds)
         tasks = batch.tasks
-        for lookup, required in _with_pod_lookups(questions).items():
+        for lookup, required in _add_target_pod_lookups(questions).items():
             tasks[lookup] = asyncio.ensure_future(
                 self._resolve_lookup(batch, lookup, required=required)
             )
@@ -222,13 +227,15 @@ class CachingFinder:
             case TargetLookup(namespace, name, uid):  # searches by UID are not cached
                 pod = self._cached_result(user, PodLookup(namespace, name), required=required)
                 is_match = isinstance(pod, LivePod) and pod.uid == uid
-                return TargetPods(pod, NamedPod(name, pod)) if is_match else _UNKNOWN
-            case EvictionAccessLookup(target):
+                return PodsByNameAndUid(pod, NamedPod(name, pod)) if is_match else _UNKNOWN
+            case EvictPermissionLookup(target):
                 if self._cached_result(user, target, required=required) is _UNKNOWN:
                     return _UNKNOWN
                 permission = evict_permission(target.name, target.namespace)
                 granted = self._cached_permission(user, permission)
-                return _UNKNOWN if granted is _UNKNOWN else EvictionAccess(target.name, granted)
+                return (
+                    _UNKNOWN if granted is _UNKNOWN else EvictPermissionResult(target.name, granted)
+                )
             case PodLookup() if required:
                 return _UNKNOWN
         return self._cache.get(cast("_SharedLookup", lookup), _UNKNOWN)
@@ -252,9 +259,9 @@ class CachingFinder:
                 return await self._has_permission(batch, lookup)
             case TargetLookup():
                 return await self._find_target_pod(batch, lookup, required=required)
-            case EvictionAccessLookup(target):
+            case EvictPermissionLookup(target):
                 return await self._find_eviction_permission(batch, target)
-        empty: LookupResult = _empty_if_invalid_name(lookup)
+        empty: LookupResult = _not_found_if_name_invalid(lookup)
         if empty is not _UNKNOWN:
             return empty
         key = cast("_SharedLookup", lookup)
@@ -270,11 +277,11 @@ class CachingFinder:
             case PoliciesLookup(namespace):
                 model = ResponderPolicy if namespace else ClusterResponderPolicy
                 return read_policies(model, await self._cluster.list_policies(namespace))
-            case NamespaceLabels(namespace):
+            case NamespaceLabelsLookup(namespace):
                 return await self._cluster.find_labels(namespace)
             case NativeApiLookup():
                 return await self._cluster.has_native_responders()
-            case EvicteeLookup():
+            case PodToEvictLookup():
                 return await self._find_pod_to_evict(key)
             case CordonLookup(node):
                 return await self._cluster.is_cordoned(node)
@@ -293,31 +300,31 @@ class CachingFinder:
 
     async def _find_eviction_permission(
         self, batch: _LookupBatch, target: TargetLookup
-    ) -> EvictionAccess:
-        found = cast("TargetPods", await asyncio.shield(batch.tasks[target]))
+    ) -> EvictPermissionResult:
+        found = cast("PodsByNameAndUid", await asyncio.shield(batch.tasks[target]))
         pod = found.bearer.name if found.bearer is not None else target.name
         permission = evict_permission(pod, target.namespace)
-        return EvictionAccess(pod, await self._has_permission(batch, permission))
+        return EvictPermissionResult(pod, await self._has_permission(batch, permission))
 
     async def _find_target_pod(
         self, batch: _LookupBatch, target: TargetLookup, *, required: bool
-    ) -> TargetPods:
+    ) -> PodsByNameAndUid:
         """Find an eviction's target pod by name, or list the namespace if the UID differs."""
         namespace, name, uid = target.namespace, target.name, target.uid
         lookup = PodLookup(namespace, name)
         named = cast("LivePod | None", await self._resolve_lookup(batch, lookup, required=required))
         if named is not None and named.uid == uid:
-            return TargetPods(named, NamedPod(name, named))
+            return PodsByNameAndUid(named, NamedPod(name, named))
         if not (formats.is_dns_label(namespace) and formats.is_uuid(uid)):
-            return TargetPods(named)
+            return PodsByNameAndUid(named)
         actual_name = (await self._list_pods(batch, namespace)).get(uid)
         if actual_name is None:
-            return TargetPods(named)
+            return PodsByNameAndUid(named)
         lookup = PodLookup(namespace, actual_name)
         pod = cast("LivePod | None", await self._resolve_lookup(batch, lookup, required=True))
         if pod is None or pod.uid != uid:
-            return TargetPods(named)  # deleted since the list
-        return TargetPods(pod if actual_name == name else named, NamedPod(actual_name, pod))
+            return PodsByNameAndUid(named)  # deleted since the list
+        return PodsByNameAndUid(pod if actual_name == name else named, NamedPod(actual_name, pod))
 
     async def _list_pods(self, batch: _LookupBatch, namespace: str) -> Mapping[str, str]:
         """Return pod names by UID from a fresh list. Each namespace runs one list at a time."""
@@ -361,7 +368,7 @@ class CachingFinder:
         if not failed and not isinstance(key, _PodListKey):
             self._cache[key] = task.result()
 
-    async def _find_pod_to_evict(self, lookup: EvicteeLookup) -> Evictee | None:
+    async def _find_pod_to_evict(self, lookup: PodToEvictLookup) -> PodToEvict | None:
         evictee = await self._cluster.find_evictee(lookup)
         if evictee is not None and evictee.node:
             counter = self._lookups_by_node.setdefault(evictee.node, count(1))
@@ -385,11 +392,11 @@ class CachingFinder:
         self._metrics.asked(failed=False)
 
 
-def _with_pod_lookups(lookups: Mapping[Lookup, bool]) -> dict[Lookup, bool]:
+def _add_target_pod_lookups(lookups: Mapping[Lookup, bool]) -> dict[Lookup, bool]:
     """Return the lookups, adding a pod lookup before each check of permission to evict that pod."""
     expanded: dict[Lookup, bool] = {}
     for lookup, required in lookups.items():
-        if isinstance(lookup, EvictionAccessLookup):
+        if isinstance(lookup, EvictPermissionLookup):
             expanded[lookup.target] = expanded.get(lookup.target, False) or required
         expanded[lookup] = expanded.get(lookup, False) or required
     return expanded
@@ -401,7 +408,7 @@ def _ttl_seconds(key: _Key, result: LookupResult) -> float:
             return ALLOWED_SECONDS if result else DENIED_SECONDS
         case PodLookup():
             return POD_SECONDS
-        case EvicteeLookup() | CordonLookup():
+        case PodToEvictLookup() | CordonLookup():
             return EVICTEE_SECONDS
         case NativeApiLookup():
             return MODE_SECONDS
@@ -409,18 +416,18 @@ def _ttl_seconds(key: _Key, result: LookupResult) -> float:
             return POLICY_SECONDS
 
 
-def _empty_if_invalid_name(lookup: Lookup) -> Any:
+def _not_found_if_name_invalid(lookup: Lookup) -> Any:
     """Return "not found" for a lookup with an invalid object name, otherwise :data:`_UNKNOWN`.
 
     Names in a review are untrusted. Invalid ones must not reach a URL or the cache.
     """
     match lookup:
-        case PodLookup(namespace, name) | EvicteeLookup(namespace, name):
+        case PodLookup(namespace, name) | PodToEvictLookup(namespace, name):
             is_valid = formats.is_dns_label(namespace) and formats.is_dns_subdomain(name)
             return _UNKNOWN if is_valid else None
         case PoliciesLookup(namespace):
             return _UNKNOWN if not namespace or formats.is_dns_label(namespace) else ()
-        case NamespaceLabels(namespace):
+        case NamespaceLabelsLookup(namespace):
             return _UNKNOWN if formats.is_dns_label(namespace) else {}
         case _:
             return _UNKNOWN
@@ -434,17 +441,17 @@ def _access_review_key(user: User, permission: Permission, name: str) -> _Access
 def _describe_lookup(lookup: Lookup) -> str:  # noqa: PLR0911 - one case per lookup type
     """Name a lookup for error messages and logs."""
     match lookup:
-        case PodLookup(namespace, name) | EvicteeLookup(namespace, name):
+        case PodLookup(namespace, name) | PodToEvictLookup(namespace, name):
             return f"get pod {namespace}/{name}"
         case TargetLookup(namespace, name, uid):
             return f"find pod {namespace}/{name} with UID {uid}"
-        case EvictionAccessLookup(target):
+        case EvictPermissionLookup(target):
             return f"check permission to evict pod {target.namespace}/{target.name}"
         case Permission():
-            return f"check permission {lookup.rule} in namespace {lookup.namespace}"
+            return f"check permission {lookup.rbac_rule} in namespace {lookup.namespace}"
         case PoliciesLookup(namespace):
             return f"list policies in {f'namespace {namespace}' if namespace else 'the cluster'}"
-        case NamespaceLabels(namespace):
+        case NamespaceLabelsLookup(namespace):
             return f"get namespace {namespace}"
         case CordonLookup(node):
             return f"get node {node}"

@@ -3,6 +3,16 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum, auto
+from typing import Final
+
+_METRIC_LABELS: Final = {
+    "NotFound": "Missing",
+    "Forbidden": "Denied",
+    "TooManyRequests": "Busy",
+    "RequestRejected": "Refused",
+    "UntrustedCertificate": "Untrusted",
+    "WatchStalled": "Silent",
+}
 
 
 @dataclass
@@ -15,12 +25,17 @@ class ClusterFailure(Exception):  # noqa: N818 - each kind below says what faile
     def __str__(self) -> str:
         return self.message
 
+    @property
+    def metric_label(self) -> str:
+        """The kind of failure as a metric label. Users' alerts depend on these values."""
+        return _METRIC_LABELS.get(type(self).__name__, type(self).__name__)
+
 
 class Conflict(ClusterFailure):
     """409: the object already exists, has changed, or fails a precondition."""
 
 
-class Missing(ClusterFailure):
+class NotFound(ClusterFailure):
     """404: there is no such object, or the API server does not serve the resource."""
 
 
@@ -29,7 +44,7 @@ class Gone(ClusterFailure):
 
 
 @dataclass
-class Denied(ClusterFailure):
+class Forbidden(ClusterFailure):
     """403 from the authorizer: an RBAC permission is missing."""
 
     permission: str
@@ -43,7 +58,7 @@ class Denied(ClusterFailure):
         return f"the permission to {self.permission} is missing; a Role has to grant it"
 
 
-class Unauthenticated(Denied):
+class Unauthenticated(Forbidden):
     """401: the credentials were rejected, even after reloading them."""
 
     @property
@@ -65,7 +80,7 @@ class TooManyRequestsCause(StrEnum):
 
 
 @dataclass
-class Busy(ClusterFailure):
+class TooManyRequests(ClusterFailure):
     """429: retry later."""
 
     retry_after: float | None = None
@@ -75,7 +90,7 @@ class Busy(ClusterFailure):
     source: TooManyRequestsCause = TooManyRequestsCause.SERVER
 
 
-class Refused(ClusterFailure):
+class RequestRejected(ClusterFailure):
     """Any other 4xx, for which a retry is unlikely to help.
 
     This includes a 403 from a webhook, policy or quota, which no RBAC permission fixes.
@@ -94,9 +109,9 @@ class Unreachable(ClusterFailure):
     """The request got no response: the connection failed or timed out."""
 
 
-class Untrusted(Unreachable):
+class UntrustedCertificate(Unreachable):
     """The API server's certificate has an unknown CA or the wrong name."""
 
 
-class Silent(Unreachable):
+class WatchStalled(Unreachable):
     """A watch timed out without any data, probably because a proxy buffers it."""

@@ -21,7 +21,7 @@ _OPENMETRICS: Final = "application/openmetrics-text"
 
 
 @asynccontextmanager
-async def serving(
+async def health_server(
     hosts: Sequence[str],
     port: int,
     *,

@@ -13,31 +13,31 @@ from prometheus_client import Counter
 from cluster.backoff import jittered
 from cluster.client import Cluster
 from cluster.failures import (
-    Busy,
     ClusterFailure,
-    Denied,
+    Forbidden,
     Gone,
-    Missing,
+    NotFound,
     ServerFailure,
-    Silent,
+    TooManyRequests,
+    WatchStalled,
 )
 from cluster.resources import Resource
 from cluster.store import (
     Change,
-    CompactValue,
+    CompactCachedObject,
     Entry,
     Metadata,
     Store,
-    entry_of,
-    metadata_of,
-    version_of,
+    build_cache_entry,
+    decode_metadata,
+    parse_resource_version,
 )
 from cluster.watch import WatchEvent
 from rules.decode import DecodeError, Encoded
 
 ValueT = TypeVar("ValueT")
 
-Read = Callable[[Encoded], ValueT | CompactValue[Any]]
+Read = Callable[[Encoded], ValueT | CompactCachedObject[Any]]
 """Decodes an object into the value to cache. Raises DecodeError."""
 
 _log = structlog.get_logger()
@@ -153,7 +153,7 @@ class Informer(Generic[ValueT]):
     async def _current_version(self) -> int:
         while True:
             try:
-                return version_of(await self._cluster.version(self.resource))
+                return parse_resource_version(await self._cluster.version(self.resource))
             except ClusterFailure as failure:
                 _log.info(
                     "cannot get the resource version",
@@ -169,7 +169,10 @@ class Informer(Generic[ValueT]):
 
     def cache_response(self, document: Encoded) -> None:
         """Cache an object from an API response, which usually arrives before its watch event."""
-        if version_of(_metadata_of(document).resource_version) <= self.store.synced_version:
+        if (
+            parse_resource_version(_metadata_of(document).resource_version)
+            <= self.store.synced_version
+        ):
             return
         if (entry := self._decode_entry(document)) is not None:
             self._notify(self.store.cache_response(entry))
@@ -185,7 +188,7 @@ class Informer(Generic[ValueT]):
                 version = page.version
                 # Decode page by page, so that only one raw page is in memory.
                 entries += filter(None, map(self._reuse_or_decode_entry, page.items))
-        self._notify(self.store.replace(entries, version_of(version)))
+        self._notify(self.store.replace(entries, parse_resource_version(version)))
         self._version = version
         self._mark_healthy()
         self.synced.set()
@@ -218,7 +221,7 @@ class Informer(Generic[ValueT]):
                 self._mark_healthy()
         if not has_events and monotonic() - started < _SHORT_WATCH:
             # A proxy or load balancer is closing the watch.
-            raise Silent(f"watch {self.resource}: closed immediately")
+            raise WatchStalled(f"watch {self.resource}: closed immediately")
         self._is_watchable = True  # the watch ended normally
         self.last_contact = monotonic()
 
@@ -228,7 +231,7 @@ class Informer(Generic[ValueT]):
             self._notify(self.store.delete(*metadata.identity))
         elif event.type == "BOOKMARK" or self.store.has_version(*metadata.identity):
             # Our own writes were already cached from their responses.
-            self.store.advance_version(version_of(metadata.resource_version))
+            self.store.advance_version(parse_resource_version(metadata.resource_version))
         else:
             self._on_foreign_write(event.object)
             if (entry := self._decode_entry(event.object)) is not None:
@@ -246,7 +249,7 @@ class Informer(Generic[ValueT]):
 
     def _decode_entry(self, document: Encoded) -> Entry[ValueT] | None:
         try:
-            return entry_of(document, self._decode(document))
+            return build_cache_entry(document, self._decode(document))
         except DecodeError as error:
             metadata = _metadata_of(document)
             _log.error(
@@ -279,42 +282,44 @@ class Informer(Generic[ValueT]):
 
     async def _back_off(self, failure: ClusterFailure) -> None:
         self._count_failure(failure)
-        self.is_served = not isinstance(failure, Missing)
-        self._is_watchable = self._is_watchable and not isinstance(failure, Silent)
-        if isinstance(failure, (Missing, ServerFailure, Silent)):
+        self.is_served = not isinstance(failure, NotFound)
+        self._is_watchable = self._is_watchable and not isinstance(failure, WatchStalled)
+        if isinstance(failure, (NotFound, ServerFailure, WatchStalled)):
             # The API may have changed, so relist. Keep the cache: an API server that has just
             # started briefly serves no custom resources.
             self._version = ""
         self.failure, self.not_ready_reason = failure, _describe_failure(failure, self.resource)
-        self.stale_reason = None if isinstance(failure, Silent) else self.not_ready_reason
+        self.stale_reason = None if isinstance(failure, WatchStalled) else self.not_ready_reason
         if self.not_ready_reason != self._last_logged:  # log each problem once
             _log.warning(self.not_ready_reason, resource=str(self.resource), error=str(failure))
             self._last_logged = self.not_ready_reason
-        retry_after = failure.retry_after if isinstance(failure, (Busy, ServerFailure)) else None
+        retry_after = (
+            failure.retry_after if isinstance(failure, (TooManyRequests, ServerFailure)) else None
+        )
         await sleep(jittered(max(self._backoff, retry_after or 0)))
         self._backoff = min(self._backoff * 2, _MAX_BACKOFF)
 
     def _count_failure(self, failure: ClusterFailure) -> None:
-        self._failures.labels(str(self.resource), type(failure).__name__).inc()
+        self._failures.labels(str(self.resource), failure.metric_label).inc()
 
 
 def _metadata_of(document: Encoded) -> Metadata:
     try:
-        return metadata_of(document)
+        return decode_metadata(document)
     except DecodeError as error:
         raise ServerFailure(f"cannot decode an object's metadata: {error}") from None
 
 
 def _describe_failure(failure: ClusterFailure, resource: Resource) -> str:
-    if isinstance(failure, Missing):
+    if isinstance(failure, NotFound):
         return (
             f"waiting for {resource} to be served; install the CustomResourceDefinitions "
             "(usher crds | kubectl apply -f -) or turn the API on"
         )
-    if isinstance(failure, Denied):
+    if isinstance(failure, Forbidden):
         return failure.explanation
-    if isinstance(failure, Busy):
+    if isinstance(failure, TooManyRequests):
         return f"the API server is too busy to read {resource}"
-    if isinstance(failure, Silent):
+    if isinstance(failure, WatchStalled):
         return f"{resource} can't be watched, only listed"
     return f"{resource} can't be read"

@@ -87,7 +87,7 @@ def find_kubeconfig(
     files = (named,) if named else _default_files(environment)
     if named and not named.exists():
         raise ConfigurationError(f"{named}: there is no such kubeconfig")
-    lists, current = _merge_files(contents_of(files))
+    lists, current = _merge_files(read_files(files))
     contexts, where = lists["contexts"], ", ".join(map(str, files))
     if not (named or context or contexts):
         if IN_POD in environment:
@@ -106,7 +106,7 @@ def find_kubeconfig(
 
 def context_names(named: Path | None, environment: Mapping[str, str]) -> list[str]:
     """List the names of the contexts in the kubeconfig files. Raises ConfigurationError."""
-    lists, _ = _merge_files(contents_of((named,) if named else _default_files(environment)))
+    lists, _ = _merge_files(read_files((named,) if named else _default_files(environment)))
     return list(lists["contexts"])
 
 
@@ -128,7 +128,7 @@ def own_namespace() -> str:
         return ""
 
 
-def contents_of(files: Iterable[Path]) -> dict[Path, bytes | None]:
+def read_files(files: Iterable[Path]) -> dict[Path, bytes | None]:
     """Read ``files``, with None for each that does not exist. Raises ConfigurationError."""
     try:
         return {file: _read_if_exists(file) for file in files}
@@ -154,13 +154,20 @@ def context_settings(contents: Mapping[Path, bytes | None], context: str) -> Set
         "current-context": context,
         "contexts": [{"name": context, "context": {"cluster": context, "user": context}}],
         "clusters": [
-            {"name": context, "cluster": _cluster_or_user(lists["clusters"], chosen, "cluster")}
+            {
+                "name": context,
+                "cluster": _context_cluster_or_user(lists["clusters"], chosen, "cluster"),
+            }
         ],
-        "users": [{"name": context, "user": _cluster_or_user(lists["users"], chosen, "user")}],
+        "users": [
+            {"name": context, "user": _context_cluster_or_user(lists["users"], chosen, "user")}
+        ],
     }
 
 
-def _cluster_or_user(items: Mapping[str, Settings], context: Settings, kind: str) -> Settings:
+def _context_cluster_or_user(
+    items: Mapping[str, Settings], context: Settings, kind: str
+) -> Settings:
     """Return the cluster or user of ``context``. A context without a user is anonymous."""
     name = context.get(kind, "")
     if kind == "user" and not name:

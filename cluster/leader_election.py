@@ -17,7 +17,7 @@ import structlog
 
 from cluster.backoff import jittered
 from cluster.client import Cluster, Document
-from cluster.failures import ClusterFailure, Conflict, Denied, Missing
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import LEASES
 
@@ -195,7 +195,7 @@ class LeaderElector:
         started = monotonic()
         try:
             lease = await self._cluster.get(LEASES, self._key)
-        except Missing:
+        except NotFound:
             body: Document = {
                 "apiVersion": "coordination.k8s.io/v1",
                 "kind": "Lease",
@@ -231,9 +231,9 @@ class LeaderElector:
 
     def _log_failure(self, failure: ClusterFailure) -> None:
         event = "cannot read or update the Lease"
-        if isinstance(failure, Denied):
+        if isinstance(failure, Forbidden):
             event = failure.explanation
-        elif isinstance(failure, Missing):
+        elif isinstance(failure, NotFound):
             event = f"the lease's namespace {self._key.namespace} does not exist"
         if str(failure) != self._last_logged:  # log each distinct failure once
             _log.warning(event, lease=self._key.name, error=str(failure))

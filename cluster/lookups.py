@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Final
 
 from cluster.client import Cluster, Document
-from cluster.failures import Missing, ServerFailure
+from cluster.failures import NotFound, ServerFailure
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import (
@@ -31,11 +31,11 @@ from rules.api import (
 from rules.decode import decode, decode_model
 from rules.facts import (
     EVICT_ONLY_ANNOTATION,
-    Evictee,
-    EvicteeLookup,
     LivePod,
     Permission,
     PodLookup,
+    PodToEvict,
+    PodToEvictLookup,
 )
 from rules.pod_parts import ScheduledPodSpec, StatusWithPhase
 from rules.request import User
@@ -106,9 +106,9 @@ class LookupClient:
         """Get the pod with a consistent read."""
         try:
             pod = await self.cluster.get(PODS, Key(lookup.namespace, lookup.name))
-        except Missing:
+        except NotFound:
             return None
-        return _to_live_pod(decode_model(_Pod, pod))
+        return _decode_live_pod(decode_model(_Pod, pod))
 
     async def list_pods(self, namespace: str) -> Mapping[str, str]:
         """Return the names of a namespace's pods by UID, with a consistent read."""
@@ -128,44 +128,46 @@ class LookupClient:
         try:
             pages = self.cluster.pages(resource, namespace)
             return [policy async for page in pages for policy in page.items]
-        except Missing:
+        except NotFound:
             return []
 
     async def find_labels(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels, or none if it was deleted."""
         try:
             document = await self.cluster.get(NAMESPACES, Key("", namespace))
-        except Missing:
+        except NotFound:
             return {}
         labels: Mapping[str, str] = document["metadata"].get("labels", {})
         return labels
 
-    async def find_evictee(self, lookup: EvicteeLookup) -> Evictee | None:
+    async def find_evictee(self, lookup: PodToEvictLookup) -> PodToEvict | None:
         """Get the pod from the watch cache, then from etcd if it is missing or terminating.
 
         The watch cache lags, so it may lack a new pod or still hold an older pod of that name.
         """
-        cached = await self.get_evictee(lookup, is_cache_enough=True)
+        cached = await self.get_pod_to_evict(lookup, is_cache_enough=True)
         if cached is not None and not cached.is_terminating:
             return cached
-        return await self.get_evictee(lookup, is_cache_enough=False)
+        return await self.get_pod_to_evict(lookup, is_cache_enough=False)
 
-    async def get_evictee(self, lookup: EvicteeLookup, *, is_cache_enough: bool) -> Evictee | None:
+    async def get_pod_to_evict(
+        self, lookup: PodToEvictLookup, *, is_cache_enough: bool
+    ) -> PodToEvict | None:
         """Get the pod being evicted, from the API server's watch cache if ``is_cache_enough``."""
         key = Key(lookup.namespace, lookup.name)
         try:
             pod = await self.cluster.get(PODS, key, is_cache_enough=is_cache_enough)
-        except Missing:
+        except NotFound:
             return None
-        return _to_evictee(decode_model(_Pod, pod))
+        return _decode_pod_to_evict(decode_model(_Pod, pod))
 
-    async def list_evictees(self, node: str) -> Mapping[EvicteeLookup, Evictee]:
+    async def list_evictees(self, node: str) -> Mapping[PodToEvictLookup, PodToEvict]:
         """List a node's non-terminating pods from the watch cache."""
         fields = f"spec.nodeName={node}"
         pages = self.cluster.encoded_pages(PODS, fields=fields, is_cache_enough=True)
         pods = [decode(_Pod, text) async for page in pages for text in page.items]
         return {
-            EvicteeLookup(pod.metadata.namespace, pod.metadata.name): _to_evictee(pod)
+            PodToEvictLookup(pod.metadata.namespace, pod.metadata.name): _decode_pod_to_evict(pod)
             for pod in pods
             if pod.metadata.deletion_timestamp is None
         }
@@ -174,7 +176,7 @@ class LookupClient:
         """Whether the node exists and is unschedulable."""
         try:
             document = await self.cluster.get(NODES, Key("", node))
-        except Missing:
+        except NotFound:
             return False
         return document["spec"].get("unschedulable", False) is True
 
@@ -183,7 +185,7 @@ class LookupClient:
         return await self.cluster.is_built_in(EVICTIONS)
 
 
-def _to_live_pod(pod: _Pod) -> LivePod:
+def _decode_live_pod(pod: _Pod) -> LivePod:
     return LivePod(
         uid=pod.metadata.uid,
         is_terminal=pod.status.phase in TERMINAL_PHASES,
@@ -195,11 +197,11 @@ def _to_live_pod(pod: _Pod) -> LivePod:
     )
 
 
-def _to_evictee(pod: _Pod) -> Evictee:
+def _decode_pod_to_evict(pod: _Pod) -> PodToEvict:
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION)
     annotations = {} if text is None else {RESPONDERS_ANNOTATION: text}
-    return Evictee(
-        _to_live_pod(pod),
+    return PodToEvict(
+        _decode_live_pod(pod),
         Pod(
             metadata=ObjectMeta(annotations=annotations),
             spec=PodSpec(eviction_responders=pod.spec.eviction_responders),
@@ -212,7 +214,7 @@ def _to_evictee(pod: _Pod) -> Evictee:
 
 
 @asynccontextmanager
-async def connected(kubeconfig: Kubeconfig | None) -> AsyncIterator[LookupClient]:
+async def open_lookup_client(kubeconfig: Kubeconfig | None) -> AsyncIterator[LookupClient]:
     """Connect with ``kubeconfig``, or with the in-cluster configuration if it is None.
 
     Raises ConfigurationError if the configuration is unusable.

@@ -17,8 +17,8 @@ from prometheus_client import Counter
 
 from cluster import clock
 from cluster.client import Cluster, Document
-from cluster.event import Event, Level, ObjectReference
-from cluster.failures import ClusterFailure, Denied
+from cluster.event import Event, EventVerbosity, ObjectReference
+from cluster.failures import ClusterFailure, Forbidden
 from cluster.resources import EVENTS
 from rules.times import format_time
 
@@ -53,7 +53,9 @@ class _EventSeries:
 class EventRecorder:
     """Filters Events by level, deduplicates them and sends them."""
 
-    def __init__(self, cluster: Cluster, level: Level, counter: Counter, component: str) -> None:
+    def __init__(
+        self, cluster: Cluster, level: EventVerbosity, counter: Counter, component: str
+    ) -> None:
         """Record Events from the source ``component``, counting them by result in ``counter``."""
         self._cluster = cluster
         self._level = level
@@ -101,7 +103,11 @@ class EventRecorder:
         except ClusterFailure as failure:
             self._counter.labels("lost").inc()
             _log.debug("cannot create an Event", error=str(failure))
-            if isinstance(failure, Denied) and not failure.is_terminating and not self._is_denied:
+            if (
+                isinstance(failure, Forbidden)
+                and not failure.is_terminating
+                and not self._is_denied
+            ):
                 _log.warning(failure.explanation)
                 self._is_denied = True
         else:

@@ -11,14 +11,14 @@ import msgspec
 from msgspec import Raw
 
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
+    Forbidden,
     Gone,
-    Missing,
-    Refused,
+    NotFound,
+    RequestRejected,
     ServerFailure,
+    TooManyRequests,
     TooManyRequestsCause,
     Unauthenticated,
 )
@@ -38,7 +38,7 @@ _is_authorizer_denial: Final = re.compile(r'(\S+( "[^"]*")? is )?forbidden: User
 _lacks_create: Final = re.compile(r'User ".*" cannot create resource "').search
 """Applying an object that does not exist needs the create permission as well as patch."""
 _BY_CODE: Final[Mapping[int, type[ClusterFailure]]] = {
-    HTTPStatus.NOT_FOUND: Missing,
+    HTTPStatus.NOT_FOUND: NotFound,
     HTTPStatus.CONFLICT: Conflict,
     HTTPStatus.GONE: Gone,
 }
@@ -47,8 +47,6 @@ _ModelT = TypeVar("_ModelT")
 
 
 class RequestAttributes(NamedTuple):
-    """The RBAC attributes of a request."""
-
     verb: str
     resource: Resource
     namespace: str = ""
@@ -107,13 +105,13 @@ def failure_from_status(
         return Unauthenticated(message, str(call))
     if is_terminating or (code == HTTPStatus.FORBIDDEN and _is_authorizer_denial(message)):
         refused = call._replace(verb="create") if _lacks_create(message) else call
-        return Denied(message, str(refused), is_terminating)
+        return Forbidden(message, str(refused), is_terminating)
     if code == HTTPStatus.TOO_MANY_REQUESTS:
         reasons = [str(cause.get("message", "")) for cause in causes]
-        return Busy(message, retry_after, reasons, _classify_429(message, causes))
+        return TooManyRequests(message, retry_after, reasons, _classify_429(message, causes))
     if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0:
         return ServerFailure(message, retry_after)
-    return _BY_CODE.get(code, Refused)(message)
+    return _BY_CODE.get(code, RequestRejected)(message)
 
 
 def _classify_429(message: str, causes: Sequence[Mapping[str, Any]]) -> TooManyRequestsCause:

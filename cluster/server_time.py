@@ -92,23 +92,23 @@ class ServerTime:
     @property
     def is_settled(self) -> bool:
         """Whether the API server's time is known, with no recent jump, so timeouts may fire."""
-        return self.is_known and self._is_stable_since(self._steady_since)
+        return self.is_known and self._has_no_jump_since(self._steady_since)
 
     @property
-    def steady_since(self) -> datetime | None:
+    def last_clock_jump(self) -> datetime | None:
         """When the API server's clock last jumped, by that clock, or None if no jump is known."""
         if self._steady_since == float("-inf"):
             return None
         return self.now() - timedelta(seconds=self._monotonic() - self._steady_since)
 
-    def restore_last_jump(self, told: datetime, steady_since: datetime | None) -> None:
+    def restore_last_clock_jump(self, told: datetime, steady_since: datetime | None) -> None:
         """Infer the last clock jump from the previous leader's Lease, last renewed at ``told``.
 
         A new process has seen no jumps. A large gap since ``told`` counts as one, although the
         previous leader may simply have stopped long ago.
         """
         now = self.now()
-        if self.is_known and self._is_stable_since(max(self._first_response, self._steady_since)):
+        if self.is_known and self._has_no_jump_since(max(self._first_response, self._steady_since)):
             return  # our own history is long enough
         if abs(now - told) >= CLOCK_SKEW:
             self._steady_since = self._monotonic()
@@ -116,5 +116,5 @@ class ServerTime:
             since = self._monotonic() - (now - steady_since).total_seconds()
             self._steady_since = max(self._steady_since, since)
 
-    def _is_stable_since(self, since: float) -> bool:
+    def _has_no_jump_since(self, since: float) -> bool:
         return self._monotonic() - since >= SETTLING.total_seconds()

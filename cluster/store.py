@@ -23,7 +23,7 @@ check older UIDs with the API server.
 """
 
 
-class CompactValue(Generic[ValueT]):
+class CompactCachedObject(Generic[ValueT]):
     """The compact form of a cached value that is rarely read."""
 
     __slots__ = ()
@@ -38,13 +38,13 @@ class Entry(NamedTuple, Generic[ValueT]):
     version: int
     """The resource version, or -1 if it is not numeric."""
     kept: Any
-    """The cached value or its :class:`CompactValue` form."""
+    """The cached value or its :class:`CompactCachedObject` form."""
 
     @property
     def value(self) -> ValueT:
         """The cached object, decoded first if it is stored in compact form (about 15 µs)."""
         kept = self.kept
-        value: ValueT = kept.unpack() if isinstance(kept, CompactValue) else kept
+        value: ValueT = kept.unpack() if isinstance(kept, CompactCachedObject) else kept
         return value
 
 
@@ -64,24 +64,24 @@ class Metadata(ApiType):
     @property
     def identity(self) -> tuple[Key, str, int]:
         key = Key(sys.intern(self.namespace), self.name)
-        return key, self.uid, version_of(self.resource_version)
+        return key, self.uid, parse_resource_version(self.resource_version)
 
 
 class _MetadataOnly(ApiType):
     metadata: Metadata = Metadata()
 
 
-def metadata_of(document: Encoded) -> Metadata:
+def decode_metadata(document: Encoded) -> Metadata:
     """Decode only an object's identifying metadata. Raises DecodeError."""
     return decode(_MetadataOnly, document).metadata
 
 
-def entry_of(document: Encoded, kept: ValueT | CompactValue[Any]) -> Entry[ValueT]:
+def build_cache_entry(document: Encoded, kept: ValueT | CompactCachedObject[Any]) -> Entry[ValueT]:
     """Build a cache entry from an object's metadata and the value ``kept``. Raises DecodeError."""
-    return Entry(*metadata_of(document).identity, kept)
+    return Entry(*decode_metadata(document).identity, kept)
 
 
-def version_of(text: str) -> int:
+def parse_resource_version(text: str) -> int:
     """Parse a resource version as an integer, or return -1.
 
     Kubernetes guarantees their order since 1.35. Earlier releases behave the same in practice.

@@ -16,11 +16,11 @@ from cluster import clock
 from cluster.configuration import Configuration, ConnectionSettings
 from cluster.connections import make_connector
 from cluster.failures import (
-    Busy,
     ServerFailure,
+    TooManyRequests,
     TooManyRequestsCause,
     Unreachable,
-    Untrusted,
+    UntrustedCertificate,
 )
 from cluster.kubeconfig import ConfigurationError, Kubeconfig
 from cluster.responses import RequestAttributes, describe_error, raise_for_status
@@ -100,10 +100,11 @@ class Transport:
         for _ in range(self._retries):
             try:
                 return await self._request_once(request)
-            except (Busy, ServerFailure) as failure:
+            except (TooManyRequests, ServerFailure) as failure:
                 # A 429 from a PDB or from admission is a decision, which the caller must see.
                 is_decision = (
-                    isinstance(failure, Busy) and failure.source != TooManyRequestsCause.SERVER
+                    isinstance(failure, TooManyRequests)
+                    and failure.source != TooManyRequestsCause.SERVER
                 )
                 if is_decision or failure.retry_after is None:
                     raise
@@ -125,7 +126,7 @@ class Transport:
         settings = await self._configuration.current_settings()
         try:
             response = await self._send_once(settings, request)
-        except Untrusted:
+        except UntrustedCertificate:
             if not await self._reload_credentials(settings, request):
                 raise
         else:
@@ -162,7 +163,7 @@ class Transport:
         except (aiohttp.ClientError, OSError) as error:
             self._record_response(request.call, NO_ANSWER, sent_at)
             is_trusted = not isinstance(error, aiohttp.ClientConnectorCertificateError)
-            kind = Unreachable if is_trusted else Untrusted
+            kind = Unreachable if is_trusted else UntrustedCertificate
             raise kind(f"{request.call}: {describe_error(error)}") from None
         self._record_response(request.call, str(response.status), sent_at)
         self._compare_clocks(response.headers.get("Date", ""), sent_at)

@@ -9,7 +9,7 @@ from msgspec import Raw
 
 from cluster.backoff import JITTER
 from cluster.failures import (
-    Silent,
+    WatchStalled,
 )
 from cluster.responses import RequestAttributes, decode, failure_from_status
 from rules.api import ApiType
@@ -43,7 +43,7 @@ async def read_events(
 ) -> AsyncGenerator[WatchEvent, None]:
     """Yield the events of a watch until it ends or stalls.
 
-    An ERROR event is raised as a ClusterFailure. Raises Silent if no event ever arrives.
+    An ERROR event is raised as a ClusterFailure. Raises WatchStalled if no event ever arrives.
     """
     loop = asyncio.get_running_loop()
     deadline = loop.time() + _WATCH_TIMEOUT_SECONDS
@@ -59,7 +59,7 @@ async def read_events(
             if has_received:
                 return
             message = f"{call}: silent for {_WATCH_TIMEOUT_SECONDS:.0f} s"
-            raise Silent(message) from None
+            raise WatchStalled(message) from None
         if not line:
             return
         has_received = True

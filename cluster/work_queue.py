@@ -79,7 +79,7 @@ class _NamespaceRoundRobin(Generic[ItemT]):
         return None
 
 
-class _SerialGroup(Generic[ItemT]):
+class _MutuallyExclusiveItems(Generic[ItemT]):
     """The ready items that share a ``flow`` key, and so must run one at a time."""
 
     def __init__(self) -> None:
@@ -104,7 +104,7 @@ class QueueState(Generic[ItemT]):
         self._delayed: list[tuple[float, int, ItemT]] = []
         """A heap of delayed items. Entries that disagree with ``_due`` are stale."""
         self._ready: dict[ItemT, float] = {}
-        self._flows: dict[Hashable, _SerialGroup[ItemT]] = {}
+        self._flows: dict[Hashable, _MutuallyExclusiveItems[ItemT]] = {}
         self._urgent: defaultdict[str, _NamespaceRoundRobin[ItemT]] = defaultdict(
             _NamespaceRoundRobin
         )
@@ -169,7 +169,7 @@ class QueueState(Generic[ItemT]):
         return len(self._ready) > before
 
     def _start_next_item(
-        self, flow: _SerialGroup[ItemT], pool: str, now: float
+        self, flow: _MutuallyExclusiveItems[ItemT], pool: str, now: float
     ) -> DequeuedItem[ItemT]:
         item = heapq.heappop(flow.items[pool])[2]
         flow.busy = True
@@ -191,7 +191,7 @@ class QueueState(Generic[ItemT]):
         if not flow.items:
             del self._flows[item.flow]
         for pool in flow.items:
-            self._offer_next_item(flow, pool)
+            self._schedule_next_in_group(flow, pool)
 
     def record_failure(self, item: ItemT) -> float:
         """Count a failure of ``item``; returns the seconds to wait before the next attempt."""
@@ -205,13 +205,13 @@ class QueueState(Generic[ItemT]):
 
     def _mark_ready(self, item: ItemT, due: float) -> None:
         self._ready[item] = due
-        flow = self._flows.setdefault(item.flow, _SerialGroup())
+        flow = self._flows.setdefault(item.flow, _MutuallyExclusiveItems())
         items = flow.items.setdefault(item.pool, [])
         heapq.heappush(items, (item.priority, next(self._sequence), item))
         if not flow.busy:
-            self._offer_next_item(flow, item.pool)
+            self._schedule_next_in_group(flow, item.pool)
 
-    def _offer_next_item(self, flow: _SerialGroup[ItemT], pool: str) -> None:
+    def _schedule_next_in_group(self, flow: _MutuallyExclusiveItems[ItemT], pool: str) -> None:
         """Queue a group's first item for the workers, unless its queued item is equally urgent."""
         priority, number, item = flow.items[pool][0]
         if flow.offered.get(pool, inf) <= priority:

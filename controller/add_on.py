@@ -1,7 +1,7 @@
 """The interface between the controller's core and an optional feature.
 
 To add a feature, subclass :class:`AddOn` in a package of its own, give its settings a field in
-:class:`controller.settings.Settings`, and list it in :func:`controller.settings.add_ons`.
+:class:`controller.settings.Settings`, and list it in ``create_enabled_add_ons``.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -14,15 +14,15 @@ from cluster.controller_lease import LeaderRole
 from cluster.informer import Informer
 from cluster.recorder import Record
 from cluster.store import Change
+from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.loop import Handler
 from controller.eviction.routing import WorkItem
-from controller.eviction.view import InformerCaches, PodCacheEntry
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
 from rules.api import Eviction, EvictionRequest
-from rules.budgets import DisruptionBudget
 from rules.decode import Encoded
-from rules.mutation import Mode
+from rules.mutation import ApiMode
+from rules.pdbs import DisruptionBudget
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class AddOnContext:
     """The parts of the controller that add-ons share."""
 
     cluster: Cluster
-    mode: Mode
+    mode: ApiMode
     view: InformerCaches
     """The informer caches of pods, PDBs, Evictions and EvictionRequests."""
     learn: Mapping[str, Callable[[Encoded], None]]

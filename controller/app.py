@@ -16,20 +16,14 @@ from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import ControllerElector, LeaderRole, UnelectedLeader
 from cluster.failures import ClusterFailure
-from cluster.health import serving
+from cluster.health import health_server
 from cluster.informer import Informer
 from cluster.recorder import EventRecorder
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS
 from cluster.store import Change
 from cluster.work_queue import WorkQueue
 from controller.add_on import AddOn, AddOnContext
-from controller.eviction.loop import Handler, WorkerLoop, ends_eviction
-from controller.eviction.plan import EVICTOR, ReconcileKind
-from controller.eviction.planning.extras import PlanningOptions
-from controller.eviction.reconciler import Reconciler
-from controller.eviction.routing import EVICTIONS_POOL, ChangeRouter, WorkItem
-from controller.eviction.verification import AssumptionVerifier
-from controller.eviction.view import (
+from controller.eviction.caches import (
     InformerCaches,
     PodCacheEntry,
     decode_pdb,
@@ -37,17 +31,23 @@ from controller.eviction.view import (
     read_pod,
     request_cache_entry,
 )
+from controller.eviction.loop import Handler, WorkerLoop, has_eviction_just_ended
+from controller.eviction.plan import EVICTOR, ReconcileKind
+from controller.eviction.planning.extensions import PlanningOptions
+from controller.eviction.reconciler import Reconciler
+from controller.eviction.routing import EVICTIONS_POOL, ChangeRouter, WorkItem
+from controller.eviction.verification import AssumptionVerifier
 from controller.eviction.writer import NotLeadingError, Writer
 from controller.evictor.evictor import Evictor
 from controller.evictor.termination import termination_cause
 from controller.leadership import LeaderLifecycle
 from controller.metrics import Metrics
-from controller.settings import Settings, add_ons
+from controller.settings import Settings, create_enabled_add_ons
 from controller.state_metrics import StateCollector
-from controller.upstream_controller import StandDownMonitor
+from controller.upstream_controller import UpstreamControllerMonitor
 from rules.api import Eviction, EvictionRequest
-from rules.budgets import DisruptionBudget
 from rules.decode import Encoded
+from rules.pdbs import DisruptionBudget
 from rules.states import HEARTBEAT_DEADLINE
 
 __all__ = ["AGENT", "Controller", "Settings", "run"]
@@ -99,12 +99,12 @@ class Controller:
         view, now = InformerCaches(), cluster.time.now
         self._router = ChangeRouter(view, removes_requests=bool(settings.extras.request_ttl))
         self._queue: WorkQueue[WorkItem] = WorkQueue(shares={EVICTIONS_POOL: settings.workers})
-        self._stand_down = StandDownMonitor(
+        self._stand_down = UpstreamControllerMonitor(
             cluster, metrics.stood_down, enabled=settings.stand_down
         )
         self._own_informers = self._create_informers(view)
         # Not part of readiness: without PDBs the evictor backs off, and the gate names the cause.
-        self._budgets = Informer(
+        self._pdbs = Informer(
             cluster,
             DISRUPTION_BUDGETS,
             decode_pdb,
@@ -112,7 +112,7 @@ class Controller:
             self._pdb_changed,
             metrics.reading_failures,
         )
-        self._lead = lead = self._create_elector()
+        self._leader = lead = self._create_elector()
         self._lifecycle = LeaderLifecycle(lead, self._work_as_leader, metrics.paused)
         self._recorder = EventRecorder(cluster, settings.events, metrics.events, AGENT)
 
@@ -135,7 +135,7 @@ class Controller:
         core = AddOnContext(
             cluster, settings.mode, view, learn, writer, lead, record, metrics, self._enqueue
         )
-        self._add_ons = tuple(add_ons(settings, core))
+        self._add_ons = tuple(create_enabled_add_ons(settings, core))
         self._informers = list(self._own_informers)
         handlers: dict[str, Handler] = dict.fromkeys((*ReconcileKind, EVICTOR), self._reconcile)
         for add_on in self._add_ons:
@@ -210,22 +210,22 @@ class Controller:
     async def run(self) -> None:
         """Serve the health and metrics endpoints and run the controller until cancelled."""
         settings = self._settings
-        health_server = serving(
+        server = health_server(
             settings.health_bind,
             settings.health_port,
             not_live=self.not_live,
             not_ready=self.not_ready,
             registry=self._metrics.registry,
         )
-        async with health_server as addresses:
+        async with server as addresses:
             _log.info("started", health=addresses, identity=settings.identity)
-            await self.work()
+            await self.watch_and_reconcile()
 
-    async def work(self) -> None:
+    async def watch_and_reconcile(self) -> None:
         """Watch the cluster and reconcile as its leader until cancelled, then release the Lease."""
         try:
             async with asyncio.TaskGroup() as group:
-                for informer in (*self._informers, self._budgets):
+                for informer in (*self._informers, self._pdbs):
                     group.create_task(informer.run())
                 group.create_task(self._recorder.run())
                 # A candidate has full caches, so that it can start as soon as it is elected.
@@ -290,7 +290,7 @@ class Controller:
 
     def _eviction_changed(self, change: Change[Eviction]) -> None:
         old, new = (entry.value if entry else None for entry in change)
-        if old is not None and ends_eviction(old, new):
+        if old is not None and has_eviction_just_ended(old, new):
             self._reconciler.forget(old)
             self._evictor.forget(old.metadata.uid)
         self._enqueue_items(self._router.route_eviction(change))
@@ -327,7 +327,7 @@ class Controller:
         reasons = []
         if (longest := self._loop.longest_running_seconds()) > STUCK_SECONDS:
             reasons.append(f"a worker has been stuck on one item for {longest:.0f} s")
-        idle = monotonic() - self._lead.beat
+        idle = monotonic() - self._leader.beat
         if self._lifecycle.is_leading and idle > SILENT_ELECTION_SECONDS:
             reasons.append(f"leader election has been stuck for {idle:.0f} s")
         return reasons

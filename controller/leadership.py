@@ -23,7 +23,7 @@ class LeaderLifecycle:
         self, lead: LeaderRole, work: Callable[[], Coroutine[Any, Any, None]], paused: Gauge
     ) -> None:
         """Set up ``work`` to start on each election win or resume, and stop on a loss or pause."""
-        self._lead = lead
+        self._leader = lead
         self._work = work
         self._paused = paused
         self.is_leading = False
@@ -33,10 +33,10 @@ class LeaderLifecycle:
     async def run(self) -> None:
         """Compete for the Lease until cancelled."""
         while True:
-            await self._lead.acquire()
+            await self._leader.acquire()
             self.is_leading = True
             try:
-                await _run_until_first_done(self._work_unless_paused(), self._lead.hold())
+                await _run_until_first_done(self._work_unless_paused(), self._leader.hold())
             finally:
                 self.is_leading = False
 
@@ -44,19 +44,19 @@ class LeaderLifecycle:
         """Release the Lease at shutdown, unless the API server is too slow."""
         with suppress(TimeoutError):
             async with asyncio.timeout(_RELEASE_SECONDS):
-                await self._lead.release()
+                await self._leader.release()
 
     async def _work_unless_paused(self) -> None:
         while True:
-            if self._lead.pause is not None:
-                await self._wait_for_resume(self._lead.pause)
-            await _run_until_first_done(self._work(), self._lead.until(paused=True))
+            if self._leader.pause is not None:
+                await self._wait_for_resume(self._leader.pause)
+            await _run_until_first_done(self._work(), self._leader.until(paused=True))
 
     async def _wait_for_resume(self, pause: Pause) -> None:
         _log.warning("paused: reconciliation and evictions are stopped", reason=pause.reason)
         self._paused.set(1)
         try:
-            await self._lead.until(paused=False)
+            await self._leader.until(paused=False)
         finally:
             self._paused.set(0)
         self.resumed = monotonic()

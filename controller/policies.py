@@ -13,15 +13,15 @@ import structlog
 
 from cluster.backoff import jittered
 from cluster.client import Cluster, Document
-from cluster.failures import ClusterFailure, Denied, Missing
+from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
 from cluster.store import Store
 from controller.add_on import AddOn
+from controller.eviction.caches import PodCacheEntry
 from controller.eviction.ownership import MANAGER
-from controller.eviction.view import PodCacheEntry
 from rules.decode import DecodeError, decode_model
-from rules.policies import LabelSelector, selects
+from rules.policies import LabelSelector, selector_matches
 
 COUNT_SECONDS: Final = 60.0
 """The interval between counts."""
@@ -120,8 +120,11 @@ def _matched_pod_count(
         count
         for (namespace, labels), count in pod_counts.items()
         if policy_namespace in ("", namespace)
-        and (ns_selector == _EVERYTHING or selects(ns_selector, namespaces.get(namespace, {})))
-        and selects(pod_selector, dict(labels))
+        and (
+            ns_selector == _EVERYTHING
+            or selector_matches(ns_selector, namespaces.get(namespace, {}))
+        )
+        and selector_matches(pod_selector, dict(labels))
     )
 
 
@@ -138,9 +141,9 @@ def _collect_api_errors(errors: list[str]) -> Iterator[None]:
     """Collect failures other than NotFound in ``errors`` and continue."""
     try:
         yield
-    except Missing:
+    except NotFound:
         pass  # the kind is not installed, or the policy has just been deleted
-    except Denied as failure:
+    except Forbidden as failure:
         errors.append(f"{failure} ({failure.explanation})")
     except (ClusterFailure, DecodeError) as failure:
         errors.append(str(failure))

@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from cluster.event import Level
+from cluster.event import EventVerbosity
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.leader_election import ElectionTimings
 from controller.add_on import AddOn, AddOnContext
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from controller.gate.add_on import GateAddOn
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.node_health.add_on import NodeHealthAddOn
@@ -18,7 +18,7 @@ from controller.policies import PolicyReconciler
 from controller.surge.add_on import SurgeAddOn
 from controller.surge.reconciler import SurgeSettings
 from controller.wait.add_on import WaitAddOn, WaitSettings
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 
 
 @dataclass(frozen=True)
@@ -32,11 +32,11 @@ class Settings:
     lease: Key | None
     """None disables leader election."""
     terms: ElectionTimings = field(default_factory=ElectionTimings)
-    mode: Mode = Mode.AUTO
+    mode: ApiMode = ApiMode.AUTO
     """Where pods list their responders. Auto reads the spec field, then the annotation."""
     workers: int = 10
     evictor: bool = True
-    events: Level = Level.NOTABLE
+    events: EventVerbosity = EventVerbosity.NOTABLE
     stand_down: bool = True
     """Whether to leave Evictions to Kubernetes' own controller if the cluster runs it."""
     extras: PlanningOptions = field(default_factory=PlanningOptions)
@@ -51,7 +51,7 @@ class Settings:
     wait: WaitSettings = field(default_factory=WaitSettings)
 
 
-def add_ons(settings: Settings, core: AddOnContext) -> Iterator[AddOn]:
+def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[AddOn]:
     yield PolicyReconciler(core.cluster, core.view.pods)
     yield WaitAddOn(settings.wait, core)
     yield GateAddOn(settings.gate_patience, core)

@@ -14,9 +14,9 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
-from controller.eviction.compression import Compressed, summary_of
+from controller.eviction.caches import InformerCaches
+from controller.eviction.compression import CompressedObject, metrics_summary
 from controller.eviction.planning.measurements import WaitReasonLabel, wait_reason_label
-from controller.eviction.view import InformerCaches
 from controller.metrics import PREFIX
 from rules.api import ConditionType, Eviction, Intent, ResponderState
 
@@ -40,7 +40,7 @@ class StateCollector(Collector):
         ``queue`` returns the numbers of due and delayed items, ``heard`` each resource's last watch
         activity on the monotonic clock, and ``now`` the API server's time.
         """
-        self._view = view
+        self._cache = view
         self._queue = queue
         self._last_activity = heard
         self._now = now
@@ -63,11 +63,13 @@ class StateCollector(Collector):
 
     def _queue_metrics(self) -> Iterator[Metric]:
         ready, delayed = self._queue()
-        yield _single_gauge("queue_depth", "Due work queue items; from the leader.", ready)
-        yield _single_gauge("queue_delayed", "Delayed work queue items; from the leader.", delayed)
+        yield _unlabeled_gauge("queue_depth", "Due work queue items; from the leader.", ready)
+        yield _unlabeled_gauge(
+            "queue_delayed", "Delayed work queue items; from the leader.", delayed
+        )
 
     def _cache_size_metric(self) -> Metric:
-        view = self._view
+        view = self._cache
         sizes = {
             PODS.name: len(view.pods),
             EVICTIONS.name: len(view.evictions),
@@ -79,8 +81,8 @@ class StateCollector(Collector):
     def _eviction_metrics(self) -> Iterator[Metric]:
         outcomes: Counter[str] = Counter()
         states: Counter[str] = Counter(dict.fromkeys(ResponderState, 0))
-        for entry in self._view.evictions:
-            summary = summary_of(entry.kept)
+        for entry in self._cache.evictions:
+            summary = metrics_summary(entry.kept)
             outcomes[_OUTCOMES[summary.outcome]] += 1
             states.update(summary.states)
         yield _gauge_by_label(
@@ -102,8 +104,8 @@ class StateCollector(Collector):
         """Yield the ages of the oldest active Evictions and responder turn, for alerts."""
         active = [
             (entry.key.namespace, entry.kept)
-            for entry in self._view.evictions
-            if not isinstance(entry.kept, Compressed)
+            for entry in self._cache.evictions
+            if not isinstance(entry.kept, CompressedObject)
         ]
         oldest = GaugeMetricFamily(
             f"{PREFIX}oldest_active_eviction_seconds",
@@ -116,7 +118,7 @@ class StateCollector(Collector):
         yield oldest
         now = self._now()
         starts = filter(None, (_active_turn_start(eviction) for _, eviction in active))
-        yield _single_gauge(
+        yield _unlabeled_gauge(
             "oldest_active_responder_seconds",
             "Age of the longest-running responder turn; from the leader.",
             max(((now - start).total_seconds() for start in starts), default=0.0),
@@ -138,8 +140,8 @@ class StateCollector(Collector):
     def _request_intent_metric(self) -> Metric:
         intents: Counter[str] = Counter(dict.fromkeys(Intent, 0))
         intents.update(
-            intent if (intent := summary_of(entry.kept).intent) in tuple(Intent) else "other"
-            for entry in self._view.requests
+            intent if (intent := metrics_summary(entry.kept).intent) in tuple(Intent) else "other"
+            for entry in self._cache.requests
         )
         name = "evictionrequest_controller_requester_intent"
         return _gauge_by_label(
@@ -165,7 +167,7 @@ _OUTCOMES: Final = {
 """The ``state`` label for each final condition type."""
 
 
-def _single_gauge(name: str, text: str, value: float) -> Metric:
+def _unlabeled_gauge(name: str, text: str, value: float) -> Metric:
     return GaugeMetricFamily(PREFIX + name, text, value=value)
 
 

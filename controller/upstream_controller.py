@@ -18,7 +18,7 @@ from prometheus_client import Gauge
 
 from cluster.backoff import jittered
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Denied, Missing
+from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES, EVICTIONS
 from controller.eviction.ownership import ManagedFields
@@ -94,12 +94,12 @@ class UpstreamDetector:
             await self._cluster.get(CLUSTER_ROLES, Key("", ROLE))
             self._can_exist = True
             self._has_role = await self._cluster.is_built_in(EVICTIONS)
-        except Missing:
+        except NotFound:
             self._has_role = False
             if self._last_write:
                 with suppress(ClusterFailure):
                     self._can_exist = await self._cluster.is_built_in(EVICTIONS)
-        except Denied as failure:
+        except Forbidden as failure:
             if not self._has_logged_denial:
                 _log.warning(failure.explanation, role=ROLE)
                 self._has_logged_denial = True
@@ -121,7 +121,7 @@ class UpstreamDetector:
             await self.check_cluster_role()
 
 
-class StandDownMonitor:
+class UpstreamControllerMonitor:
     """Tracks whether Eviction reconciliation and the evictor yield to the upstream controller."""
 
     def __init__(self, cluster: Cluster, gauge: Gauge, *, enabled: bool) -> None:

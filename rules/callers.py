@@ -14,16 +14,18 @@ from rules.request import User
 SUPERUSERS: Final = "system:masters"
 """The group that bypasses authorization."""
 _MANAGER: Final = "system:kube-controller-manager"
-_SYSTEM: Final = "system:serviceaccount:kube-system:"
-CONTROLLERS: Final = frozenset({_MANAGER, f"{_SYSTEM}evictionrequest-controller"})
+_KUBE_SYSTEM_ACCOUNTS: Final = "system:serviceaccount:kube-system:"
+CONTROLLERS: Final = frozenset({_MANAGER, f"{_KUBE_SYSTEM_ACCOUNTS}evictionrequest-controller"})
 """Users that may write the controller's fields of an Eviction."""
-EVICTORS: Final = frozenset({_MANAGER, f"{_SYSTEM}imperative-eviction-responder-controller"})
+EVICTORS: Final = frozenset(
+    {_MANAGER, f"{_KUBE_SYSTEM_ACCOUNTS}imperative-eviction-responder-controller"}
+)
 """Users that may respond as the default evictor."""
 COLLECTORS: Final = frozenset(
     {
         _MANAGER,
-        f"{_SYSTEM}generic-garbage-collector",
-        f"{_SYSTEM}namespace-controller",
+        f"{_KUBE_SYSTEM_ACCOUNTS}generic-garbage-collector",
+        f"{_KUBE_SYSTEM_ACCOUNTS}namespace-controller",
     }
 )
 """Users that delete objects whose owner or namespace is gone."""
@@ -38,7 +40,7 @@ class Caller(NamedTuple):
     is_collector: bool = False
 
 
-def identify(user: User, controllers: AbstractSet[str] = frozenset()) -> Caller:
+def classify_caller(user: User, controllers: AbstractSet[str] = frozenset()) -> Caller:
     """Classify ``user``. Users named in ``controllers`` count as controller and default evictor."""
     is_ours = user.name in controllers
     return Caller(

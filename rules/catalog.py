@@ -45,7 +45,7 @@ from rules.policy import selectors, wait
 from rules.request import ValidatedObject
 from rules.rule import Check, Rule
 
-DECLARED: Final[tuple[Rule[Any], ...]] = tuple(
+CONSTRAINT_RULES: Final[tuple[Rule[Any], ...]] = tuple(
     Rule(name=constraint.rule, doc=constraint.__doc__ or "") for constraint in CONSTRAINTS
 )
 """The field constraints; :mod:`rules.field_validation` applies them to every kind."""
@@ -100,7 +100,7 @@ POD: Final[tuple[Rule[Any], ...]] = (
 POLICY: Final[tuple[Rule[Any], ...]] = (object_metadata.RULE, selectors.RULE, wait.RULE)
 
 RULES: Final[dict[str, Rule[Any]]] = {
-    rule.name: rule for rule in (*DECLARED, *EVICTION_REQUEST, *EVICTION, *POD, *POLICY)
+    rule.name: rule for rule in (*CONSTRAINT_RULES, *EVICTION_REQUEST, *EVICTION, *POD, *POLICY)
 }
 """Every rule by its id."""
 
@@ -114,12 +114,12 @@ _RULES_BY_KIND: Final[dict[type[ValidatedObject], tuple[Rule[Any], ...]]] = {
     ResponderPolicy: POLICY,
     ClusterResponderPolicy: POLICY,
 }
-Due: TypeAlias = tuple[tuple[Rule[Any], Check[Any]], ...]
+RuleChecks: TypeAlias = tuple[tuple[Rule[Any], Check[Any]], ...]
 """Rules, each with the check that is to be run."""
 
 
 @cache
-def checks(kind: type[ValidatedObject], slot: str) -> Due:
+def checks(kind: type[ValidatedObject], slot: str) -> RuleChecks:
     """The (rule, check function) pairs for ``kind`` and the operation ``slot``, e.g. "create"."""
     return tuple(
         (rule, check) for rule in _RULES_BY_KIND[kind] if (check := getattr(rule, slot)) is not None
@@ -127,7 +127,7 @@ def checks(kind: type[ValidatedObject], slot: str) -> Due:
 
 
 @cache
-def parts_to_compare(kind: type[ValidatedObject], slot: str) -> tuple[str, ...]:
+def top_level_fields_to_diff(kind: type[ValidatedObject], slot: str) -> tuple[str, ...]:
     """Which of metadata, spec and status to diff to find the rules that an update triggers."""
     triggers = {
         path
@@ -139,7 +139,9 @@ def parts_to_compare(kind: type[ValidatedObject], slot: str) -> tuple[str, ...]:
 
 
 @lru_cache(maxsize=1024)
-def checks_of_update(kind: type[ValidatedObject], slot: str, changed: AbstractSet[str]) -> Due:
+def checks_of_update(
+    kind: type[ValidatedObject], slot: str, changed: AbstractSet[str]
+) -> RuleChecks:
     """The (rule, check function) pairs to run for an update that changes the given fields.
 
     Few combinations of fields occur in practice, so the result is cached.

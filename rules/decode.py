@@ -101,60 +101,62 @@ def _check_number_range(value: Any) -> None:
         raise DecodeError("must not hold numbers beyond the range of a double")
 
 
-class ValidatedPart(NamedTuple):
+class KindSchema(NamedTuple):
     """Which part of a kind is validated, such as the Pod at a Deployment's ``spec.template``."""
 
     model: type[ValidatedObject]
     root: Path = Path()
 
     @property
-    def root_segments(self) -> list[str]:
+    def pod_template_path(self) -> list[str]:
         return self.root.split(".") if self.root else []
 
 
-_WORKLOAD: Final = ValidatedPart(Pod, Path("spec.template"))
-SHAPES: Final[Mapping[tuple[str, str, str], ValidatedPart]] = MappingProxyType(
+_WORKLOAD: Final = KindSchema(Pod, Path("spec.template"))
+KIND_SCHEMAS: Final[Mapping[tuple[str, str, str], KindSchema]] = MappingProxyType(
     {
-        (GROUP, VERSION, "Eviction"): ValidatedPart(Eviction),
-        (GROUP, VERSION, "EvictionRequest"): ValidatedPart(EvictionRequest),
-        (POLICY_GROUP, POLICY_VERSION, "ResponderPolicy"): ValidatedPart(ResponderPolicy),
-        (POLICY_GROUP, POLICY_VERSION, "ClusterResponderPolicy"): ValidatedPart(
+        (GROUP, VERSION, "Eviction"): KindSchema(Eviction),
+        (GROUP, VERSION, "EvictionRequest"): KindSchema(EvictionRequest),
+        (POLICY_GROUP, POLICY_VERSION, "ResponderPolicy"): KindSchema(ResponderPolicy),
+        (POLICY_GROUP, POLICY_VERSION, "ClusterResponderPolicy"): KindSchema(
             ClusterResponderPolicy
         ),
-        ("", "v1", "Pod"): ValidatedPart(Pod),
-        ("", "v1", "PodTemplate"): ValidatedPart(Pod, Path("template")),
+        ("", "v1", "Pod"): KindSchema(Pod),
+        ("", "v1", "PodTemplate"): KindSchema(Pod, Path("template")),
         ("", "v1", "ReplicationController"): _WORKLOAD,
         ("apps", "v1", "DaemonSet"): _WORKLOAD,
         ("apps", "v1", "Deployment"): _WORKLOAD,
         ("apps", "v1", "ReplicaSet"): _WORKLOAD,
         ("apps", "v1", "StatefulSet"): _WORKLOAD,
         ("batch", "v1", "Job"): _WORKLOAD,
-        ("batch", "v1", "CronJob"): ValidatedPart(Pod, Path("spec.jobTemplate.spec.template")),
+        ("batch", "v1", "CronJob"): KindSchema(Pod, Path("spec.jobTemplate.spec.template")),
     }
 )
 """The validated kinds by (group, version, kind). The group excludes ``policy/v1`` Evictions."""
 
 
-def read_object(shape: ValidatedPart, data: bytes | msgspec.Raw) -> ValidatedObject:
+def read_object(shape: KindSchema, data: bytes | msgspec.Raw) -> ValidatedObject:
     """Decode JSON bytes into an API object, or a workload's pod template. Raises DecodeError."""
-    return _extract_validated_part(shape, read(_outer_object_model(shape), data))
+    return _extract_object_to_validate(shape, read(_model_with_parent_fields(shape), data))
 
 
-def decode_object(shape: ValidatedPart, document: Mapping[str, Any]) -> ValidatedObject:
+def decode_object(shape: KindSchema, document: Mapping[str, Any]) -> ValidatedObject:
     """Convert parsed JSON to an API object, or a workload's pod template. Raises DecodeError."""
-    return _extract_validated_part(shape, decode_model(_outer_object_model(shape), document))
+    return _extract_object_to_validate(
+        shape, decode_model(_model_with_parent_fields(shape), document)
+    )
 
 
 @cache
-def _outer_object_model(shape: ValidatedPart) -> type[Any]:
+def _model_with_parent_fields(shape: KindSchema) -> type[Any]:
     """Wrap ``shape.model`` in one Struct per parent field, such as ``spec`` and ``template``."""
     model: type[Any] = shape.model
-    for name in reversed(shape.root_segments):
+    for name in reversed(shape.pod_template_path):
         model = msgspec.defstruct("Wrapped", [(name, model, model())], frozen=True, gc=False)
     return model
 
 
-def _extract_validated_part(shape: ValidatedPart, document: Any) -> ValidatedObject:
+def _extract_object_to_validate(shape: KindSchema, document: Any) -> ValidatedObject:
     decoded: ValidatedObject = attrgetter(shape.root)(document) if shape.root else document
     return decoded
 
@@ -229,17 +231,17 @@ _TYPE_MESSAGES: Final = {
 """Error messages by the type that msgspec expected."""
 _INTEGER_RANGE: Final = "must fit the integer type of the field"
 _BOUNDS: Final = {"<=": "at most", ">=": "at least"}
-_expected = re.compile(r"Expected `(\w+)(?: \| null)?`(?: ([<>]=) (\S+))?").match
+_match_expected_type = re.compile(r"Expected `(\w+)(?: \| null)?`(?: ([<>]=) (\S+))?").match
 _find_path = re.compile(r" - at `\$(.*)`$").search
-_steps = re.compile(r"\.([^.\[]+)|\[(\d+)\]|\[\.\.\.\]").findall
+_find_path_segments = re.compile(r"\.([^.\[]+)|\[(\d+)\]|\[\.\.\.\]").findall
 
 
 def _type_error(message: str, document: Any, root: Path) -> DecodeError:
-    place, expected = _find_path(message), _expected(message)
+    place, expected = _find_path(message), _match_expected_type(message)
     path, value = root, document
-    for name, position in _steps(place[1]) if place else ():
+    for name, position in _find_path_segments(place[1]) if place else ():
         step: str | int = int(position) if position else name or _key_with_non_string_value(value)
-        path = path.at(step) if isinstance(step, int) else path.child(step)
+        path = path.at_index(step) if isinstance(step, int) else path.child(step)
         value = value[step]
     if expected is None:
         return DecodeError(message[: place.start()] if place else message, path)
@@ -269,6 +271,6 @@ def unknown_fields(model: type[ApiType], document: Any, root: Path = Path()) -> 
             yield path
         elif inner is not None and isinstance(value, list):
             for position, item in enumerate(value):
-                yield from unknown_fields(inner, item, path.at(position))
+                yield from unknown_fields(inner, item, path.at_index(position))
         elif inner is not None:
             yield from unknown_fields(inner, value, path)

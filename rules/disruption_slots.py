@@ -20,13 +20,13 @@ from datetime import timedelta
 from typing import Final, NamedTuple
 
 from rules.api import OwnerReference
-from rules.budgets import (
+from rules.pdbs import (
     UNGUARDED_PHASES,
     DisruptionBudget,
     PodForPdbCheck,
     allows_unhealthy_eviction,
-    budgets_for_pod,
     pdb_selects_pod,
+    pdbs_for_pod,
 )
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
@@ -85,7 +85,7 @@ def find_blocker(
         return None
     namespace = candidate.pod.namespace
     holders = (each for each in started if each.pod.namespace == namespace and each.needs_slot)
-    if pdbs := budgets_for_pod(candidate.pod, budgets):
+    if pdbs := pdbs_for_pod(candidate.pod, budgets):
         return _pdb_blocker(candidate.pod, holders, pdbs)
     if candidate.is_node_draining or not candidate.workload:
         return None

@@ -10,13 +10,13 @@ from msgspec import Struct
 
 from rules import catalog
 from rules.api import Eviction, Pod, PodSpec
-from rules.callers import identify
+from rules.callers import classify_caller
 from rules.changes import changed_fields
 from rules.facts import NO_FACTS, USER_LOOKUP, Facts, Lookup
 from rules.field import FieldError, Path
 from rules.field_validation import ConstraintViolation, fields_of, validate_fields
-from rules.pod.declaration import declarations
-from rules.reports import read_reports
+from rules.pod.responder_lists import responder_lists
+from rules.reports import pair_responder_reports
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule
 from rules.states import state_transition
@@ -59,12 +59,12 @@ class Verdict(Struct, frozen=True, gc=False):
     unanswered: tuple[str, ...] = ()
     """The guards that were skipped because the cluster state they need is unavailable."""
 
-    def violations_with(self, enforcement: Enforcement) -> tuple[Violation, ...]:
+    def violations_by_enforcement(self, enforcement: Enforcement) -> tuple[Violation, ...]:
         return tuple([v for v in self.violations if v.enforcement == enforcement])
 
     @property
     def denied(self) -> tuple[Violation, ...]:
-        return self.violations_with(Enforcement.DENY)
+        return self.violations_by_enforcement(Enforcement.DENY)
 
     @property
     def allowed(self) -> bool:
@@ -100,7 +100,7 @@ class Validation:
         self._request = request
         self._policy = policy
         self._user = request.user or User()
-        self._checks: catalog.Due = ()
+        self._checks: catalog.RuleChecks = ()
         self._lookups_by_rule: dict[str, tuple[Lookup, ...]] = {}
         is_delete = request.operation == Operation.DELETE
         new, old = request.old_object if is_delete else request.object, request.old_object
@@ -112,7 +112,7 @@ class Validation:
         if old is None or is_delete:
             self._checks = catalog.checks(type(new), slot)
         else:
-            for part in catalog.parts_to_compare(type(new), slot):
+            for part in catalog.top_level_fields_to_diff(type(new), slot):
                 changed |= changed_fields(new, old, part)
             self._checks = catalog.checks_of_update(type(new), slot, changed)
         self._context = context = self._build_context(changed)
@@ -128,14 +128,14 @@ class Validation:
             namespace=request.namespace,
             root=request.root,
             user=self._user,
-            caller=identify(self._user, self._policy.controllers),
+            caller=classify_caller(self._user, self._policy.controllers),
             response_budget=self._policy.response_budget,
             changed=changed,
         )
         is_status = request.subresource == STATUS
         if is_status and isinstance(new, Eviction) and isinstance(old, Eviction):
             context.progress = state_transition(new.status, old.status)
-            context.reports = read_reports(new.status, old.status)
+            context.reports = pair_responder_reports(new.status, old.status)
             context.changeable_reports = [each for each in context.reports if not each.locked]
         return context
 
@@ -210,7 +210,9 @@ def _check_constraints(
 def _check_pod_constraints(
     new: Pod, old: Any, root: Path, *, updating: bool
 ) -> Iterator[ConstraintViolation]:
-    for declared, stored in zip(declarations(new, root), declarations(old, root), strict=True):
+    for declared, stored in zip(
+        responder_lists(new, root), responder_lists(old, root), strict=True
+    ):
         if declared.responders != stored.responders:
             yield from _RESPONDERS.validate(
                 declared.path, declared.responders, stored.responders, updating=updating

@@ -30,7 +30,7 @@ class Permission(NamedTuple):
     subresource: str = ""
 
     @property
-    def rule(self) -> str:
+    def rbac_rule(self) -> str:
         """The RBAC rule that grants this permission, as one line of YAML."""
         resource = "/".join(filter(None, (self.resource, self.subresource)))
         parts = (
@@ -43,12 +43,10 @@ class Permission(NamedTuple):
 
 
 def responder_permission(name: str, namespace: str) -> Permission:
-    """The permission to act as the responder ``name``."""
     return Permission("respond", GROUP, "evictionresponders", namespace, _rbac_resource_names(name))
 
 
 def requester_permission(name: str, namespace: str) -> Permission:
-    """The permission to act as the requester ``name``."""
     return Permission("request", GROUP, "evictionrequesters", namespace, _rbac_resource_names(name))
 
 
@@ -86,7 +84,7 @@ class LivePod(NamedTuple):
 # The lookups below are dataclasses, because NamedTuples of different types can compare equal.
 @dataclass(frozen=True, slots=True)
 class TargetLookup:
-    """Looks up a target's pod both by name and by UID. The result is a :class:`TargetPods`."""
+    """Looks up a target's pod by name and by UID. The result is a :class:`PodsByNameAndUid`."""
 
     namespace: str
     name: str
@@ -105,7 +103,7 @@ class NamedPod(NamedTuple):
     pod: LivePod
 
 
-class TargetPods(NamedTuple):
+class PodsByNameAndUid(NamedTuple):
     """The pods found by a target's name and by its UID, normally the same one."""
 
     named: LivePod | None = None
@@ -115,8 +113,8 @@ class TargetPods(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class EvictionAccessLookup:
-    """Looks up whether the caller may evict a target. The result is an :class:`EvictionAccess`.
+class EvictPermissionLookup:
+    """Looks up whether the caller may evict a target, as an :class:`EvictPermissionResult`.
 
     The check uses the pod with the target's UID, or the target's name if there is no such pod.
     """
@@ -124,7 +122,7 @@ class EvictionAccessLookup:
     target: TargetLookup
 
 
-class EvictionAccess(NamedTuple):
+class EvictPermissionResult(NamedTuple):
     """Whether the caller may evict a pod."""
 
     pod: str
@@ -133,14 +131,14 @@ class EvictionAccess(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class EvicteeLookup:
-    """Looks up the pod of a ``pods/eviction`` call. The result is an :class:`Evictee`, or None."""
+class PodToEvictLookup:
+    """Looks up the pod of a ``pods/eviction`` call. The result is a :class:`PodToEvict` or None."""
 
     namespace: str
     name: str
 
 
-class Evictee(NamedTuple):
+class PodToEvict(NamedTuple):
     """The properties of a pod that the gate reads."""
 
     pod: LivePod
@@ -180,7 +178,7 @@ CLUSTER_POLICIES: Final = PoliciesLookup()
 
 
 @dataclass(frozen=True, slots=True)
-class NamespaceLabels:
+class NamespaceLabelsLookup:
     namespace: str
 
 
@@ -195,20 +193,20 @@ Lookup: TypeAlias = (
     Permission
     | PodLookup
     | TargetLookup
-    | EvictionAccessLookup
+    | EvictPermissionLookup
     | UserLookup
     | PoliciesLookup
-    | NamespaceLabels
+    | NamespaceLabelsLookup
     | NativeApiLookup
-    | EvicteeLookup
+    | PodToEvictLookup
     | CordonLookup
 )
 LookupResult: TypeAlias = (
     bool
     | LivePod
-    | TargetPods
-    | EvictionAccess
-    | Evictee
+    | PodsByNameAndUid
+    | EvictPermissionResult
+    | PodToEvict
     | tuple[AnyPolicy, ...]
     | Mapping[str, str]
     | None
@@ -227,19 +225,19 @@ class Facts(NamedTuple):
         pod = self.answers[lookup]
         return pod if isinstance(pod, LivePod) else None
 
-    def target(self, lookup: TargetLookup) -> TargetPods:
-        return cast("TargetPods", self.answers[lookup])
+    def target_pods(self, lookup: TargetLookup) -> PodsByNameAndUid:
+        return cast("PodsByNameAndUid", self.answers[lookup])
 
-    def eviction_access(self, question: EvictionAccessLookup) -> EvictionAccess:
-        return cast("EvictionAccess", self.answers[question])
+    def evict_permission(self, question: EvictPermissionLookup) -> EvictPermissionResult:
+        return cast("EvictPermissionResult", self.answers[question])
 
-    def evictee(self, lookup: EvicteeLookup) -> Evictee | None:
-        return cast("Evictee | None", self.answers[lookup])
+    def pod_to_evict(self, lookup: PodToEvictLookup) -> PodToEvict | None:
+        return cast("PodToEvict | None", self.answers[lookup])
 
     def policies(self, question: PoliciesLookup) -> tuple[AnyPolicy, ...]:
         return cast("tuple[AnyPolicy, ...]", self.answers[question])
 
-    def labels(self, question: NamespaceLabels) -> Mapping[str, str]:
+    def labels(self, question: NamespaceLabelsLookup) -> Mapping[str, str]:
         return cast("Mapping[str, str]", self.answers[question])
 
     def has_native_api(self, question: NativeApiLookup) -> bool:

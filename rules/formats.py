@@ -76,7 +76,7 @@ def is_dns_subdomain(text: str) -> bool:
     return fits_in_bytes(text, MAX_LONG_NAME_BYTES) and _is_dns_subdomain(text) is not None
 
 
-def is_name_part(text: str) -> bool:
+def is_unprefixed_label_key(text: str) -> bool:
     """Whether ``text`` is valid as the name in a ``prefix/name`` label key."""
     return fits_in_bytes(text, MAX_LABEL_BYTES) and _is_name_part(text) is not None
 
@@ -85,7 +85,7 @@ def is_name_part(text: str) -> bool:
 def is_qualified_name(text: str) -> bool:
     """Whether ``text`` is a name with an optional domain prefix, like a label key."""
     domain, slash, name = text.rpartition("/")
-    return is_name_part(name) and (not slash or is_dns_subdomain(domain))
+    return is_unprefixed_label_key(name) and (not slash or is_dns_subdomain(domain))
 
 
 @memoized
@@ -95,7 +95,7 @@ def is_prefixed_key(text: str) -> bool:
 
 
 def is_label_value(text: str) -> bool:
-    return not text or is_name_part(text)
+    return not text or is_unprefixed_label_key(text)
 
 
 def is_uuid(text: str) -> bool:

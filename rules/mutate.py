@@ -7,9 +7,9 @@ from typing import Any, Final, NamedTuple
 from rules import formats
 from rules.decode import decode_model
 from rules.facts import NO_FACTS, Facts, Lookup
-from rules.mutation import Mode, Mutation, MutationContext
+from rules.mutation import ApiMode, Mutation, MutationContext
 from rules.mutations import fill_target_uid, register_responders, trim_requesters
-from rules.patch import Document, PatchOperation, assign
+from rules.patch import Document, PatchOperation, set_nested_field
 from rules.request import Request
 
 _IN_ORDER: Final[tuple[Mutation[Any], ...]] = (
@@ -25,7 +25,7 @@ MUTATIONS: Final[dict[str, Mutation[Any]]] = {mutation.name: mutation for mutati
 class MutationPolicy:
     on: AbstractSet[str] = frozenset(MUTATIONS)
     """The ids of the enabled mutations."""
-    mode: Mode = Mode.AUTO
+    mode: ApiMode = ApiMode.AUTO
 
 
 class AppliedMutation(NamedTuple):
@@ -83,7 +83,7 @@ class MutationRun:
                 continue
             change = mutation.amend(new, document, old=self._request.old_object, setting=context)
             if change is not None:
-                document, step = assign(document, change.way, change.value)
+                document, step = set_nested_field(document, change.way, change.value)
                 new = decode_model(mutation.kind, document)
                 steps.append(step)
                 applied.append(AppliedMutation(mutation.name, change.note))

@@ -10,7 +10,7 @@ from rules.patch import Document
 from rules.request import Operation
 
 
-class Mode(StrEnum):
+class ApiMode(StrEnum):
     """How the eviction API is served, which decides where pods list their responders."""
 
     NATIVE = "native"
@@ -25,7 +25,7 @@ class MutationContext(NamedTuple):
     """The namespace, API mode and cluster state that a mutation function receives."""
 
     namespace: str
-    mode: Mode
+    mode: ApiMode
     facts: Facts = NO_FACTS  # empty while the mutation lists its lookups
 
 

@@ -129,10 +129,10 @@ def policy_selects_pod(
     policy: AnyPolicy, pod_labels: Mapping[str, str], namespace_labels: Mapping[str, str]
 ) -> bool:
     """Whether the policy's selectors match a pod and its namespace."""
-    if not selects(policy.spec.pod_selector, pod_labels):
+    if not selector_matches(policy.spec.pod_selector, pod_labels):
         return False
     if isinstance(policy, ClusterResponderPolicy):
-        return selects(policy.spec.namespace_selector, namespace_labels)
+        return selector_matches(policy.spec.namespace_selector, namespace_labels)
     return True
 
 
@@ -146,7 +146,7 @@ def registered_responders(spec: ResponderPolicySpec) -> tuple[EvictionResponder,
     return (EvictionResponder(WAIT_RESPONDER, MAX_PRIORITY), *spec.responders)
 
 
-def selects(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
+def selector_matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
     """Whether ``labels`` match a valid ``selector``. None matches everything."""
     if selector is None:
         return True

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from rules.api import Condition, ConditionType, Eviction
 from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
-from rules.turns import ActiveResponder, turn_of
+from rules.turns import ActiveResponder, find_active_responder
 
 # Storage formats: the evictor writes these status messages, and they are parsed back after a
 # restart or an upgrade. Do not reword them.
@@ -74,7 +74,7 @@ def classify_eviction(eviction: Eviction) -> EvictionProgress:
         return EvictionProgress(
             _FAILURES.get(failure.reason, EvictionStage.FAILED), failure=failure
         )
-    turn = turn_of(eviction.status)
+    turn = find_active_responder(eviction.status)
     if turn is None:
         return EvictionProgress(EvictionStage.NOT_STARTED)
     if not turn.is_evictor:

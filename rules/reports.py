@@ -31,7 +31,7 @@ class ResponderReport(Struct, frozen=True, gc=False):
 
     @property
     def path(self) -> Path:
-        return _FIELD.at(self.position)
+        return _FIELD.at_index(self.position)
 
 
 def responder_lists_match(status: EvictionStatus) -> bool:
@@ -42,7 +42,7 @@ def responder_lists_match(status: EvictionStatus) -> bool:
     )
 
 
-def read_reports(new: EvictionStatus, old: EvictionStatus) -> Sequence[ResponderReport]:
+def pair_responder_reports(new: EvictionStatus, old: EvictionStatus) -> Sequence[ResponderReport]:
     """Pair new and old ``status.responders`` entries; [] for missing, duplicate or extra names."""
     names = {report.name for report in new.responders}
     are_unique = len(names) == len(new.responders)

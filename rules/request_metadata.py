@@ -88,7 +88,7 @@ def earliest_deadline(requests: Iterable[EvictionRequest]) -> datetime | None:
     return min(filter(None, deadlines), default=None)
 
 
-def call_time_of(request: EvictionRequest) -> datetime | None:
+def last_eviction_call_time(request: EvictionRequest) -> datetime | None:
     """Return when the gate last recorded a ``pods/eviction`` call in ``request``, or None."""
     return time_from_annotation(request, CALL_TIME_ANNOTATION)
 

@@ -9,28 +9,28 @@ from datetime import datetime
 from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
 from rules.evaluate import evaluate
 from rules.field import Path
-from rules.mutation import Mode
-from rules.pod.declaration import declarations
+from rules.mutation import ApiMode
+from rules.pod.responder_lists import responder_lists
 from rules.request import Operation, Request
 
 
-def declaration_of(pod: Pod, mode: Mode = Mode.AUTO) -> Pod:
+def pod_with_effective_responders(pod: Pod, mode: ApiMode = ApiMode.AUTO) -> Pod:
     """Return a Pod with only the responder list that counts: the spec field or the annotation."""
-    if pod.spec.eviction_responders and mode is not Mode.CRD:
+    if pod.spec.eviction_responders and mode is not ApiMode.CRD:
         return Pod(spec=PodSpec(eviction_responders=pod.spec.eviction_responders))
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION)
-    if text is None or mode is Mode.NATIVE:
+    if text is None or mode is ApiMode.NATIVE:
         return Pod()
     return Pod(metadata=ObjectMeta(annotations={RESPONDERS_ANNOTATION: text}))
 
 
 def responders_of(declaration: Pod) -> tuple[EvictionResponder, ...]:
     """Return the responders that a pod declares, or none if they are unreadable."""
-    native, annotated = declarations(declaration, Path())
+    native, annotated = responder_lists(declaration, Path())
     return native.responders or annotated.responders
 
 
-def declaration_error(declaration: Pod, now: datetime) -> str | None:
+def responder_list_error(declaration: Pod, now: datetime) -> str | None:
     """Return the first validation error in a pod's list of responders, if any."""
     if declaration == Pod():
         return None

@@ -1,6 +1,6 @@
 """The responder state machine, shared by the rules and the controller.
 
-Responders run in :func:`processing_order`, with one Active at a time. When it reaches a processed
+Responders run in :func:`sort_responders`, with one Active at a time. When it reaches a processed
 state, the next becomes Active in the same write. After a *final* write, which sets TargetEvicted or
 Failed to True, no responder is Active.
 Source: ``EvictionStatus`` in v1alpha1/types.go and pkg/apis/lifecycle/validation, 1.37.2.
@@ -53,10 +53,10 @@ TRANSITIONS: Final[Mapping[str, frozenset[str]]] = {
     ResponderState.ACTIVE: ACTIVE | PROCESSED,
     **{state: frozenset({state}) for state in PROCESSED},
 }
-"""The possible next states of each state. :func:`expected_states` adds the ordering rules."""
+"""Each state's possible next states. :func:`allowed_responder_states` adds the ordering rules."""
 
 
-def processing_order(responders: Iterable[TargetResponder]) -> list[TargetResponder]:
+def sort_responders(responders: Iterable[TargetResponder]) -> list[TargetResponder]:
     """Sort responders into the order in which they become Active.
 
     Higher priorities come first and unset ones last. Ties sort by domain labels from right to left,
@@ -116,9 +116,9 @@ class AllowedStates(NamedTuple):
     reason: str
 
 
-_TURN: Final = AllowedStates(ACTIVE, "this responder is next in line")
-_STAYING: Final = AllowedStates(ACTIVE, "this responder is being waited for")
-_LEAVING: Final = AllowedStates(PROCESSED, "this responder must reach a final state")
+_MUST_START: Final = AllowedStates(ACTIVE, "this responder is next in line")
+_MUST_STAY_ACTIVE: Final = AllowedStates(ACTIVE, "this responder is being waited for")
+_MUST_END: Final = AllowedStates(PROCESSED, "this responder must reach a final state")
 _ENDED: Final = AllowedStates(PROCESSED, "the eviction has ended")
 _ENDED_BEFORE_TURN: Final = AllowedStates(INACTIVE, "the eviction has ended")
 _WAITING: Final = AllowedStates(INACTIVE, "the responders before it have not been processed")
@@ -129,7 +129,7 @@ def _allow_only_state(state: str) -> AllowedStates:
     return AllowedStates(frozenset({state}), "a processed responder keeps its state")
 
 
-def expected_states(
+def allowed_responder_states(
     count: int,
     old: Sequence[TargetResponder],
     *,
@@ -144,7 +144,7 @@ def expected_states(
     ended.
     """
     waiting = [_WAITING] * count
-    next_in_line = _ENDED_BEFORE_TURN if final else _TURN
+    next_in_line = _ENDED_BEFORE_TURN if final else _MUST_START
     if not old:
         return [next_in_line, *waiting[1:]]
     if active is None:
@@ -152,8 +152,8 @@ def expected_states(
         return [_allow_only_state(responder.state) for responder in old] if ended else waiting
     processed = [_allow_only_state(responder.state) for responder in old[:active]]
     if not handing_over:
-        return [*processed, _ENDED if final else _STAYING, *waiting[active + 1 :]]
-    return [*processed, _LEAVING, next_in_line, *waiting[active + 2 :]]
+        return [*processed, _ENDED if final else _MUST_STAY_ACTIVE, *waiting[active + 1 :]]
+    return [*processed, _MUST_END, next_in_line, *waiting[active + 2 :]]
 
 
 class ResponderTransition(Struct, frozen=True, gc=False):
@@ -185,14 +185,14 @@ def state_transition(new: EvictionStatus, old: EvictionStatus) -> StateTransitio
     indexes = {responder.name: index for index, responder in enumerate(targets)}
     if len(indexes) != len(targets) or not 0 < len(targets) <= MAX_TARGET_RESPONDERS:
         return None
-    if stored and not same_names(targets, stored):
+    if stored and not same_responder_names(targets, stored):
         return None
     final = is_final(new.conditions, old.conditions)
-    before = processing_order(stored)
-    after = before if targets is stored else processing_order(targets)
+    before = sort_responders(stored)
+    after = before if targets is stored else sort_responders(targets)
     active = _active_responder_index(before)
     handing_over = active is not None and after[active].state != ResponderState.ACTIVE
-    expected = expected_states(
+    expected = allowed_responder_states(
         len(after), before, active=active, handing_over=handing_over, final=final
     )
     reports = {report.name: report for report in new.responders}
@@ -217,7 +217,7 @@ def _active_responder_index(ordered: Sequence[TargetResponder]) -> int | None:
     return None
 
 
-def same_names(new: Sequence[TargetResponder], old: Sequence[TargetResponder]) -> bool:
+def same_responder_names(new: Sequence[TargetResponder], old: Sequence[TargetResponder]) -> bool:
     """Whether two lists of responders have the same length and names, in any order."""
     if new is old:
         return True

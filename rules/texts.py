@@ -4,7 +4,7 @@ import unicodedata
 from typing import Final
 
 ELLIPSIS: Final = "…"
-_DIRECTIONS: Final = frozenset({"LRE", "RLE", "LRO", "RLO", "PDF", "LRI", "RLI", "FSI", "PDI"})
+_BIDI_CONTROLS: Final = frozenset({"LRE", "RLE", "LRO", "RLO", "PDF", "LRI", "RLI", "FSI", "PDI"})
 """Bidirectional classes that reorder displayed text (UAX 9; CVE-2021-42574)."""
 _LAST_BYTE: Final = 0xFF
 
@@ -23,14 +23,14 @@ def printable(text: str) -> str:
     r"""Escape the control characters in ``text``, such as ``\x1b`` and ``\u202e``."""
     if text.isprintable():
         return text
-    return "".join(_escape(char) if is_control(char) else char for char in text)
+    return "".join(_escape(char) if is_control_character(char) else char for char in text)
 
 
-def is_control(character: str) -> bool:
+def is_control_character(character: str) -> bool:
     """Whether ``character`` is a terminal or bidirectional control character."""
     return (
         unicodedata.category(character) == "Cc"
-        or unicodedata.bidirectional(character) in _DIRECTIONS
+        or unicodedata.bidirectional(character) in _BIDI_CONTROLS
     )
 
 

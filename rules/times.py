@@ -72,9 +72,9 @@ _UNITS: Final = {
     "h": 3600,
     "d": 86400,
 }
-_PART: Final = rf"(\d+(?:\.\d*)?|\.\d+)({'|'.join(_UNITS)})"
-_is_duration = re.compile(rf"\+?(?:{_PART})+", re.ASCII).fullmatch
-_duration_parts = re.compile(_PART, re.ASCII).findall
+_DURATION_PART: Final = rf"(\d+(?:\.\d*)?|\.\d+)({'|'.join(_UNITS)})"
+_is_duration = re.compile(rf"\+?(?:{_DURATION_PART})+", re.ASCII).fullmatch
+_duration_parts = re.compile(_DURATION_PART, re.ASCII).findall
 
 
 def parse_duration(text: str) -> float:

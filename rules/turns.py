@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from rules.api import EVICTOR, EvictionStatus, ResponderState, ResponderStatus
-from rules.states import HEARTBEAT_DEADLINE, last_activity_time, processing_order
+from rules.states import HEARTBEAT_DEADLINE, last_activity_time, sort_responders
 
 
 class ActiveResponder(NamedTuple):
@@ -34,9 +34,9 @@ def has_responders(status: EvictionStatus) -> bool:
     return any(responder.name != EVICTOR for responder in status.target_responders)
 
 
-def turn_of(status: EvictionStatus) -> ActiveResponder | None:
+def find_active_responder(status: EvictionStatus) -> ActiveResponder | None:
     """Return the active responder's turn, or None if no responder is Active."""
-    ordered = processing_order(status.target_responders)
+    ordered = sort_responders(status.target_responders)
     names = [responder.name for responder in ordered]
     states = [responder.state for responder in ordered]
     if ResponderState.ACTIVE not in states:

@@ -23,7 +23,7 @@ ALIASES: dict[str, str] = {
 ALIASES |= {
     "webhook.app:every": "webhook.serving:run_periodically",
     "webhook.cluster": "cluster.lookups",
-    "webhook.cluster:live_pod": "cluster.lookups:_to_live_pod",
+    "webhook.cluster:live_pod": "cluster.lookups:_decode_live_pod",
     "webhook.connection:JSON": "webhook.content:JSON",
     "webhook.endpoints:Endpoint": "webhook.handler:Endpoint",
     "webhook.facts": "cluster.facts",
@@ -42,8 +42,6 @@ ALIASES |= {
     "webhook.limits:Bounds": "webhook.limits:ConnectionLimiter",
     "webhook.endpoints:Pending": "webhook.endpoints:PendingReview",
     "webhook.endpoints:about": "webhook.endpoints:review_log_fields",
-    "webhook.gate.calls:is_noted": "webhook.gate.calls:has_recent_call",
-    "webhook.gate.calls:is_believed": "webhook.gate.calls:can_skip_pod_lookup",
     "webhook.gate.decision:Caller": "webhook.gate.decision:CallerKind",
     "webhook.gate.decision:Found": "webhook.gate.decision:ClassifiedPod",
     "webhook.gate.decision:look_at": "webhook.gate.decision:classify_pod",
@@ -111,6 +109,16 @@ ALIASES |= {
     "webhook.gate.endpoint:OpenGate": "webhook.gate.endpoint:DisabledGate",
     "webhook.gate.view": "webhook.gate.cache",
     "webhook.accepting:Acceptor": "webhook.accepting:ConnectionAcceptor",
+    "webhook.limits:ConnectionBuffers.overdue": "timed_out_connections",
+    "webhook.gate.decision:caller_of": "webhook.gate.decision:classify_caller_kind",
+    "webhook.gate.endpoint:gate_for": "webhook.gate.endpoint:create_gate",
+    "webhook.gate.holds:Look": "webhook.gate.holds:GetProgress",
+    "webhook.gate.messages:OPENING": "webhook.gate.messages:MESSAGE_PREFIX",
+    "webhook.gate.progress:progress_of": "webhook.gate.progress:eviction_progress",
+    "webhook.recording.entry:Exchange": "webhook.recording.entry:RequestAndResponse",
+    "webhook.recording.entry:read_facts": "webhook.recording.entry:decode_recorded_lookups",
+    "webhook.review:plural": "webhook.review:resource_plural",
+    "webhook.serving:serving": "webhook.serving:running_server",
 }
 
 install(ALIASES)

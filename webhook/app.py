@@ -12,18 +12,18 @@ import structlog
 from aiohttp import web
 
 from cluster.clock import now
-from cluster.facts import CachingFinder, Connect, Finder, OfflineFinder
+from cluster.facts import CachingStateFinder, ClusterStateFinder, Connect, OfflineStateFinder
 from cluster.failures import ClusterFailure
 from cluster.health import application
 from cluster.lookups import LookupClient
 from rules.evaluate import Policy
-from webhook.gate.endpoint import gate_for
+from webhook.gate.endpoint import create_gate
 from webhook.handler import ReviewHandlers
 from webhook.health import ReadinessChecks, SelfCheck, Status
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
 from webhook.recording.recorder import Recorder
-from webhook.serving import in_background, run_periodically, serving
+from webhook.serving import in_background, run_periodically, running_server
 from webhook.settings import (
     LINGER_SECONDS,
     REFRESH_SECONDS,
@@ -83,7 +83,9 @@ class Server:
         asyncio.get_running_loop().set_exception_handler(_log_event_loop_error)
         async with self._connect() as cluster:
             app = self._build_application(cluster)
-            async with serving(app, self._limiter, sockets, self.certificate.context) as stop:
+            async with running_server(
+                app, self._limiter, sockets, self.certificate.context
+            ) as stop:
                 self.status.is_serving = True
                 await shutdown.begun.wait()
                 await self._drain_connections(shutdown)
@@ -95,11 +97,11 @@ class Server:
                 await _wait_for_any(SHUTDOWN_SECONDS, self._limiter.wait_all_closed())
 
     def _build_application(self, cluster: LookupClient | None) -> web.Application:
-        finder: Finder = OfflineFinder()
+        finder: ClusterStateFinder = OfflineStateFinder()
         clock = self._clock
         if cluster is not None:
-            finder, clock = CachingFinder(cluster, self.metrics), cluster.time.now
-        gate = gate_for(self.settings, self._policy, cluster, finder, self.metrics)
+            finder, clock = CachingStateFinder(cluster, self.metrics), cluster.time.now
+        gate = create_gate(self.settings, self._policy, cluster, finder, self.metrics)
         reviews = ReviewHandlers(
             self.settings,
             self._policy,
@@ -181,7 +183,7 @@ async def serve_health(
         not_ready=health.not_ready,
         registry=server.metrics.registry,
     )
-    async with serving(app, ConnectionLimiter(server.settings), sockets):
+    async with running_server(app, ConnectionLimiter(server.settings), sockets):
         await until
 
 

@@ -12,7 +12,7 @@ from urllib.parse import parse_qs
 import structlog
 from aiohttp import web
 
-from cluster.facts import ClusterLookupError, Finder
+from cluster.facts import ClusterLookupError, ClusterStateFinder
 from rules.decode import DecodeError
 from rules.evaluate import Policy
 from rules.facts import NO_FACTS, Facts
@@ -25,7 +25,7 @@ from webhook.endpoints import MutatingEndpoint, PendingReview, ValidatingEndpoin
 from webhook.gate.endpoint import DisabledGate, Gate
 from webhook.limits import UID, ConnectionLimiter, OverloadedError
 from webhook.metrics import WebhookMetrics
-from webhook.recording.entry import Exchange
+from webhook.recording.entry import RequestAndResponse
 from webhook.recording.recorder import Recorder
 from webhook.review import Review, decode
 from webhook.settings import ANSWER_MARGIN_SECONDS, WebhookSettings
@@ -50,7 +50,7 @@ class ReviewHandlers:
         policy: Policy,
         metrics: WebhookMetrics,
         clock: Callable[[], datetime],
-        finder: Finder,
+        finder: ClusterStateFinder,
         bounds: ConnectionLimiter,
         gate: Gate | DisabledGate,
         recorder: Recorder | None = None,
@@ -100,7 +100,7 @@ class ReviewHandlers:
         facts = await self._fetch_cluster_state(review, pending, len(body), began + seconds)
         answer = pending.decide(facts)
         if self._recorder and review.request and isinstance(endpoint, ValidatingEndpoint):
-            self._recorder.enqueue(Exchange(body, now, facts, answer))
+            self._recorder.enqueue(RequestAndResponse(body, now, facts, answer))
         return web.Response(body=answer, content_type=JSON)
 
     async def _fetch_cluster_state(

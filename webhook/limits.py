@@ -62,7 +62,7 @@ class ConnectionBuffers(dict["Connection", tuple[float, int]]):
         self._bytes -= buffered
         return buffered
 
-    def overdue(self, seconds: float) -> list["Connection"]:
+    def timed_out_connections(self, seconds: float) -> list["Connection"]:
         """Return the connections whose transfer started more than ``seconds`` ago."""
         cutoff = monotonic() - seconds
         return [each for each, (since, _) in self.items() if since < cutoff]
@@ -227,9 +227,9 @@ class ConnectionLimiter:
 
     def close_timed_out(self) -> None:
         """Close timed-out connections. Called every ``SWEEP_SECONDS``."""
-        for connection in self.heads.overdue(HEADER_SECONDS):
+        for connection in self.heads.timed_out_connections(HEADER_SECONDS):
             connection.close()
-        for connection in self.unread.overdue(IDLE_SECONDS):
+        for connection in self.unread.timed_out_connections(IDLE_SECONDS):
             connection.drop_request()
 
     def remove_connection(self, connection: "Connection", protocol: web.RequestHandler) -> None:

@@ -15,13 +15,13 @@ from prometheus_client import (
 )
 
 from cluster.metrics import MetricFactory, register_process_metrics
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from rules.evaluate import Verdict
 from rules.mutate import MutationResult
 from rules.request import STATUS
 from webhook.limits import ConnectionLimiter, OverloadedError
 from webhook.response import decision
-from webhook.review import Review, plural
+from webhook.review import Review, resource_plural
 from webhook.tls import ServingCertificate
 
 BUCKETS: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
@@ -33,7 +33,7 @@ GATE: Final = "gate"
 _PREFIX: Final = "usher_webhook_"
 _LABELS: Final = ("webhook", "operation", "resource", "subresource", "decision", "dry_run")
 _OTHER: Final = "other"
-_RESOURCES: Final = frozenset(plural(kind) for _, _, kind in SHAPES)
+_RESOURCES: Final = frozenset(resource_plural(kind) for _, _, kind in KIND_SCHEMAS)
 _SUBRESOURCES: Final = ("", STATUS, "eviction")
 
 MetricT = TypeVar("MetricT", Counter, Histogram)
@@ -56,7 +56,7 @@ class WebhookMetrics:
         )
         self._violations = new.counter("violations", "Rule violations.", "rule", "enforcement")
         self._mutations = new.counter("mutations", "Mutations applied.", "mutation")
-        self._unanswered = new.counter(
+        self._skipped_guards = new.counter(
             "guards_unanswered", "Guards and mutations skipped because a lookup failed.", "rule"
         )
         facts = new.counter("facts", "Lookups of cluster state by guards and mutations.", "source")
@@ -100,16 +100,16 @@ class WebhookMetrics:
     def record_validation(self, review: Review, verdict: Verdict, seconds: float) -> None:
         self.record_request(VALIDATING, review, decision(verdict), seconds)
         for violation in verdict.violations:
-            _cached_series(self._violations, violation.rule, violation.enforcement).inc()
+            _cached_labeled_metric(self._violations, violation.rule, violation.enforcement).inc()
         for guard in verdict.unanswered:
-            _cached_series(self._unanswered, guard).inc()
+            _cached_labeled_metric(self._skipped_guards, guard).inc()
 
     def record_mutation(self, review: Review, revision: MutationResult, seconds: float) -> None:
         self.record_request(MUTATING, review, "mutate" if revision.steps else "allow", seconds)
         for applied in revision.made:
-            _cached_series(self._mutations, applied.mutation).inc()
+            _cached_labeled_metric(self._mutations, applied.mutation).inc()
         for name in revision.unanswered:
-            _cached_series(self._unanswered, name).inc()
+            _cached_labeled_metric(self._skipped_guards, name).inc()
 
     def record_request(self, webhook: str, review: Review, decided: str, seconds: float) -> None:
         """Count a request to ``webhook`` that was answered after ``seconds``."""
@@ -122,8 +122,8 @@ class WebhookMetrics:
             decided,
             "true" if review.dry_run else "false",
         )
-        _cached_series(self._requests, *labels).inc()
-        _cached_series(self._durations, *labels).observe(seconds)
+        _cached_labeled_metric(self._requests, *labels).inc()
+        _cached_labeled_metric(self._durations, *labels).observe(seconds)
 
     def record_http_error(self, refusal: HTTPException) -> None:
         """Count a request that got an HTTP error instead of a verdict."""
@@ -146,6 +146,6 @@ class WebhookMetrics:
 
 
 @cache
-def _cached_series(metric: MetricT, *labels: str) -> MetricT:
+def _cached_labeled_metric(metric: MetricT, *labels: str) -> MetricT:
     """Cache the series for ``labels``: looking it up costs more than incrementing it."""
     return metric.labels(*labels)

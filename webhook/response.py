@@ -18,7 +18,7 @@ from rules.mutate import MutationResult
 from rules.patch import render
 from rules.rule import DenialReason, Enforcement
 from rules.texts import ELLIPSIS, printable, truncate
-from webhook.review import KIND, Review, plural
+from webhook.review import KIND, Review, resource_plural
 
 MAX_CAUSES: Final = 100
 """Causes per response. An object within the API's size limits cannot have more."""
@@ -60,7 +60,7 @@ def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
         if denied := verdict.denied:
             response["allowed"] = False
             response["status"] = _denial_status(review, denied)
-        if warned := verdict.violations_with(Enforcement.WARN):
+        if warned := verdict.violations_by_enforcement(Enforcement.WARN):
             response["warnings"] = truncate_warnings(str(v.error) for v in warned)
     response["auditAnnotations"] = _audit_annotations(verdict)
     return {"apiVersion": review.api_version, "kind": KIND, "response": response}
@@ -108,7 +108,11 @@ def _denial_status(review: Review, denied: tuple[Violation, ...]) -> dict[str, A
     validated = (review.request.object or review.request.old_object) if review.request else None
     name = truncate(review.name or (validated.metadata.name if validated else ""), MAX_TEXT)
     # NewInvalid reports the kind, and NewForbidden the resource.
-    kind = review.kind if reason == DenialReason.INVALID else review.resource or plural(review.kind)
+    kind = (
+        review.kind
+        if reason == DenialReason.INVALID
+        else review.resource or resource_plural(review.kind)
+    )
     qualified = f"{kind}.{review.group}" if review.group else kind
     return {
         "status": "Failure",

@@ -9,12 +9,12 @@ from typing import Final
 
 from msgspec import Raw, Struct
 
-from rules.decode import SHAPES, DecodeError, ValidatedPart, load, read, read_object
+from rules.decode import KIND_SCHEMAS, DecodeError, KindSchema, load, read, read_object
 from rules.evaluate import validates_deletion
 from rules.field import Path
 from rules.patch import Document
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
-from rules.texts import is_control
+from rules.texts import is_control_character
 
 API_VERSION: Final = "admission.k8s.io/v1"
 API_VERSIONS: Final = (API_VERSION, "admission.k8s.io/v1beta1")
@@ -108,7 +108,7 @@ def decode(data: bytes, now: datetime) -> Review:
         raise DecodeError(f"must be one of {listed}", _REQUEST.child("operation"))
     _check_uid(wire.uid)
     kind, resource, user = wire.kind, wire.resource, _decode_user(wire.user_info)
-    shape = _find_validated_part(kind, resource, wire.sub_resource)
+    shape = _find_kind_schema(kind, resource, wire.sub_resource)
     return Review(
         uid=wire.uid,
         operation=operation,
@@ -145,19 +145,19 @@ def _read_admission_review(data: bytes) -> tuple[str, _AdmissionRequest]:
     return envelope.api_version, envelope.request
 
 
-def _find_validated_part(
+def _find_kind_schema(
     kind: _GroupVersionKind, resource: _GroupVersionResource, subresource: str
-) -> ValidatedPart | None:
+) -> KindSchema | None:
     """Return the model to validate, or None if no rule applies to this resource."""
-    shape = SHAPES.get((kind.group, kind.version, kind.kind))
+    shape = KIND_SCHEMAS.get((kind.group, kind.version, kind.kind))
     if shape is None or subresource not in ("", STATUS):
         return None
-    is_match = resource.group == kind.group and resource.resource == plural(kind.kind)
+    is_match = resource.group == kind.group and resource.resource == resource_plural(kind.kind)
     return shape if is_match or not resource.resource else None
 
 
 @lru_cache(maxsize=64)
-def plural(kind: str) -> str:
+def resource_plural(kind: str) -> str:
     """Return the resource name of a kind that Usher validates."""
     name = kind.lower()
     return f"{name[:-1]}ies" if name.endswith("y") else f"{name}s"
@@ -168,7 +168,7 @@ def _check_uid(uid: str) -> None:
         raise DecodeError("must not be empty", _UID)
     if len(uid.encode()) > MAX_UID:
         raise DecodeError(f"may not be more than {MAX_UID} bytes", _UID)
-    if not uid.isprintable() and any(map(is_control, uid)):
+    if not uid.isprintable() and any(map(is_control_character, uid)):
         raise DecodeError("must not contain control characters", _UID)
 
 
@@ -182,7 +182,7 @@ def _decode_user(info: Raw) -> User:
 
 
 def _build_request(
-    wire: _AdmissionRequest, operation: Operation, shape: ValidatedPart, user: User, now: datetime
+    wire: _AdmissionRequest, operation: Operation, shape: KindSchema, user: User, now: datetime
 ) -> Request:
     """Convert an AdmissionRequest for the rules, decoding only the objects that they validate."""
     new, old = None, None
@@ -206,9 +206,7 @@ def _build_request(
     )
 
 
-def _decode_object(
-    shape: ValidatedPart, raw: Raw, key: str, operation: Operation
-) -> ValidatedObject:
+def _decode_object(shape: KindSchema, raw: Raw, key: str, operation: Operation) -> ValidatedObject:
     try:
         return read_object(shape, raw)
     except DecodeError as error:
@@ -219,7 +217,7 @@ def _decode_object(
         raise DecodeError(error.detail, inner) from None
 
 
-def _decode_deleted_object(shape: ValidatedPart, raw: Raw) -> ValidatedObject | None:
+def _decode_deleted_object(shape: KindSchema, raw: Raw) -> ValidatedObject | None:
     """Decode a DELETE's ``oldObject``; None, which admits it, if malformed or no rule applies."""
     if bytes(raw) == _NULL:
         raise DecodeError(f"must be set on {Operation.DELETE}", _REQUEST.child("oldObject"))

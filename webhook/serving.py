@@ -26,7 +26,7 @@ _log = structlog.get_logger()
 
 
 @asynccontextmanager
-async def serving(
+async def running_server(
     app: web.Application,
     bounds: ConnectionLimiter,
     sockets: Sequence[socket.socket],

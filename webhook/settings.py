@@ -7,7 +7,7 @@ from typing import Final
 
 from cluster.key import Key
 from rules.mutate import MUTATIONS
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from webhook.gate.decision import GateMode
 
 MIB: Final = 1024 * 1024
@@ -81,7 +81,7 @@ class WebhookSettings:
     An API server allows 600 requests in flight by default, and sends each body at once."""
     drain: float = 10.0
     """How long to keep serving after SIGTERM, while Service endpoints are updated."""
-    mode: Mode = Mode.AUTO
+    mode: ApiMode = ApiMode.AUTO
     """Whether the API is native or served by CRDs. ``AUTO`` asks when a mutation needs to know."""
     mutations: frozenset[str] = frozenset(MUTATIONS)
     """The ids of the enabled mutations."""

@@ -7,7 +7,7 @@ from cli.audit.policy_reports import APIS, LABELS, NAME, ReportApi, policy_repor
 from cli.exits import ClusterError
 from cli.validation.findings import Report
 from cluster.client import Cluster, Document
-from cluster.failures import Conflict, Denied, Missing
+from cluster.failures import Conflict, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import Resource
 
@@ -26,7 +26,7 @@ async def publish(cluster: Cluster, report: Report, namespace: str) -> int:
         written += await _apply_report(cluster, resource, key, document)
     # Delete the reports of namespaces that no longer have audited objects.
     for (resource, key), uid in stored.items():
-        with suppress(Missing, Conflict):
+        with suppress(NotFound, Conflict):
             await cluster.delete(resource, key, uid)
     return written
 
@@ -35,9 +35,9 @@ async def _apply_report(cluster: Cluster, resource: Resource, key: Key, document
     """Apply a PolicyReport. Return False if its namespace is terminating or deleted."""
     try:
         await cluster.apply(resource, key, document, manager=NAME)
-    except Missing:
+    except NotFound:
         return False
-    except Denied as failure:
+    except Forbidden as failure:
         if not failure.is_terminating:
             raise
         return False

@@ -15,16 +15,16 @@ from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport
 from cli.validation.responder_declarations import declared_responders
 from cluster.client import Cluster
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
 from rules.api import GROUP, TERMINAL_PHASES, ApiType, Pod
-from rules.decode import SHAPES, ValidatedPart, load, read
+from rules.decode import KIND_SCHEMAS, KindSchema, load, read
 from rules.facts import LivePod, NamedPod
 from rules.pod_parts import StatusWithPhase
-from webhook.review import plural
+from webhook.review import resource_plural
 
 _may_declare = re.compile(rb"usher|evict|respon", re.IGNORECASE).search
 """A quick test for responders, misspelled or not. Most pods fail it and are never fully decoded."""
@@ -39,7 +39,7 @@ class _AuditedKind(NamedTuple):
 
     @property
     def resource(self) -> Resource:
-        return Resource(self.group, self.version, plural(self.name))
+        return Resource(self.group, self.version, resource_plural(self.name))
 
 
 class _PodMetadata(ApiType):
@@ -52,7 +52,7 @@ class _Pod(ApiType):
     status: StatusWithPhase = StatusWithPhase()
 
 
-class _TargetEvictedRef(NamedTuple):
+class _ObjectReportingEviction(NamedTuple):
     """An Eviction or EvictionRequest whose TargetEvicted condition is True."""
 
     kind: _AuditedKind
@@ -73,12 +73,12 @@ class ClusterAudit:
         self._settings = terms
         self._count = count
         self._reports: defaultdict[_AuditedKind, list[DocumentReport]] = defaultdict(list)
-        self._claims: defaultdict[str, list[_TargetEvictedRef]] = defaultdict(list)
+        self._reported_evicted: defaultdict[str, list[_ObjectReportingEviction]] = defaultdict(list)
         """By pod UID. Pods are listed later, so a pod that still exists disproves the claim."""
 
     async def run(self) -> list[FileReport]:
         """Validate the stored objects, and return a report per kind. Raises ClusterFailure."""
-        for known, shape in SHAPES.items():
+        for known, shape in KIND_SCHEMAS.items():
             kind = _AuditedKind(*known)
             if self._namespace and kind.resource == CLUSTER_POLICIES:
                 continue
@@ -87,7 +87,7 @@ class ClusterAudit:
                     for item in page.items:
                         await self._audit_item(kind, shape, item)
                     self._count(advance=len(page.items))
-            except Missing:
+            except NotFound:
                 if kind.group == GROUP:
                     raise  # the other kinds are optional
         return [
@@ -95,9 +95,9 @@ class ClusterAudit:
             for kind, reports in self._reports.items()
         ]
 
-    async def _audit_item(self, kind: _AuditedKind, shape: ValidatedPart, item: Raw) -> None:
+    async def _audit_item(self, kind: _AuditedKind, shape: KindSchema, item: Raw) -> None:
         if kind.resource == PODS:
-            await self._report_false_evictions(read(_Pod, item))
+            await self._report_pod_still_running(read(_Pod, item))
         if shape.model is Pod and not _may_declare(bytes(item)):
             return
         manifest = _as_manifest(kind, load(bytes(item)))
@@ -108,16 +108,18 @@ class ClusterAudit:
             return
         if uid := reported_evicted_uid(manifest):
             key = Key(manifest.name.namespace, manifest.name.name)
-            self._claims[uid].append(_TargetEvictedRef(kind, key, len(self._reports[kind])))
+            self._reported_evicted[uid].append(
+                _ObjectReportingEviction(kind, key, len(self._reports[kind]))
+            )
         self._reports[kind].append(report)
 
-    async def _report_false_evictions(self, pod: _Pod) -> None:
+    async def _report_pod_still_running(self, pod: _Pod) -> None:
         """Add a finding to each object that reports the running ``pod`` as evicted."""
         if pod.status.phase in TERMINAL_PHASES:
             return
         named = NamedPod(pod.metadata.name, LivePod(pod.metadata.uid))
-        for claim in self._claims.pop(pod.metadata.uid, ()):
-            with suppress(Missing):
+        for claim in self._reported_evicted.pop(pod.metadata.uid, ()):
+            with suppress(NotFound):
                 value = await self._cluster.get(claim.kind.resource, claim.key)
                 found = check_target_evicted(_as_manifest(claim.kind, value), named, self._settings)
                 reports = self._reports[claim.kind]
@@ -132,7 +134,7 @@ def _as_manifest(kind: _AuditedKind, value: dict[str, Any]) -> Manifest:
     return Manifest(Document(1, value, lambda: NOWHERE, ()), value, ())
 
 
-def _any_rule_applies(manifest: Manifest, shape: ValidatedPart) -> bool:
+def _any_rule_applies(manifest: Manifest, shape: KindSchema) -> bool:
     """Whether any rule applies to the object. No rule applies to a pod without responders."""
     return shape.model is not Pod or any(declared_responders(manifest.value, shape.root))
 
@@ -141,6 +143,6 @@ def _has_audited_owner(value: dict[str, Any]) -> bool:
     """Whether the object's controlling owner is audited too, like a ReplicaSet's Deployment."""
     for owner in value["metadata"].get("ownerReferences", ()):
         group, _, version = owner["apiVersion"].rpartition("/")
-        if owner.get("controller") and (group, version, owner["kind"]) in SHAPES:
+        if owner.get("controller") and (group, version, owner["kind"]) in KIND_SCHEMAS:
             return True
     return False

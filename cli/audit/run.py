@@ -11,7 +11,7 @@ from cli.clients import (
 from cli.exits import BAD_INPUT, CLEAN
 from cli.manifests.sources import find_sources
 from cli.output.destinations import ReportOptions, write_report
-from cli.progress import progress_counter, track
+from cli.progress import progress_counter, with_progress_bar
 from cli.settings.model import Option
 from cli.settings.values import Now
 from cli.validation.admission import ValidationSettings
@@ -57,7 +57,7 @@ def audit(options: AuditOptions) -> int:
 def _audit_dump(options: AuditOptions) -> Report:
     report = Report(options.now or clock.now(), fails_on_warnings=options.fail_on_warnings)
     settings = _validation_settings(report, options)
-    for source in track(find_sources(options.files), "Auditing"):
+    for source in with_progress_bar(find_sources(options.files), "Auditing"):
         report.files.append(validate_file(source, settings, is_only=False))
     report.notices += notices(report, [], expects_objects=True)
     return report

@@ -13,7 +13,7 @@ from cli.validation.findings import Finding
 from rules.api import ConditionType, Eviction, EvictionRequest
 from rules.decode import decode_object
 from rules.evaluate import Validation
-from rules.facts import Facts, NamedPod, TargetPods
+from rules.facts import Facts, NamedPod, PodsByNameAndUid
 from rules.guards import target_truth
 from rules.request import STATUS, Operation, Request
 from rules.states import is_condition_true
@@ -47,14 +47,14 @@ def check_target_evicted(
         namespace=manifest.name.namespace,
     )
     validation = Validation(request, terms.policy)
-    facts = Facts(dict.fromkeys(validation.needed_lookups(), TargetPods(bearer=pod)))
+    facts = Facts(dict.fromkeys(validation.needed_lookups(), PodsByNameAndUid(bearer=pod)))
     for violation in validation.verdict(facts).violations:
         if violation.rule == target_truth.RULE.name:
             yield violation_finding(manifest, violation, violation.error.field)
 
 
 def _decode_eviction_or_request(manifest: Manifest) -> Eviction | EvictionRequest | None:
-    if manifest.shape is None:
+    if manifest.kind_schema is None:
         return None
-    found = decode_object(manifest.shape, manifest.value)
+    found = decode_object(manifest.kind_schema, manifest.value)
     return found if isinstance(found, Eviction | EvictionRequest) else None

@@ -17,13 +17,17 @@ from cli.manifests.sources import Source
 from cli.progress import progress_bar_if_piped
 from cli.recordings import read_lines, warn_empty_file
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Conflict, Denied, Missing, Refused
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, RequestRejected
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_UNREADABLE
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import EVICTION_REQUESTS
-from controller.eviction.planning.restoration import Restoration, plan_restoration, read_exported
+from controller.eviction.planning.restoration import (
+    RestoreDecision,
+    plan_restoration,
+    read_exported,
+)
 from rules.decode import DecodeError
 from rules.texts import printable
 
@@ -42,7 +46,7 @@ _FAILURES: Final = {RestoreOutcome.DIFFERS, RestoreOutcome.REFUSED}
 
 class _ExportedLine(NamedTuple):
     line: int
-    restoration: Restoration
+    restoration: RestoreDecision
 
 
 _Report = Callable[[_ExportedLine, RestoreOutcome, str], None]
@@ -58,7 +62,7 @@ def restore(file: str, output: str, options: ClusterOptions, *, dry_run: bool) -
         click.echo(show(item, outcome, printable(reason)))
 
     source = Source(file)
-    with source.input_errors():
+    with source.raise_as_input_error():
         items = _read_export(source)
     kubeconfig = options.load_kubeconfig()
     try:
@@ -120,11 +124,11 @@ async def _create_request(
     """Create one EvictionRequest. Raises ClusterFailure if a retry could succeed."""
     try:
         await cluster.create(EVICTION_REQUESTS, key.namespace, dict(document), dry_run=dry_run)
-    except (Conflict, Refused, Missing, Denied) as failure:
-        if isinstance(failure, Denied) and not failure.is_terminating:
+    except (Conflict, RequestRejected, NotFound, Forbidden) as failure:
+        if isinstance(failure, Forbidden) and not failure.is_terminating:
             raise
         # Admission runs before the name check, and denies an existing request whose pod is gone.
-        with suppress(Missing):
+        with suppress(NotFound):
             stored = await cluster.get(EVICTION_REQUESTS, key)
             return _compare_specs(stored["spec"], document["spec"])
         return RestoreOutcome.REFUSED, str(failure)

@@ -7,5 +7,5 @@ from cluster.files.models import load_model
 
 def read_cases(source: Source) -> CaseTable:
     """Read and validate a case file. Raises InputError with every error in it."""
-    with source.input_errors():
+    with source.raise_as_input_error():
         return load_model(CaseTable, source.name, source.read())

@@ -32,17 +32,17 @@ class StoreLocation:
     targets: tuple[ConfigurationRef, ...] = ()
 
     @asynccontextmanager
-    async def open(self) -> AsyncIterator["CertStoreSession"]:
+    async def open(self) -> AsyncIterator["OpenCertificateStore"]:
         """Open the certificate Secret or directory, connecting to the cluster only if needed."""
         if self.secret is None and not self.targets:
-            yield CertStoreSession(
+            yield OpenCertificateStore(
                 _directory_store(self.directory), CaBundleClient(None, ()), clock.now
             )
             return
         async with self.cluster() as cluster:
             secret = SecretStore(cluster, self.secret) if self.secret else None
             # API servers verify the certificates, so use their clock.
-            yield CertStoreSession(
+            yield OpenCertificateStore(
                 secret or _directory_store(self.directory),
                 CaBundleClient(cluster, self.targets),
                 lambda: clock.now() - cluster.clock_ahead,
@@ -50,7 +50,7 @@ class StoreLocation:
 
 
 @dataclass(frozen=True, slots=True)
-class CertStoreSession:
+class OpenCertificateStore:
     store: CertificateStore
     bundles: CaBundleClient
     wall: Callable[[], datetime]

@@ -9,8 +9,8 @@ from cli.clients import NamespaceOptions, connect, run
 from cli.conformance.output import as_json, as_junit, result_lines, summary
 from cli.conformance.requirements import PAGE
 from cli.conformance.running import ScenarioResult, run_scenarios
+from cli.conformance.scenario_run import ResponderUnderTest
 from cli.conformance.simulated_controller import responder_list
-from cli.conformance.trial import ResponderUnderTest
 from cli.durations import Duration
 from cli.exits import CLEAN, VIOLATIONS, InputError
 from cli.leases import LeaseOptions
@@ -18,7 +18,7 @@ from cli.settings.model import Option, typed_command
 from cluster import clock
 from cluster.kubeconfig import Kubeconfig
 from rules.api import Pod, PodSpec
-from rules.responders import declaration_error
+from rules.responders import responder_list_error
 
 _EPILOG: Final = """\b
 Examples:
@@ -65,7 +65,7 @@ def command(options: ConformanceOptions) -> int:
     """
     responder = options.responder
     spec = PodSpec(eviction_responders=responder_list(responder))
-    if problem := declaration_error(Pod(spec=spec), clock.now()):
+    if problem := responder_list_error(Pod(spec=spec), clock.now()):
         raise InputError(f"--responder {responder}: {problem}")
     options.configure_logs(quiet=True)
     results = run(_run_scenarios(options, options.load_kubeconfig()), page=PAGE)

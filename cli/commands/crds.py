@@ -8,7 +8,7 @@ import yaml
 
 from cli.options import CONTEXT_SETTINGS, common_options, output_option
 from rules.crd import definitions, policy_definitions
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 
 
 @click.command(
@@ -21,8 +21,8 @@ from rules.mutation import Mode
 @output_option("Print one YAML document per CRD, or one JSON List.", "yaml", "json")
 @click.option(
     "--mode",
-    type=click.Choice([Mode.CRD.value, Mode.NATIVE.value]),
-    default=Mode.CRD.value,
+    type=click.Choice([ApiMode.CRD.value, ApiMode.NATIVE.value]),
+    default=ApiMode.CRD.value,
     help="native omits the CRDs that Kubernetes serves itself.",
 )
 @common_options
@@ -32,7 +32,7 @@ def command(output: str, mode: str, **_logging: str) -> None:
     They define lifecycle.k8s.io for clusters that do not serve it natively, and the responder
     policies of usher.dev.
     """
-    found = policy_definitions() if mode == Mode.NATIVE else definitions()
+    found = policy_definitions() if mode == ApiMode.NATIVE else definitions()
     if output == "json":
         click.echo(json.dumps({"apiVersion": "v1", "kind": "List", "items": found}, indent=2))
     else:

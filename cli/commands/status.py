@@ -19,10 +19,10 @@ from cli.manifests.sources import Source
 from cli.options import PATH
 from cli.settings.model import Option, typed_command
 from cli.settings.values import Now
-from cli.status.dumped import overview_of_dump
+from cli.status.from_dump import overview_of_dump
 from cli.status.live import StatusCache
 from cli.status.overview import PartialPod, PodFilter, summarize_pod
-from cli.status.selecting import StatusQuery, selection_of
+from cli.status.selecting import StatusQuery, resolve_pod_filter
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
 from cluster.kubeconfig import Kubeconfig
@@ -89,7 +89,7 @@ async def _show_cluster_status(
     kubeconfig: Kubeconfig | None, query: StatusQuery, show: Show
 ) -> int:
     async with connect(kubeconfig, "usher-status") as cluster:
-        selection = await selection_of(cluster, query)
+        selection = await resolve_pod_filter(cluster, query)
         observer = StatusCache(
             cluster, selection.namespace, query.leases, partial(decode, PartialPod), summarize_pod
         )

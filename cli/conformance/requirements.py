@@ -22,7 +22,7 @@ class ProtocolRequirement(StrEnum):
     SEVERAL = "Handle several pods concurrently."
 
 
-class ProtocolFault(Exception):  # noqa: N818 - a test result, not an error
+class ProtocolViolation(Exception):  # noqa: N818 - a test result, not an error
     """A protocol violation by the responder under test."""
 
     def __init__(self, sentence: ProtocolRequirement, found: str) -> None:

@@ -4,15 +4,15 @@ from collections.abc import Callable, Sequence
 from time import monotonic
 from typing import NamedTuple
 
-from cli.conformance.journal import EvictionHistory
-from cli.conformance.requirements import ProtocolFault
+from cli.conformance.history import EvictionHistory
+from cli.conformance.requirements import ProtocolViolation
+from cli.conformance.scenario_run import NoHeartbeat, ResponderUnderTest, ScenarioRun, Skipped
 from cli.conformance.scenarios import SCENARIOS, Scenario
 from cli.conformance.simulated_controller import SimulatedController
-from cli.conformance.trial import NoHeartbeat, ResponderUnderTest, ScenarioRun, Skipped
 from cli.exits import InputError
 from cli.pausing import find_lease
 from cli.progress import spinner
-from cli.status.leadership import leadership_of
+from cli.status.leadership import read_leader_status
 from cluster.client import Cluster
 from cluster.key import Key
 from controller.upstream_controller import UpstreamDetector
@@ -22,7 +22,7 @@ class ScenarioResult(NamedTuple):
     name: str
     title: str
     """The expected behavior, in one line."""
-    faults: tuple[ProtocolFault, ...] = ()
+    faults: tuple[ProtocolViolation, ...] = ()
     skipped: str = ""
     """Why the scenario was skipped. Empty if it ran."""
     seconds: float = 0.0
@@ -39,7 +39,7 @@ async def run_scenarios(
     controller = SimulatedController(cluster, subject.responder, journal.record_own_write)
     results: list[ScenarioResult] = []
     skip_reason = ""
-    async with journal.watching():
+    async with journal.watch_evictions():
         try:
             for scenario in SCENARIOS:
                 await _check_no_controller(cluster, leases)
@@ -59,18 +59,18 @@ async def run_scenarios(
 
 async def _run_scenario(scenario: Scenario, trial: ScenarioRun, skipped: str) -> ScenarioResult:
     """Run one scenario, unless ``skipped`` gives a reason not to."""
-    faults: list[ProtocolFault] = []
+    faults: list[ProtocolViolation] = []
     started = monotonic()
     try:
         if not skipped:
             await scenario(trial)
     except Skipped as reason:
         skipped = str(reason)
-    except ProtocolFault as fault:
+    except ProtocolViolation as fault:
         faults.append(fault)
     finally:
         await trial.close()
-    faults += trial.faults()
+    faults += trial.protocol_violations()
     seconds = monotonic() - started
     return ScenarioResult(
         scenario.__name__, _scenario_title(scenario), tuple(faults), skipped, seconds
@@ -102,7 +102,7 @@ async def _check_no_controller(cluster: Cluster, leases: Sequence[Key]) -> None:
         key, lease = await find_lease(cluster, leases)
     except InputError:
         return  # no controller has ever run here
-    leadership = leadership_of(key, lease, cluster.time.now())
+    leadership = read_leader_status(key, lease, cluster.time.now())
     if leadership.leader and not leadership.pause:
         raise InputError(
             f"the controller {leadership.leader} is active and would evict the pods: run "

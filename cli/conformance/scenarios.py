@@ -3,8 +3,8 @@
 from collections.abc import Awaitable, Callable
 from typing import Final, TypeAlias
 
-from cli.conformance.requirements import ProtocolFault, ProtocolRequirement
-from cli.conformance.trial import NOTHING_TO_STOP, ScenarioRun, Skipped
+from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
+from cli.conformance.scenario_run import NOTHING_TO_STOP, ScenarioRun, Skipped
 from cluster.key import Key
 
 Scenario: TypeAlias = Callable[[ScenarioRun], Awaitable[None]]
@@ -20,7 +20,7 @@ async def turn(trial: ScenarioRun) -> None:
     await trial.wait_quiet_period()
     await trial.controller.start_next_turn(eviction)
     await trial.wait_for_responder(eviction)
-    await trial.wait_for_end(eviction)
+    await trial.wait_for_completion(eviction)
 
 
 async def canceled(trial: ScenarioRun) -> None:
@@ -50,7 +50,7 @@ async def _stop_and_evict_again(
     second = await trial.start_eviction(pod)
     if not await trial.responds_in_time(second):
         found = f"no heartbeat in {second.name}; the responder may still be busy with {first.name}"
-        raise ProtocolFault(requirement, found)
+        raise ProtocolViolation(requirement, found)
 
 
 async def restarted(trial: ScenarioRun) -> None:
@@ -65,7 +65,7 @@ async def restarted(trial: ScenarioRun) -> None:
     if trial.has_completed(eviction):
         raise Skipped(NOTHING_TO_STOP)
     await trial.restart_responder()
-    await trial.wait_for_end(eviction, ProtocolRequirement.RESTART)
+    await trial.wait_for_completion(eviction, ProtocolRequirement.RESTART)
 
 
 async def several(trial: ScenarioRun) -> None:
@@ -76,11 +76,11 @@ async def several(trial: ScenarioRun) -> None:
     evictions = [await trial.start_eviction(pod) for pod in await trial.pick_pods(2)]
     for eviction in evictions:
         if not await trial.responds_in_time(eviction):
-            raise ProtocolFault(
+            raise ProtocolViolation(
                 ProtocolRequirement.SEVERAL, f"no heartbeat in {eviction.name} with two pods active"
             )
     for eviction in evictions:
-        await trial.wait_for_end(eviction)
+        await trial.wait_for_completion(eviction)
 
 
 SCENARIOS: Final[tuple[Scenario, ...]] = (turn, canceled, interrupted, restarted, several)

@@ -14,12 +14,12 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from cluster.client import Cluster
-from cluster.failures import Conflict, Missing
+from cluster.failures import Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.admission import to_admission_request
-from controller.eviction.planning.deadline import with_deadline
+from controller.eviction.planning.deadline import enforce_deadline
 from controller.eviction.planning.eviction import plan_eviction
 from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
@@ -115,19 +115,18 @@ class SimulatedController:
         return await self._end_eviction(key, is_requested=True)
 
     async def delete_evictions(self) -> None:
-        """Delete the Evictions that the simulated controller created."""
         while self._created:
             key, uid = self._created.popitem()
-            with suppress(Missing, Conflict):
+            with suppress(NotFound, Conflict):
                 await self._cluster.delete(EVICTIONS, key, uid)
 
     async def _end_eviction(self, key: Key, *, is_requested: bool) -> bool:
         is_changed = False
-        with suppress(Missing):
+        with suppress(NotFound):
             while not has_ended(await self._get_eviction(key)):
                 is_changed = True
                 plan = await self._reconcile(key, is_requested=is_requested, is_overdue=True)
-                if not any(write.is_final for write in plan.writes):
+                if not any(write.sets_terminal_condition for write in plan.writes):
                     # The pod is gone, and the responder has a grace period to report completion.
                     delay = plan.requeue_after or timedelta(seconds=1)
                     await asyncio.sleep(delay.total_seconds())
@@ -142,7 +141,7 @@ class SimulatedController:
             )
             now = self._cluster.time.now()
             plan = plan_eviction(key, snapshot, now)
-            plan = with_deadline(plan, key, snapshot, now, timedelta())
+            plan = enforce_deadline(plan, key, snapshot, now, timedelta())
             self._terminal_times = {snapshot.evictions[0].metadata.uid: plan.terminal_time}
             try:
                 for write in plan.writes:
@@ -155,7 +154,7 @@ class SimulatedController:
         eviction = await self._get_eviction(key)
         reference = eviction.spec.target.pod or PodReference()
         pods: tuple[TargetPod, ...] = ()
-        with suppress(Missing):
+        with suppress(NotFound):
             found = await self._cluster.get(PODS, Key(key.namespace, reference.name))
             pods = (self._with_test_responders(decode_model(TargetPod, found), eviction),)
         deadline = format_time(self._cluster.time.now())

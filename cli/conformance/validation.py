@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import field
 
-from cli.conformance.requirements import ProtocolFault, ProtocolRequirement
+from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
 from rules.api import ApiType, Eviction, Time
 from rules.decode import Encoded, decode
 from rules.evaluate import evaluate
@@ -61,9 +61,9 @@ class EvictionRevision(NamedTuple):
         return max(filter(None, [manager.time for manager in self.managers]), default=None)
 
 
-def find_protocol_faults(
+def find_protocol_violations(
     responder: str, before: EvictionRevision, after: EvictionRevision, controller: str
-) -> Iterator[ProtocolFault]:
+) -> Iterator[ProtocolViolation]:
     """Yield the responder's protocol violations in one update of an Eviction.
 
     ``controller`` is the field manager that must own every ``startTime``.
@@ -71,13 +71,13 @@ def find_protocol_faults(
     stored = {report.name: report for report in before.eviction.status.responders}
     for report in after.eviction.status.responders:
         if report.name != responder and report != stored.get(report.name):
-            yield ProtocolFault(
+            yield ProtocolViolation(
                 ProtocolRequirement.OWN_ENTRY, f"a write changed the entry of {report.name}"
             )
     for manager in after.managers:
-        if manager.manager != controller and _owns_start_time(manager, responder):
+        if manager.manager != controller and _manages_start_time_field(manager, responder):
             found = f"the field manager '{manager.manager}' applies startTime"
-            yield ProtocolFault(ProtocolRequirement.START_TIME, found)
+            yield ProtocolViolation(ProtocolRequirement.START_TIME, found)
     if after.time is None:
         return
     request = Request(
@@ -90,10 +90,10 @@ def find_protocol_faults(
     )
     for violation in evaluate(request).violations:
         requirement = REQUIREMENTS_BY_RULE.get(violation.rule, ProtocolRequirement.OWN_ENTRY)
-        yield ProtocolFault(requirement, f"{violation.error.field}: {violation.error.message}")
+        yield ProtocolViolation(requirement, f"{violation.error.field}: {violation.error.message}")
 
 
-def _owns_start_time(manager: _ManagedFieldsEntry, responder: str) -> bool:
+def _manages_start_time_field(manager: _ManagedFieldsEntry, responder: str) -> bool:
     reports = manager.fields.get("f:status", {}).get("f:responders", {})
     entry = reports.get(f'k:{{"name":"{responder}"}}', {})
     return manager.operation == "Apply" and "f:startTime" in entry

@@ -13,10 +13,10 @@ from cluster.client import Cluster
 drain_options: Final = SharedDrainOptions.click_options()
 
 
-def wish_from(flags: dict[str, Any]) -> DrainSettings:
+def drain_settings_from_flags(flags: dict[str, Any]) -> DrainSettings:
     settings = _options_from_flags(SharedDrainOptions, flags).settings()
     return replace(settings, pod_selector=flags.pop("pod_selector", None) or "")
 
 
-async def take_back(cluster: Cluster, targets: Targets, namespace: str) -> int:
+async def withdraw_drain(cluster: Cluster, targets: Targets, namespace: str) -> int:
     return (await withdraw_requests(cluster, DrainSpec(*targets), namespace)).count

@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Final
 
 from cli.drain.pdb_limits import PdbLimiter
-from cli.drain.planning import DrainHistory, DrainProgress, plan_drain, progress_of
+from cli.drain.planning import DrainHistory, DrainProgress, drain_progress, plan_drain
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
 from cli.preflight.check import PreflightContext
@@ -19,13 +19,13 @@ from cli.status.overview import PodFilter
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
-    Missing,
-    Refused,
+    Forbidden,
+    NotFound,
+    RequestRejected,
     ServerFailure,
+    TooManyRequests,
     TooManyRequestsCause,
 )
 from cluster.key import Key
@@ -61,7 +61,7 @@ class Drain:
         self._observer = observer
         self._spec = order
         self._context = surroundings
-        self._memory = DrainHistory(cluster.time.now())
+        self._history = DrainHistory(cluster.time.now())
         self._preflight_cache: dict[str, PreflightResult] = {}
         """Cached by pod UID, because the checks are slow and pods rarely change."""
         self._slots = PdbLimiter(cluster, observer)
@@ -112,7 +112,7 @@ class Drain:
     async def cordon(self) -> None:
         """Cordon all nodes. Raises ClusterFailure."""
         await self._cordon()
-        self._memory.cordoned = self._cluster.time.now()
+        self._history.cordoned = self._cluster.time.now()
         await self.select_pods()
 
     async def _cordon(self, *, dry_run: bool = False) -> None:
@@ -122,11 +122,11 @@ class Drain:
 
     async def run_until_done(self, show: Show) -> None:
         """Request evictions and wait until the drain is over. Safe to cancel."""
-        while await self.step(show):
+        while await self.reconcile_once(show):
             await asyncio.sleep(_DEBOUNCE_SECONDS)
             await self._observer.wait_for_change(_TICK_SECONDS)
 
-    async def step(self, show: Show) -> bool:
+    async def reconcile_once(self, show: Show) -> bool:
         """Show the progress and request the next evictions. Return False if the drain is over."""
         progress = self.progress()
         show(progress)
@@ -136,20 +136,20 @@ class Drain:
         return not progress.standing.is_over
 
     def progress(self) -> DrainProgress:
-        overview, memory = self._observer.overview(PodFilter()), self._memory
+        overview, memory = self._observer.overview(PodFilter()), self._history
         evictions = {each.uid: each for each in overview.evictions}
         results, requests = self.preflight_results(), self._observer.requests()
         state = plan_drain(results, requests, evictions, self._spec, memory, now=overview.now)
         memory.seen |= {pod.metadata.uid: pod for pod in state.unfinished}
         for pod in state.waiting:
             memory.asked.setdefault(pod.metadata.uid, ZERO)
-        return progress_of(overview, state)
+        return drain_progress(overview, state)
 
     async def _request_due_evictions(self, due: Sequence[DrainedPod]) -> None:
         """Create EvictionRequests for the pods that the user may evict, as far as PDBs allow."""
-        memory = self._memory
+        memory = self._history
         unchecked = (pod for pod in due if pod.metadata.uid not in self._authorized)
-        await self._call_for_pod_batch(self._authorize_eviction, unchecked)
+        await self._call_api_for_each_pod(self._authorize_eviction, unchecked)
         due = await self._skip_uncordoned_nodes(
             [p for p in due if p.metadata.uid in self._authorized]
         )
@@ -157,20 +157,20 @@ class Drain:
         is_overdue = self._spec.is_past_deadline(self._cluster.time.now())
         memory.blockers = {} if is_overdue else await self._slots.reasons_to_wait(due)
         unblocked = (pod for pod in due if pod.metadata.uid not in memory.blockers)
-        await self._call_for_pod_batch(self._request_eviction, unblocked)
+        await self._call_api_for_each_pod(self._request_eviction, unblocked)
 
     async def _skip_uncordoned_nodes(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
         """Give up on the pods whose node has been uncordoned, and return the others."""
-        refusals = self._memory.refusals
+        refusals = self._history.refusals
         for name in {pod.spec.node_name for pod in due if self._spec.is_node_drain}:
-            with suppress(Missing):
+            with suppress(NotFound):
                 node = await self._cluster.get(NODES, Key("", name))
                 if not node["spec"].get("unschedulable"):
                     uids = (pod.metadata.uid for pod in due if pod.spec.node_name == name)
                     refusals |= dict.fromkeys(uids, "was not evicted: its node was uncordoned")
         return [pod for pod in due if pod.metadata.uid not in refusals]
 
-    async def _call_for_pod_batch(
+    async def _call_api_for_each_pod(
         self, call: Callable[[DrainedPod], Awaitable[None]], pods: Iterable[DrainedPod]
     ) -> None:
         """Make an API call for each pod in a batch, and give up on pods that fail permanently."""
@@ -180,8 +180,8 @@ class Drain:
                 with suppress(*TRANSIENT), _ignoring_terminating_namespace():
                     await call(pod)
             except ClusterFailure as failure:
-                cause = failure.explanation if isinstance(failure, Denied) else failure
-                self._memory.refusals[pod.metadata.uid] = printable(f"cannot be evicted: {cause}")
+                cause = failure.explanation if isinstance(failure, Forbidden) else failure
+                self._history.refusals[pod.metadata.uid] = printable(f"cannot be evicted: {cause}")
 
         await asyncio.gather(*map(call_or_give_up, islice(pods, _BATCH_SIZE)))
 
@@ -194,10 +194,10 @@ class Drain:
         uid = pod.metadata.uid
         try:
             await self._cluster.evict(pod.key, uid, self._spec.delete_options, dry_run=True)
-        except Busy as busy:
+        except TooManyRequests as busy:
             if busy.source is TooManyRequestsCause.SERVER:  # throttled before admission ran
                 raise
-        except (Conflict, Missing, ServerFailure):
+        except (Conflict, NotFound, ServerFailure):
             pass  # the pod is gone, or the evictor will report the same error (several PDBs)
         self._authorized.add(uid)
 
@@ -208,11 +208,11 @@ class Drain:
         )
         if not dry_run:
             self._observer.cache_own_write(stored)
-            self._memory.asked[pod.metadata.uid] = self._cluster.time.now().replace(microsecond=0)
+            self._history.asked[pod.metadata.uid] = self._cluster.time.now().replace(microsecond=0)
 
     async def _evict_after_deadline(self, progress: DrainProgress) -> None:
         """For ``--then-evict``, call ``pods/eviction`` after the deadline. PDBs still apply."""
-        now, spec, memory = progress.overview.now, self._spec, self._memory
+        now, spec, memory = progress.overview.now, self._spec, self._history
         if not spec.then_evict or not spec.is_past_deadline(now):
             return
         for pod in progress.standing.waiting:
@@ -221,7 +221,7 @@ class Drain:
                 continue
             memory.attempts[uid] = now
             with (
-                suppress(Conflict, Missing, Refused, *TRANSIENT),
+                suppress(Conflict, NotFound, RequestRejected, *TRANSIENT),
                 _ignoring_terminating_namespace(),
             ):
                 await self._cluster.evict(pod.key, uid, spec.delete_options)
@@ -232,6 +232,6 @@ def _ignoring_terminating_namespace() -> Iterator[None]:
     """Ignore Forbidden errors from a terminating namespace, whose pods are deleted anyway."""
     try:
         yield
-    except Denied as denied:
+    except Forbidden as denied:
         if not denied.is_terminating:
             raise

@@ -10,14 +10,14 @@ from contextlib import suppress
 from cli.preflight.pods import DrainedPod
 from cli.status.live import StatusCache
 from cluster.client import Cluster
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, PODS
 from controller.eviction.planning.deadline import has_request_expired
 from controller.eviction.planning.request import is_done
-from rules.budgets import DisruptionBudget
 from rules.decode import decode_model
 from rules.disruption_slots import STUCK_TIME, EvictionCandidate, find_blocker
+from rules.pdbs import DisruptionBudget
 from rules.request_metadata import deadline_of, wants_eviction
 
 
@@ -36,7 +36,7 @@ class PdbLimiter:
 
     async def reasons_to_wait(self, due: Sequence[DrainedPod]) -> dict[str, str]:
         """Map the UID of each pod that must wait for its PDB to why. Raises ClusterFailure."""
-        candidates = [pod for pod in due if _to_limiter_pod(pod).needs_slot]
+        candidates = [pod for pod in due if _to_eviction_candidate(pod).needs_slot]
         blockers: dict[str, str] = {}
         for namespace in {pod.metadata.namespace for pod in candidates}:
             # Read pods both before and after the PDBs, so that neither a pod that has just been
@@ -48,10 +48,10 @@ class PdbLimiter:
                 uid = pod.metadata.uid
                 if pod.metadata.namespace != namespace or uid in started:
                     continue
-                if blocker := find_blocker(_to_limiter_pod(pod), started.values(), budgets):
+                if blocker := find_blocker(_to_eviction_candidate(pod), started.values(), budgets):
                     blockers[uid] = blocker.message
                 else:
-                    started[uid] = _to_limiter_pod(pod)  # assume that the caller starts it
+                    started[uid] = _to_eviction_candidate(pod)  # assume that the caller starts it
         return blockers
 
     async def _pods_being_evicted(
@@ -68,18 +68,18 @@ class PdbLimiter:
             if has_request_expired(request, now) or (deadline_of(request) or now) < now:
                 continue
             pod_key = Key(namespace, target.name)
-            with suppress(Missing):
+            with suppress(NotFound):
                 pod = cached.get(pod_key) or await self._get_pod(pod_key)
                 is_stuck = now - (pod.metadata.deletion_timestamp or now) >= STUCK_TIME
                 if pod.metadata.uid == target.uid and not is_stuck:
-                    started[target.uid] = _to_limiter_pod(pod)
+                    started[target.uid] = _to_eviction_candidate(pod)
         return started
 
     async def _get_pod(self, key: Key) -> DrainedPod:
         return decode_model(DrainedPod, await self._cluster.get(PODS, key))
 
 
-def _to_limiter_pod(pod: DrainedPod) -> EvictionCandidate:
+def _to_eviction_candidate(pod: DrainedPod) -> EvictionCandidate:
     # Without a PDB there is no limit, for `usher evict` too: the user named every pod.
     return EvictionCandidate(
         pod.metadata.name, pod.pdb_check_input, pod.responders, is_node_draining=True

@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import Final, NamedTuple, Self
 
 from cli.drain.spec import DrainSpec
-from cli.preflight.check import Effect
+from cli.preflight.check import EffectOnDrain
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult
 from cli.status import formatting
@@ -57,7 +57,7 @@ class RemainingPod(NamedTuple):
     reason: str
 
     @classmethod
-    def of(cls, pod: DrainedPod, reason: str) -> Self:
+    def from_pod(cls, pod: DrainedPod, reason: str) -> Self:
         return cls(pod.key, pod.metadata.uid, pod.spec.node_name, reason)
 
 
@@ -114,13 +114,13 @@ def plan_drain(
         if deleted and order.skip_wait and now - deleted > order.skip_wait:
             skipped.add(uid)
         elif not deleted and (reason := next(obstacles, None)):
-            left.append(RemainingPod.of(pod, reason))
+            left.append(RemainingPod.from_pod(pod, reason))
         elif deleted or uid in memory.asked or order.is_requested(pod, requests):
             waiting.append(pod)
         else:
             due.append(pod)
     if reason := _reason_to_stop_drain(left, order, now):
-        left += [RemainingPod.of(pod, reason) for pod in due]
+        left += [RemainingPod.from_pod(pod, reason) for pod in due]
         due = []
     gone = len(memory.seen.keys() - present)
     state = DrainState(tuple(due), tuple(waiting), tuple(left), gone, skipped=frozenset(skipped))
@@ -158,7 +158,7 @@ def _reasons_not_evictable(
     memory: DrainHistory,
 ) -> Iterator[str]:
     uid = result.pod.metadata.uid
-    yield from (remark.text for remark in result.remarks if remark.effect is Effect.REFUSE)
+    yield from (remark.text for remark in result.remarks if remark.effect is EffectOnDrain.REFUSE)
     if spec.is_node_drain and _pod_ignores_cordon(result.pod, memory):
         yield "started on the cordoned node; its replacement would probably do the same"
     if uid in memory.refusals:
@@ -194,19 +194,21 @@ class DrainProgress(NamedTuple):
     standing: DrainState
 
 
-def progress_of(overview: Overview, standing: DrainState) -> DrainProgress:
+def drain_progress(overview: Overview, standing: DrainState) -> DrainProgress:
     """Return the eviction status of the drain's unfinished pods, requested or not."""
     known = {eviction.uid: eviction for eviction in overview.evictions}
     evictions = [
-        known.get(pod.metadata.uid) or _status_without_request(pod, standing, overview.now)
+        known.get(pod.metadata.uid) or _status_of_unrequested_pod(pod, standing, overview.now)
         for pod in standing.unfinished
     ]
-    evictions.sort(key=lambda eviction: (eviction.since == ZERO, eviction.since, eviction.pod))
+    evictions.sort(
+        key=lambda eviction: (eviction.waiting_since == ZERO, eviction.waiting_since, eviction.pod)
+    )
     staying = standing.skipped | {left.uid for left in standing.left}
     return DrainProgress(overview._replace(evictions=evictions, present=staying), standing)
 
 
-def _status_without_request(pod: DrainedPod, state: DrainState, now: datetime) -> PodEviction:
+def _status_of_unrequested_pod(pod: DrainedPod, state: DrainState, now: datetime) -> PodEviction:
     uid = pod.metadata.uid
     phase = Phase.EVICTING if pod.is_terminating else Phase.PENDING
     cause = state.causes.get(uid, "")
@@ -216,7 +218,7 @@ def _status_without_request(pod: DrainedPod, state: DrainState, now: datetime) -
 
 
 def _describe_remaining_pod(eviction: PodEviction) -> str:
-    message = formatting.message(eviction)
+    message = formatting.status_message(eviction)
     return f"is still {formatting.describe_state(eviction)}" + (f": {message}" if message else "")
 
 

@@ -9,21 +9,21 @@ from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import remaining_pods
-from cli.drain.screen import DrainPrinter
+from cli.drain.printer import DrainPrinter
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError
-from cli.preflight.check import Effect, PreflightContext
+from cli.preflight.check import EffectOnDrain, PreflightContext
 from cli.preflight.pods import DrainedPod
-from cli.preflight.results import responders_seen_alive
+from cli.preflight.results import responders_that_reported
 from cli.status.live import StatusCache
 from cli.status.overview import PodSummary
 from cluster.client import Cluster
-from cluster.failures import Refused
+from cluster.failures import RequestRejected
 from cluster.resources import EVICTIONS
 from rules.decode import decode
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.texts import printable
 
 _MAX_WATCHES: Final = 20
@@ -37,7 +37,7 @@ class DrainRun:
         """Prepare a drain of the pods in ``namespace``, or in all namespaces if it is empty."""
         self._settings = wish
         self.namespace = namespace
-        self._screen = DrainPrinter(as_json=wish.as_json)
+        self._printer = DrainPrinter(as_json=wish.as_json)
         self.has_written = False
         """Whether the run has changed the cluster."""
         self.is_finished = False
@@ -58,17 +58,17 @@ class DrainRun:
         drain = Drain(cluster, observer, spec, await self._preflight_context(cluster, observer))
         await drain.select_pods()
         results = drain.preflight_results()
-        is_refused = any(result.has_effect(Effect.REFUSE) for result in results)
-        is_blocked = is_refused or any(result.has_effect(Effect.BLOCK) for result in results)
+        is_refused = any(result.has_effect(EffectOnDrain.REFUSE) for result in results)
+        is_blocked = is_refused or any(result.has_effect(EffectOnDrain.BLOCK) for result in results)
         dry_run = self._settings.dry_run
         if is_refused or dry_run is not DryRun.NONE:
-            self._screen.print_preflight(results, drain.progress().overview)
+            self._printer.print_preflight(results, drain.progress().overview)
         if not is_refused and dry_run is not DryRun.CLIENT:
             await _server_dry_run(drain, is_complete=dry_run is DryRun.SERVER)
         if is_refused or dry_run is not DryRun.NONE:
             return VIOLATIONS if is_blocked else CLEAN
-        self._screen.print_findings(results)
-        async with observer.running():
+        self._printer.print_findings(results)
+        async with observer.run_informers():
             await observer.wait_for_watches()
             return await self._cordon_and_evict(drain)
 
@@ -76,20 +76,20 @@ class DrainRun:
         """Withdraw the EvictionRequests for the target nodes or pods. Return the exit code."""
         spec, dry_run = self._drain_spec(cluster, targets), self._settings.dry_run
         result = await withdraw_requests(cluster, spec, self.namespace, dry_run)
-        self._screen.print_withdrawal(result, is_dry_run=dry_run is not DryRun.NONE)
+        self._printer.print_withdrawal(result, is_dry_run=dry_run is not DryRun.NONE)
         return VIOLATIONS if result.left else CLEAN
 
     async def _cordon_and_evict(self, drain: Drain) -> int:
         self.has_written = True
         await drain.cordon()
-        with self._screen.progress() as show, suppress(TimeoutError):
-            await drain.step(show)  # even the shortest timeout starts the first evictions
+        with self._printer.progress() as show, suppress(TimeoutError):
+            await drain.reconcile_once(show)  # even the shortest timeout starts the first evictions
             duration = self._settings.timeout
             async with asyncio.timeout(duration.total_seconds() if duration is not None else None):
                 await drain.run_until_done(show)
         progress = drain.progress()
         self.is_finished = progress.standing.is_over
-        self._screen.print_summary(progress)
+        self._printer.print_summary(progress)
         return VIOLATIONS if remaining_pods(progress) else CLEAN
 
     def _drain_spec(self, cluster: Cluster, targets: Targets) -> DrainSpec:
@@ -114,8 +114,8 @@ class DrainRun:
             cluster.time.now(),
             self._settings.permits,
             budgets,
-            Mode.NATIVE if is_native else Mode.CRD,
-            responders_seen_alive(observer.evictions()),
+            ApiMode.NATIVE if is_native else ApiMode.CRD,
+            responders_that_reported(observer.evictions()),
         )
 
 
@@ -131,6 +131,6 @@ async def _server_dry_run(drain: Drain, *, is_complete: bool) -> None:
     """Send the drain's writes as dry runs. Raise ClusterError if admission denies one."""
     try:
         await drain.server_dry_run(is_complete=is_complete)
-    except Refused as refused:
+    except RequestRejected as refused:
         message = f"nothing was changed, because the API server rejected a dry run: {refused}"
         raise ClusterError(printable(message)) from None

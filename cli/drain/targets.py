@@ -8,7 +8,7 @@ from typing import NamedTuple
 from cli.exits import InputError
 from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster, Document
-from cluster.failures import Missing, Refused
+from cluster.failures import NotFound, RequestRejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
 from rules.decode import decode
@@ -63,7 +63,7 @@ async def list_pods(
 def _translate_selector_error(selector: str) -> Iterator[None]:
     try:
         yield
-    except Refused as refused:
+    except RequestRejected as refused:
         raise InputError(printable(f"invalid label selector '{selector}': {refused}")) from None
 
 
@@ -72,6 +72,6 @@ async def _get_node_or_pod(cluster: Cluster, resource: Resource, key: Key) -> Do
         raise InputError(f"a {resource.name[:-1]} name must not be empty")
     try:
         return await cluster.get(resource, key)
-    except Missing:
+    except NotFound:
         where = f" in namespace '{key.namespace}'" if key.namespace else ""
         raise InputError(f"there is no {resource.name[:-1]} '{key.name}'{where}") from None

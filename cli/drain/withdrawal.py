@@ -8,7 +8,7 @@ from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
 from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster, Document
-from cluster.failures import Missing, Refused
+from cluster.failures import NotFound, RequestRejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from controller.eviction.planning.request import is_done
@@ -46,14 +46,16 @@ async def withdraw_requests(
         key, requester = Key(pod.metadata.namespace, request.metadata.name), request.spec.requester
         remains = f"is still requested by {requester}"
         if key != spec.request_key(pod) and requester != GATE_REQUESTER:
-            result.left.append(RemainingPod.of(pod, f"{remains} (EvictionRequest {key.name})"))
+            result.left.append(
+                RemainingPod.from_pod(pod, f"{remains} (EvictionRequest {key.name})")
+            )
             continue
         try:
             await _patch(cluster, EVICTION_REQUESTS, key, withdrawal_patch(), dry_run)
-        except Missing:
+        except NotFound:
             continue
-        except Refused as refused:  # usually the requester-identity guard
-            result.left.append(RemainingPod.of(pod, f"{remains}: {refused}"))
+        except RequestRejected as refused:  # usually the requester-identity guard
+            result.left.append(RemainingPod.from_pod(pod, f"{remains}: {refused}"))
         else:
             result.count += 1
             if caller := request.metadata.annotations.get(CALLER_ANNOTATION):

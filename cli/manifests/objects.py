@@ -13,9 +13,9 @@ from cli.exits import InputError
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cli.validation.findings import ObjectName
 from cluster.files.documents import Document, UnreadableDocument, read_documents
-from cluster.files.positions import SourcePosition, locate
-from cluster.files.yaml_values import Problem
-from rules.decode import SHAPES, ValidatedPart
+from cluster.files.positions import SourcePosition, locate_field_path
+from cluster.files.yaml_values import DocumentError
+from rules.decode import KIND_SCHEMAS, KindSchema
 from rules.texts import printable
 
 _DUMP_KINDS: Final = ("Node", "Pod", "PodDisruptionBudget", "Eviction", "EvictionRequest")
@@ -26,15 +26,15 @@ class Manifest:
     document: Document
     value: Any
     """The object as a JSON value, without nulls."""
-    problems: tuple[Problem, ...]
+    problems: tuple[DocumentError, ...]
     """The object's YAML errors, with paths relative to the object."""
     item: int | None = None
     """The object's index in the ``items`` of a List, or None if it is not in a List."""
 
-    def locate(self, path: str) -> SourcePosition:
+    def field_position(self, path: str) -> SourcePosition:
         """Return the line and column of the field ``path``, or of its nearest existing parent."""
         prefix = "" if self.item is None else f"items[{self.item}]"
-        return locate(locate(self.document.position, prefix), path)
+        return locate_field_path(locate_field_path(self.document.position, prefix), path)
 
     @cached_property
     def name(self) -> ObjectName:
@@ -58,9 +58,9 @@ class Manifest:
         return group, version
 
     @cached_property
-    def shape(self) -> ValidatedPart | None:
+    def kind_schema(self) -> KindSchema | None:
         """How to decode this kind (its class and pod template path), or None if it has no rules."""
-        return SHAPES.get((*self.group_version, self.name.kind))
+        return KIND_SCHEMAS.get((*self.group_version, self.name.kind))
 
 
 def read_manifest_file(
@@ -97,7 +97,7 @@ def valid_manifests(name: str, data: bytes) -> Iterator[Manifest]:
             raise InputError(printable(f"{name}:{problem.line}: {problem.message}"))
         if isinstance(part, Manifest):
             if part.name.api_version and _is_mistyped_kind(part.name.kind):
-                place = f"{name}:{part.locate('kind').line}"
+                place = f"{name}:{part.field_position('kind').line}"
                 click.echo(
                     f"Warning: {place}: ignoring the unknown kind {part.name.kind!a}", err=True
                 )
@@ -128,9 +128,11 @@ def _unpack_list_items(document: Document) -> Iterator[Manifest]:
         yield Manifest(document, value, tuple(problems[position]), position)
 
 
-def _errors_by_list_item(problems: Iterable[Problem]) -> defaultdict[int, list[Problem]]:
+def _errors_by_list_item(
+    problems: Iterable[DocumentError],
+) -> defaultdict[int, list[DocumentError]]:
     """Group a List's errors by item. Errors in the List itself go to the first item."""
-    found: defaultdict[int, list[Problem]] = defaultdict(list)
+    found: defaultdict[int, list[DocumentError]] = defaultdict(list)
     for problem in problems:
         match problem.steps:
             case ("items", int(position), *rest):

@@ -54,7 +54,7 @@ class Source:
             return read_stream(file, limit)
 
     @contextmanager
-    def input_errors(self) -> Iterator[None]:
+    def raise_as_input_error(self) -> Iterator[None]:
         """Turn a failure to read or parse this file into an InputError."""
         try:
             yield

@@ -13,8 +13,8 @@ from cli.nodes.reading import ClusterState, ClusterStateBuilder
 from cli.pausing import find_lease
 from cli.progress import progress_counter
 from cluster.client import Cluster
-from cluster.controller_lease import BUDGETS
-from cluster.failures import Denied, Missing
+from cluster.controller_lease import RATE_LIMITS_ANNOTATION
+from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import (
@@ -29,7 +29,7 @@ from rules.api import API_VERSION
 from rules.decode import DecodeError, decode_model, load
 from rules.texts import printable
 
-_PAGE: Final = "docs/node-health.md"
+_DOCS_PAGE: Final = "docs/node-health.md"
 """The page with the RBAC role for this command."""
 
 
@@ -40,14 +40,14 @@ class LiveClusterState:
     """The API server's time."""
 
 
-def read_live(
+def read_live_cluster(
     kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]
 ) -> LiveClusterState:
     """List nodes, pods, PDBs and requests, and read rate limits from the controller's Lease.
 
     Missing optional data is reported on standard error. Raises InputError or ClusterError.
     """
-    return run(_read_cluster(kubeconfig, requester, leases), page=_PAGE)
+    return run(_read_cluster(kubeconfig, requester, leases), page=_DOCS_PAGE)
 
 
 async def _read_cluster(
@@ -61,7 +61,7 @@ async def _read_cluster(
         await _for_each_object(cluster, PODS, collector.add_pod)
         try:
             await _for_each_object(cluster, EVICTION_REQUESTS, collector.add_request)
-        except Missing:
+        except NotFound:
             _warn(
                 f"the API {API_VERSION} is not served, so there are no eviction requests; "
                 "install it with: usher crds | kubectl apply --server-side -f -"
@@ -69,8 +69,8 @@ async def _read_cluster(
         try:
             await _for_each_object(cluster, DISRUPTION_BUDGETS, collector.add_pdb)
             collector.mark_pdbs_listed()
-        except Denied as denied:
-            _warn(f"cannot check PodDisruptionBudgets: {explain_failure(denied, page=_PAGE)}")
+        except Forbidden as denied:
+            _warn(f"cannot check PodDisruptionBudgets: {explain_failure(denied, page=_DOCS_PAGE)}")
         state = await _read_rate_limit_state(cluster, leases)
         return LiveClusterState(collector.build_from_cluster(state), cluster.time.now())
 
@@ -97,11 +97,11 @@ async def _read_rate_limit_state(cluster: Cluster, leases: Sequence[Key]) -> Sto
     except InputError as error:
         _warn(f"rate limit state is unknown: {error.message}, if one runs")
         return None
-    except Denied as denied:
-        _warn(f"rate limit state is unknown: {explain_failure(denied, page=_PAGE)}")
+    except Forbidden as denied:
+        _warn(f"rate limit state is unknown: {explain_failure(denied, page=_DOCS_PAGE)}")
         return None
     name = "/".join(key)
-    stored = (lease["metadata"].get("annotations") or {}).get(BUDGETS)
+    stored = (lease["metadata"].get("annotations") or {}).get(RATE_LIMITS_ANNOTATION)
     if stored is None:
         _warn(f"the Lease {name} has no rate limit state: is --node-health enabled?")
         return None

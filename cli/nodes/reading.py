@@ -9,7 +9,7 @@ from cli.exits import InputError
 from cli.manifests.objects import valid_manifests
 from cli.manifests.sources import Source, find_sources
 from cli.nodes.pdbs import PdbBlockedPod, PodWithReadiness, find_blocked_pods
-from cli.progress import track
+from cli.progress import with_progress_bar
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_ELEMENTS
 from cluster.key import Key
@@ -18,8 +18,8 @@ from controller.node_health.planning.pods import NodeHealthRequest, NodePod, Pod
 from controller.node_health.planning.token_bucket import StoredBuckets, from_lease_state
 from controller.node_health.planning.zones import Node, NodeObject
 from rules.api import GROUP, EvictionRequest
-from rules.budgets import DisruptionBudget, PodForPdbCheck
 from rules.decode import DecodeError, decode_model, load
+from rules.pdbs import DisruptionBudget, PodForPdbCheck
 from rules.texts import printable
 
 DEFAULT_TOLERATION: Final = timedelta(seconds=300)
@@ -50,12 +50,12 @@ class ClusterStateBuilder:
         self._requests: dict[str, NodeHealthRequest] = {}
 
     def add_node(self, value: Any) -> None:
-        node = Node.of(decode_model(NodeObject, value))
+        node = Node.from_api_object(decode_model(NodeObject, value))
         self.nodes[node.name] = node
 
     def add_pod(self, value: Any) -> None:
         pod = decode_model(PodWithReadiness, value)
-        self._pods.append((NodePod.of(pod), pod.pdb_check_input))
+        self._pods.append((NodePod.from_pod(pod), pod.pdb_check_input))
 
     def add_pdb(self, value: Any) -> None:
         self.mark_pdbs_listed().append(decode_model(DisruptionBudget, value))
@@ -69,7 +69,7 @@ class ClusterStateBuilder:
     def add_request(self, value: Any) -> None:
         """Add an EvictionRequest if the controller created it for a failed node."""
         request = decode_model(EvictionRequest, value)
-        own = NodeHealthRequest.of(request)
+        own = NodeHealthRequest.from_request(request)
         is_ours = request.spec.requester == self._requester
         if is_ours and own.key.name == request_name(own.pod_uid):
             self._requests[own.pod_uid] = own
@@ -89,7 +89,7 @@ class ClusterStateBuilder:
         stored = budgets or StoredBuckets()
         snapshot = NodeHealthSnapshot(
             self.nodes,
-            PodIndex.of(pods),
+            PodIndex.from_pods(pods),
             self._requests,
             from_lease_state(stored),
             outage=stored.outage,
@@ -104,7 +104,7 @@ def read_dump(paths: Iterable[str], requester: str) -> ClusterState:
     """Read nodes, pods, PDBs and the requests of ``requester`` from files. Raises InputError."""
     collector = ClusterStateBuilder(requester)
     for source in find_sources(paths):
-        for value in track(_read_objects(source), f"reading {source.name}"):
+        for value in with_progress_bar(_read_objects(source), f"reading {source.name}"):
             try:
                 _add_by_kind(value, collector)
             except DecodeError as error:
@@ -129,7 +129,7 @@ def _add_by_kind(value: Any, collector: ClusterStateBuilder) -> None:
 
 
 def _read_objects(source: Source) -> Iterator[dict[str, Any]]:
-    with source.input_errors():
+    with source.raise_as_input_error():
         data = source.read(MAX_DUMP_BYTES)
         is_json = data.lstrip().startswith(b"{")
         if is_json and len(data) > MAX_ELEMENTS:  # It may exceed the limits for manifests.

@@ -31,7 +31,7 @@ from controller.node_health.planning.simulation import (
     Timeline,
     TimelineError,
     resolve_timeline,
-    with_full_buckets,
+    with_full_token_buckets,
 )
 from controller.node_health.planning.token_bucket import ZoneBucket
 from rules.texts import printable
@@ -91,10 +91,10 @@ def _read_cluster_state(options: NodesOptions) -> tuple[ClusterState, datetime]:
     requester, leases = options.node_health_requester, options.leases()
     if options.files:
         return read_dump(options.files, requester), clock.now()
-    from cli.nodes.live import read_live  # noqa: PLC0415 - the client is slow to import
+    from cli.nodes.live import read_live_cluster  # noqa: PLC0415 - the client is slow to import
 
     options.configure_logs()
-    live = read_live(options.load_kubeconfig(), requester, leases)
+    live = read_live_cluster(options.load_kubeconfig(), requester, leases)
     return live.dump, live.now
 
 
@@ -109,7 +109,7 @@ def _forecast_evictions(
     }
     snapshot = replace(state.snapshot, nodes=nodes)
     if not state.knows_budgets:
-        snapshot = with_full_buckets(snapshot, start, limits)
+        snapshot = with_full_token_buckets(snapshot, start, limits)
     events = resolve_timeline(timeline, snapshot.nodes.values(), start)
     plan = plan_node_health(snapshot, start, limits, timing)
     span = timedelta(seconds=timeline.until_seconds)

@@ -21,7 +21,7 @@ _TOP: Final = 64
 _PANEL: Final = 110
 _GAP: Final = 46
 _TICKS: Final = 6
-_CLASSES: Final = {
+_CSS_CLASSES: Final = {
     ZoneState.NORMAL: "normal",
     ZoneState.PARTIAL: "partial",
     ZoneState.FULL: "full",
@@ -78,7 +78,7 @@ def render(outlook: NodeForecast) -> Iterator[str]:
 
 def _legend() -> Iterator[str]:
     x = float(_LEFT)
-    for state, name in _CLASSES.items():
+    for state, name in _CSS_CLASSES.items():
         yield f'<rect class="{name} grid" x="{x}" y="36" width="18" height="12"/>'
         yield _text_element(x + 24, 46, state)
         x += 52 + 7 * len(state)
@@ -149,7 +149,7 @@ def _zone_state_bands(
         rate = rate_text(band.status.rate)
         title = f"{band.status.state}, {rate}"
         yield (
-            f'<rect class="{_CLASSES[band.status.state]} grid" x="{left}" y="{scale.top}" '
+            f'<rect class="{_CSS_CLASSES[band.status.state]} grid" x="{left}" y="{scale.top}" '
             f'width="{round(right - left, 1)}" height="{_PANEL}">'
             f"<title>{title}</title></rect>"
         )

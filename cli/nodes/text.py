@@ -111,7 +111,7 @@ def _zone_change_line(change: ZoneChange) -> str:
     status = change.status
     state = click.style(status.state, fg=_COLORS[status.state])
     share = f"{status.unhealthy} of {status.nodes} nodes unhealthy"
-    return f"{_time_and_zone(change.time, change.zone)}  {state}: {share}; {rate_text(status.rate)}"
+    return f"{_line_prefix(change.time, change.zone)}  {state}: {share}; {rate_text(status.rate)}"
 
 
 def _simulation_summary(simulation: SimulationResult) -> Iterator[str]:
@@ -132,9 +132,9 @@ def zone_eviction_totals(simulation: SimulationResult, zone: Zone) -> str:
 
 def _node_eviction_line(eviction: SimulatedEviction, action: str) -> str:
     pods = pluralize(eviction.pods, "pod")
-    prefix = _time_and_zone(eviction.time, eviction.zone)
+    prefix = _line_prefix(eviction.time, eviction.zone)
     return f"{prefix}  {printable(eviction.node)}: {pods} {action}"
 
 
-def _time_and_zone(time: datetime, zone: Zone) -> str:
+def _line_prefix(time: datetime, zone: Zone) -> str:
     return f"{format_time(time)}  {printable(str(zone))}"

@@ -33,7 +33,7 @@ class TimelineFile(FileModel):
 def read_timeline(path: str) -> Timeline:
     """Read and validate a timeline. Raises InputError with every error in it."""
     source = Source(path)
-    with source.input_errors():
+    with source.raise_as_input_error():
         data = source.read()
         if not data.strip():
             raise InputError(f"{source.name}: is empty")

@@ -45,7 +45,7 @@ def apply_patch(
     document = manifest.document
 
     def map_to_patch() -> SourcePosition:
-        return _positions_in_patch(manifest.locate(""), value, patch)
+        return _field_positions_in_patch(manifest.field_position(""), value, patch)
 
     return Manifest(
         Document(document.number, value, map_to_patch, document.problems), value, manifest.problems
@@ -63,27 +63,27 @@ def schema_of(kind: str) -> Schema:
     return {}  # without a schema, lists are replaced instead of merged
 
 
-def _positions_in_patch(place: SourcePosition, value: Any, patch: Any) -> SourcePosition:
+def _field_positions_in_patch(place: SourcePosition, value: Any, patch: Any) -> SourcePosition:
     """Map each field of the patched object to the nearest line and column in the patch file."""
     found = SourcePosition(place.line, place.column, None, place.text, place.text_line)
     if isinstance(value, dict) and isinstance(patch, dict) and isinstance(place.members, dict):
         members = place.members
         found.members = {
-            name: _positions_in_patch(members[name], item, patch[name])
+            name: _field_positions_in_patch(members[name], item, patch[name])
             for name, item in value.items()
             if name in members and name in patch
         }
     elif isinstance(value, list) and isinstance(patch, list) and isinstance(place.members, list):
         found.members = [
             SourcePosition(place.line, place.column)
-            if (index := _index_in_patch(item, position, patch)) is None
-            else _positions_in_patch(place.members[index], item, patch[index])
+            if (index := _list_index_in_patch(item, position, patch)) is None
+            else _field_positions_in_patch(place.members[index], item, patch[index])
             for position, item in enumerate(value)
         ]
     return found
 
 
-def _index_in_patch(item: Any, position: int, patch: Sequence[Any]) -> int | None:
+def _list_index_in_patch(item: Any, position: int, patch: Sequence[Any]) -> int | None:
     """Return the index in the patch's list of the entry that produced the merged ``item``."""
     for key in _KEYS if isinstance(item, dict) else ():
         if key in item:

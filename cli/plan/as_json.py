@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from cli.preflight.check import Effect, PreflightContext
+from cli.preflight.check import EffectOnDrain, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import check_pod
 from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind, plan
-from controller.eviction.planning.extras import PlanningOptions, with_deadline_and_retry_delay
+from controller.eviction.planning.extensions import PlanningOptions, apply_deadline_and_retry_delay
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan, Write
 from controller.evictor.planning import (
@@ -19,7 +19,7 @@ from controller.evictor.planning import (
     responder_status_write,
 )
 from rules.api import ApiType, PodReference
-from rules.budgets import DisruptionBudget
+from rules.pdbs import DisruptionBudget
 
 
 class PodsAndPdbs(ApiType):
@@ -55,7 +55,7 @@ def plan_as_json(given: PlanInput, now: datetime) -> dict[str, Any]:
     else:
         sync = ReconcileKind(given.sync)
         planned = plan(sync, key, snapshot, now)
-        planned = with_deadline_and_retry_delay(
+        planned = apply_deadline_and_retry_delay(
             sync, planned, key, snapshot, now, PlanningOptions()
         )
         content = _encode_plan(planned)
@@ -86,7 +86,7 @@ def _eviction_blockers(
         reference = PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
         if pod.metadata.namespace == given.key.namespace and reference == given.target:
             for remark in check_pod(pod, context).remarks:
-                if remark.effect is Effect.BLOCK:
+                if remark.effect is EffectOnDrain.BLOCK:
                     yield {"reason": remark.reason, "message": f"The pod {remark.text}."}
 
 

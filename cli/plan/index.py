@@ -26,7 +26,7 @@ class DumpIndex:
         self._pods = _ObjectIndex(snapshot.pods)
         self._evictions = _ObjectIndex(snapshot.evictions)
         self._requests = _ObjectIndex(snapshot.eviction_requests)
-        self._budgets = budgets
+        self._pdbs = budgets
         self._budget_pods = _ObjectIndex(budgets.pods if budgets else ())
 
     def plan_input_for(self, sync: str, key: Key) -> PlanInput:
@@ -40,12 +40,10 @@ class DumpIndex:
             evictions=self._evictions.find_objects(namespace, own, by_target, by_prefix),
             eviction_requests=self._requests.find_objects(namespace, own, by_target),
         )
-        if self._budgets is None:
+        if self._pdbs is None:
             return PlanInput(sync, key, snapshot)
         pods = self._budget_pods.find_objects(namespace, by_name)
-        return PlanInput(
-            sync, key, snapshot, PodsAndPdbs(pods, self._budgets.pod_disruption_budgets)
-        )
+        return PlanInput(sync, key, snapshot, PodsAndPdbs(pods, self._pdbs.pod_disruption_budgets))
 
 
 class _ObjectIndex(Generic[_ObjectT]):

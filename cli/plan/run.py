@@ -26,7 +26,7 @@ from rules.field import Path
 from rules.texts import pluralize, printable
 
 
-class _SnapshotLine(Snapshot):
+class _SnapshotJsonLine(Snapshot):
     now: Time | None = None
     sync: str = ""
     key: str = ""
@@ -34,7 +34,10 @@ class _SnapshotLine(Snapshot):
 
 
 _BUDGETS: Final = "podDisruptionBudgets"
-_KEYS: Final = {_BUDGETS, *(field.encode_name for field in msgspec.structs.fields(_SnapshotLine))}
+_KEYS: Final = {
+    _BUDGETS,
+    *(field.encode_name for field in msgspec.structs.fields(_SnapshotJsonLine)),
+}
 
 
 def print_plans(source: Source, now: datetime) -> int:
@@ -55,7 +58,7 @@ def print_plans(source: Source, now: datetime) -> int:
 
 
 def _plans_from_file(source: Source, now: datetime) -> Iterator[dict[str, Any]]:
-    with source.input_errors(), source.open() as file:
+    with source.raise_as_input_error(), source.open() as file:
         reader = BufferedReader(cast("RawIOBase", file))  # for peek()
         try:
             if is_dump(reader.peek(1)):
@@ -95,7 +98,7 @@ def _plan_from_json_line(line: JsonLine) -> dict[str, Any]:
         # Extra keys are allowed, but a misspelled one would silently change the plan.
         if name not in _KEYS and (hint := did_you_mean(name, _KEYS)):
             raise DecodeError(f"no such key{hint}", Path(name))
-    snapshot = decode_model(_SnapshotLine, value)
+    snapshot = decode_model(_SnapshotJsonLine, value)
     if snapshot.now is None:
         raise DecodeError("now: must be the timestamp to plan at")
     if snapshot.sync not in (*ReconcileKind, EVICTOR):

@@ -7,11 +7,11 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from cli.preflight.pods import DrainedPod
-from rules.budgets import DisruptionBudget
-from rules.mutation import Mode
+from rules.mutation import ApiMode
+from rules.pdbs import DisruptionBudget
 
 
-class Effect(StrEnum):
+class EffectOnDrain(StrEnum):
     """How the result of a check affects the drain."""
 
     LEAVE = "leave"
@@ -43,14 +43,14 @@ class PreflightContext:
     permits: AcceptedRisks = field(default_factory=AcceptedRisks)
     budgets: tuple[DisruptionBudget, ...] = ()
     """All PDBs of the pods' namespaces."""
-    mode: Mode = Mode.AUTO
+    mode: ApiMode = ApiMode.AUTO
     """Whether the API is native or served by CRDs; AUTO if unknown."""
     heard: frozenset[str] | None = None
     """The responders that have reported in any stored Eviction; None if unknown."""
 
 
 class CheckFinding(NamedTuple):
-    effect: Effect
+    effect: EffectOnDrain
     text: str
     """The problem and its remedy, worded to follow the pod's name."""
 
@@ -60,7 +60,7 @@ class PreflightCheck:
     name: str
     doc: str
     """The text for ``usher explain``, in the format of a rule's docstring."""
-    effects: tuple[Effect, ...]
+    effects: tuple[EffectOnDrain, ...]
     """Every effect that the check can report."""
     look: Callable[[DrainedPod, PreflightContext], CheckFinding | None]
     """The check itself, which returns None if it finds nothing."""

@@ -4,9 +4,9 @@ from typing import Any
 
 from cluster.key import Key
 from rules.api import TERMINAL_PHASES, ApiType, OwnerReference, Pod
-from rules.budgets import READY, PodForPdbCheck
+from rules.pdbs import READY, PodForPdbCheck
 from rules.pod_parts import ScheduledPodSpec, StatusWithConditions
-from rules.responders import declaration_of, responders_of
+from rules.responders import pod_with_effective_responders, responders_of
 from rules.states import is_condition_true
 
 
@@ -16,12 +16,12 @@ class Volume(ApiType):
     empty_dir: Any = None
 
 
-class DrainedSpec(ScheduledPodSpec):
+class DrainedPodSpec(ScheduledPodSpec):
     volumes: tuple[Volume, ...] = ()
 
 
 class DrainedPod(Pod):
-    spec: DrainedSpec = DrainedSpec()
+    spec: DrainedPodSpec = DrainedPodSpec()
     status: StatusWithConditions = StatusWithConditions()
 
     @property
@@ -45,7 +45,9 @@ class DrainedPod(Pod):
     @property
     def responders(self) -> tuple[str, ...]:
         """The names of the pod's responders, in the order of their declaration."""
-        return tuple(responder.name for responder in responders_of(declaration_of(self)))
+        return tuple(
+            responder.name for responder in responders_of(pod_with_effective_responders(self))
+        )
 
     @property
     def pdb_check_input(self) -> PodForPdbCheck:

@@ -5,17 +5,17 @@ from datetime import timedelta
 from typing import NamedTuple
 
 from cli.preflight.catalog import REASONS
-from cli.preflight.check import Effect, PreflightContext
+from cli.preflight.check import EffectOnDrain, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import Eviction, TargetResponder
-from rules.budgets import DisruptionBudget, budgets_for_pod
-from rules.responders import declaration_of, responders_of
-from rules.states import HEARTBEAT_DEADLINE, processing_order
+from rules.pdbs import DisruptionBudget, pdbs_for_pod
+from rules.responders import pod_with_effective_responders, responders_of
+from rules.states import HEARTBEAT_DEADLINE, sort_responders
 
 
 class PreflightFinding(NamedTuple):
     reason: str
-    effect: Effect
+    effect: EffectOnDrain
     text: str
 
 
@@ -29,9 +29,9 @@ class PreflightResult(NamedTuple):
 
     @property
     def is_skipped(self) -> bool:
-        return self.has_effect(Effect.LEAVE)
+        return self.has_effect(EffectOnDrain.LEAVE)
 
-    def has_effect(self, effect: Effect) -> bool:
+    def has_effect(self, effect: EffectOnDrain) -> bool:
         return any(remark.effect is effect for remark in self.remarks)
 
     @property
@@ -45,12 +45,12 @@ def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResul
     result = PreflightResult(pod, remarks)
     if result.is_skipped or pod.is_terminating:
         return result
-    responders = processing_order(
+    responders = sort_responders(
         TargetResponder(name=each.name, priority=each.priority)
-        for each in responders_of(declaration_of(pod))
+        for each in responders_of(pod_with_effective_responders(pod))
     )
     names = tuple(responder.name for responder in responders)
-    budgets = budgets_for_pod(pod.pdb_check_input, surroundings.budgets)
+    budgets = pdbs_for_pod(pod.pdb_check_input, surroundings.budgets)
     return PreflightResult(pod, remarks, names, budgets)
 
 
@@ -65,7 +65,7 @@ def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[Prefligh
                 return
 
 
-def responders_seen_alive(evictions: Iterable[Eviction]) -> frozenset[str]:
+def responders_that_reported(evictions: Iterable[Eviction]) -> frozenset[str]:
     """Return the responders that have sent a heartbeat or completed in ``evictions``.
 
     A start time does not count, because the controller writes it.

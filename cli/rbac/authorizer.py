@@ -21,18 +21,18 @@ from cli.rbac.models import (
 )
 from rules.callers import SUPERUSERS
 from rules.facts import (
-    EvictionAccess,
-    EvictionAccessLookup,
+    EvictPermissionLookup,
+    EvictPermissionResult,
     Facts,
     Lookup,
     LookupResult,
     Permission,
     evict_permission,
 )
-from rules.policies import Operator, selects
+from rules.policies import Operator, selector_matches
 from rules.request import User
 
-_ALL: Final = "*"
+_WILDCARD: Final = "*"
 _CLUSTER_WIDE: Final = ""
 """The namespace key of permissions granted by a ClusterRoleBinding."""
 _SERVICE_ACCOUNTS: Final = "system:serviceaccounts"
@@ -81,9 +81,11 @@ class Authorizer:
         for lookup in questions:
             if isinstance(lookup, Permission):
                 answers[lookup] = self.permits(user, lookup)
-            elif isinstance(lookup, EvictionAccessLookup):
+            elif isinstance(lookup, EvictPermissionLookup):
                 permission = evict_permission(lookup.target.name, lookup.target.namespace)
-                answers[lookup] = EvictionAccess(lookup.target.name, self.permits(user, permission))
+                answers[lookup] = EvictPermissionResult(
+                    lookup.target.name, self.permits(user, permission)
+                )
         return Facts(answers)
 
     def permits(self, user: User, permission: Permission) -> bool:
@@ -97,7 +99,7 @@ class Authorizer:
             for rule in granted.get(namespace, ())
         )
 
-    def is_dangling(self, binding: Binding, user: User) -> bool:
+    def binds_missing_role(self, binding: Binding, user: User) -> bool:
         """Whether ``binding`` applies to ``user``, but refers to a missing role."""
         return _binds_user(binding, user) and self._bound_role_rules(binding) is None
 
@@ -159,8 +161,8 @@ def _user_matches_subject(user: User, subject: Subject, namespace: str) -> bool:
 
 def _rule_allows(rule: PolicyRule, permission: Permission) -> bool:
     return (
-        not {_ALL, permission.verb}.isdisjoint(rule.verbs)
-        and not {_ALL, permission.group}.isdisjoint(rule.api_groups)
+        not {_WILDCARD, permission.verb}.isdisjoint(rule.verbs)
+        and not {_WILDCARD, permission.group}.isdisjoint(rule.api_groups)
         and not _resource_patterns(permission).isdisjoint(rule.resources)
         and (not rule.resource_names or not set(permission.names).isdisjoint(rule.resource_names))
     )
@@ -169,15 +171,15 @@ def _rule_allows(rule: PolicyRule, permission: Permission) -> bool:
 def _resource_patterns(permission: Permission) -> set[str]:
     """Return the RBAC ``resources`` values that grant ``permission``. ``pods/*`` is never one."""
     if not permission.subresource:
-        return {_ALL, permission.resource}
+        return {_WILDCARD, permission.resource}
     path = f"/{permission.subresource}"
-    return {_ALL, permission.resource + path, _ALL + path}
+    return {_WILDCARD, permission.resource + path, _WILDCARD + path}
 
 
 def _aggregates_role(aggregation: AggregationRule, role: ClusterRole) -> bool:
     """Whether the aggregationRule selects ``role``. Selectors with unknown operators never do."""
     return any(
-        selects(selector, role.metadata.labels)
+        selector_matches(selector, role.metadata.labels)
         for selector in aggregation.cluster_role_selectors
         if all(each.operator in tuple(Operator) for each in selector.match_expressions)
     )

@@ -22,10 +22,10 @@ from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import DocumentReport, FileReport, Finding
 from cli.validation.reporting import (
-    input_error_at,
-    json_problems,
+    input_error_for_field,
     manifest_report,
     report_unreadable,
+    yaml_to_json_findings,
 )
 from cluster.files.documents import UnreadableDocument
 from rules.decode import DecodeError, decode_model
@@ -70,7 +70,7 @@ class RbacManifests:
         """Yield a message for each binding of ``user`` whose role is missing."""
         for entry in self._entries.values():
             binding = entry.object
-            if isinstance(binding, Binding) and self.authorizer.is_dangling(binding, user):
+            if isinstance(binding, Binding) and self.authorizer.binds_missing_role(binding, user):
                 yield f"{entry.file}:{_missing_role_message(entry.manifest, binding)}"
 
     def _read_file(self, source: Source) -> Iterator[DocumentReport]:
@@ -82,7 +82,7 @@ class RbacManifests:
             elif part.value is None and part.problems:  # It exceeded a limit.
                 self.is_valid = False
                 if source.path not in self._reported_paths:
-                    yield manifest_report(part, list(json_problems(part)))
+                    yield manifest_report(part, list(yaml_to_json_findings(part)))
             elif part.group_version[0] == GROUP and (
                 found := list(self._add_manifest(part, source.name))
             ):
@@ -92,7 +92,7 @@ class RbacManifests:
     def _add_manifest(self, manifest: Manifest, file: str) -> Iterator[Finding]:
         """Decode and store a role or binding, or yield its validation errors."""
         if manifest.problems:
-            yield from json_problems(manifest)
+            yield from yaml_to_json_findings(manifest)
             return
         kind = KINDS.get(manifest.name.kind)
         if kind is None or manifest.group_version[1] != VERSION:
@@ -101,11 +101,11 @@ class RbacManifests:
         try:
             item = decode_model(kind, manifest.value)
         except DecodeError as error:
-            yield input_error_at(manifest, checks.FIELD_TYPES, error.detail, error.path)
+            yield input_error_for_field(manifest, checks.FIELD_TYPES, error.detail, error.path)
             return
         if errors := list(validation_errors(item)):
             for path, text in errors:
-                yield input_error_at(manifest, checks.SOUND_RBAC, text, path)
+                yield input_error_for_field(manifest, checks.SOUND_RBAC, text, path)
             return
         entry = _ParsedRbacObject(_with_default_namespace(item, self._namespace), manifest, file)
         yield from self._store_unless_duplicate(entry)
@@ -115,9 +115,11 @@ class RbacManifests:
         key = (entry.manifest.name.kind, meta.namespace, meta.name)
         first = self._entries.setdefault(key, entry)
         if first is not entry:
-            place = f"{first.file}:{first.manifest.locate('metadata.name').line}"
+            place = f"{first.file}:{first.manifest.field_position('metadata.name').line}"
             message = f"is already defined in {place}; keep one"
-            yield input_error_at(entry.manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
+            yield input_error_for_field(
+                entry.manifest, checks.SOUND_RBAC, message, Path("metadata.name")
+            )
 
 
 def _with_default_namespace(item: RbacObject, namespace: str) -> RbacObject:
@@ -131,13 +133,13 @@ def _wrong_kind_finding(manifest: Manifest) -> Finding:
     kind = manifest.name.kind
     if kind in KINDS:
         message = f"must be '{GROUP}/{VERSION}', the only supported version"
-        return input_error_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     message = f"must be one of {', '.join(KINDS)}; not '{kind}'{did_you_mean(kind, KINDS)}"
-    return input_error_at(manifest, checks.KNOWN_KIND, message, Path("kind"))
+    return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("kind"))
 
 
 def _missing_role_message(manifest: Manifest, binding: Binding) -> str:
-    place, reference = manifest.locate("roleRef"), binding.role_ref
+    place, reference = manifest.field_position("roleRef"), binding.role_ref
     return (
         f"{place.line}:{place.column}: {reference.kind} '{printable(reference.name)}' is not among "
         "the manifests of --rbac: here this binding grants nothing"

@@ -31,18 +31,22 @@ def validation_errors(item: RbacObject) -> Iterator[Flaw]:
         yield Path("metadata.name"), "must be set"
     if isinstance(item, Role | ClusterRole):
         for position, rule in enumerate(item.rules):
-            yield from _rule_errors(rule, Path("rules").at(position), local=isinstance(item, Role))
+            yield from _rule_errors(
+                rule, Path("rules").at_index(position), local=isinstance(item, Role)
+            )
         if isinstance(item, ClusterRole) and item.aggregation_rule is not None:
             path = Path("aggregationRule.clusterRoleSelectors")
             if not item.aggregation_rule.cluster_role_selectors:
                 yield path, "must have at least one selector"
             for position, selector in enumerate(item.aggregation_rule.cluster_role_selectors):
-                yield from _selector_errors(selector, path.at(position))
+                yield from _selector_errors(selector, path.at_index(position))
         return
     yield from _role_ref_errors(item, Path("roleRef"))
     for position, subject in enumerate(item.subjects):
         namespaced = isinstance(item, RoleBinding)
-        yield from _subject_errors(subject, Path("subjects").at(position), has_namespace=namespaced)
+        yield from _subject_errors(
+            subject, Path("subjects").at_index(position), has_namespace=namespaced
+        )
 
 
 def _rule_errors(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]:
@@ -62,7 +66,7 @@ def _rule_errors(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]
 
 def _selector_errors(selector: LabelSelector, path: Path) -> Iterator[Flaw]:
     for position, requirement in enumerate(selector.match_expressions):
-        place = path.child("matchExpressions").at(position)
+        place = path.child("matchExpressions").at_index(position)
         takes_values = requirement.operator in COMPARING
         if requirement.operator not in tuple(Operator):
             yield place.child("operator"), f"must be one of {', '.join(Operator)}"

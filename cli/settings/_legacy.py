@@ -56,8 +56,8 @@ node_rate_options: Final = NodeEvictionRateOptions.click_options(*_RATES)
 rbac_options: Final = RbacOptions.click_options()
 report_options: Final = ReportOptions.click_options()
 name_options: Final = SubjectNameOptions.click_options()
-life_options: Final = LifetimeOptions.click_options()
-place_options: Final = StorageOptions.click_options(
+lifetime_options: Final = LifetimeOptions.click_options()
+cert_store_options: Final = StorageOptions.click_options(
     "kubeconfig", "context", "secret", "directory", "validating", "mutating"
 )
 lead_option: Final = NodeEvictionRateOptions.click_options("node_health_lead")
@@ -75,45 +75,45 @@ def _options_from_flags(model: type[OptionsT], flags: dict[str, Any], *only: str
         raise InputError(error.errors()[0]["msg"].removeprefix("Value error, ")) from None
 
 
-def kubeconfig_from(flags: dict[str, Any]) -> Kubeconfig | None:
+def kubeconfig_from_flags(flags: dict[str, Any]) -> Kubeconfig | None:
     return _options_from_flags(ClusterOptions, flags, "kubeconfig", "context").load_kubeconfig()
 
 
-def namespace_from(flags: dict[str, Any], kubeconfig: Kubeconfig | None) -> str:
+def namespace_from_flags(flags: dict[str, Any], kubeconfig: Kubeconfig | None) -> str:
     options = _options_from_flags(AllNamespacesOptions, flags, "namespace", "all_namespaces")
     return options.resolve_namespace(kubeconfig)
 
 
-def lease_from(flags: dict[str, Any]) -> Key:
+def lease_key_from_flags(flags: dict[str, Any]) -> Key:
     return _options_from_flags(LeaseHolderOptions, flags).lease_key()
 
 
-def leases_from(flags: dict[str, Any]) -> tuple[Key, ...]:
+def lease_keys_from_flags(flags: dict[str, Any]) -> tuple[Key, ...]:
     return _options_from_flags(LeaseOptions, flags).leases()
 
 
-def policy_from(flags: dict[str, Any]) -> Policy:
+def policy_from_flags(flags: dict[str, Any]) -> Policy:
     values = dict(_options_from_flags(PolicyOptions, flags))
     return GuardOptions(guards=flags.get("guards", "on"), **values).policy()
 
 
-def limits_from(flags: dict[str, Any]) -> ZoneRateLimits:
+def rate_limits_from_flags(flags: dict[str, Any]) -> ZoneRateLimits:
     return _options_from_flags(NodeEvictionRateOptions, flags, *_RATES).limits()
 
 
-def lead_from(flags: dict[str, Any]) -> timedelta:
+def lead_time_from_flags(flags: dict[str, Any]) -> timedelta:
     return _options_from_flags(NodeEvictionRateOptions, flags, "node_health_lead").node_health_lead
 
 
-def names_of(flags: dict[str, Any], *, needed: bool = True) -> tuple[str, ...]:
+def subject_names_from_flags(flags: dict[str, Any], *, needed: bool = True) -> tuple[str, ...]:
     return _options_from_flags(SubjectNameOptions, dict(flags)).subject_names(required=needed)
 
 
-def lives_of(flags: dict[str, Any]) -> Lifetimes:
+def cert_lifetimes_from_flags(flags: dict[str, Any]) -> Lifetimes:
     return _options_from_flags(LifetimeOptions, dict(flags)).lifetimes()
 
 
-def place_of(flags: dict[str, Any]) -> StoreLocation:
+def cert_store_from_flags(flags: dict[str, Any]) -> StoreLocation:
     return _options_from_flags(StorageOptions, dict(flags)).store_location()
 
 
@@ -137,17 +137,17 @@ def health_options(hosts: Sequence[str], port: int | None) -> Callable[[CommandT
     )
 
 
-def configure_from(flags: dict[str, Any]) -> None:
+def configure_logs_from_flags(flags: dict[str, Any]) -> None:
     """Configure logging from the logging flags, and remove them from ``flags``."""
     configure(flags.pop("log_format"), flags.pop("log_level"))
 
 
-def configure_beside(flags: Mapping[str, Any]) -> None:
+def configure_quiet_logs(flags: Mapping[str, Any]) -> None:
     """Configure logging to show only errors unless debugging, to keep a progress table intact."""
     level = flags["log_level"]
     configure(flags["log_format"], level if level == "debug" else "error")
 
 
 def logger(flags: Mapping[str, Any]) -> Any:
-    configure_from(dict(flags))
+    configure_logs_from_flags(dict(flags))
     return structlog.get_logger()

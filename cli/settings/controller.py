@@ -16,17 +16,17 @@ from cli.leases import LeaseHolderOptions
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.settings.model import Option, Options
 from cli.settings.values import HealthBind, HealthPort, Labels
-from cluster.event import Level
+from cluster.event import EventVerbosity
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from controller.gate.planning import MIN_IDLE_TIMEOUT
 from controller.node_health.planning.plan import EvictionTiming
-from controller.node_health.reconciler import NodeHealthSettings, requester_error
+from controller.node_health.reconciler import NodeHealthSettings, validate_requester_name
 from controller.settings import Settings
 from controller.surge.reconciler import SurgeSettings
 from controller.wait.add_on import WaitSettings
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.times import format_duration
 
 _ELECTION: Final = ElectionTimings()
@@ -61,7 +61,7 @@ class ElectionOptions(LeaseHolderOptions):
 
 
 def _check_requester_name(name: str) -> str:
-    if error := requester_error(name):
+    if error := validate_requester_name(name):
         raise ValueError(error)
     return name
 
@@ -170,7 +170,7 @@ def _check_gate_idle_timeout(patience: timedelta) -> timedelta:
 
 class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, ClusterOptions):
     mode: Annotated[
-        Mode,
+        ApiMode,
         Option(
             "Where pods list their responders: in the spec (native) or in an annotation (crd). "
             "auto reads the spec, then the annotation."
@@ -239,7 +239,7 @@ class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, Cluste
             mode=self.mode,
             workers=self.concurrency,
             evictor=self.evictor,
-            events=Level[self.events.upper()],
+            events=EventVerbosity[self.events.upper()],
             stand_down=self.stand_down,
             extras=PlanningOptions(
                 damping=self.damping,

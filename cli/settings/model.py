@@ -105,7 +105,7 @@ def typed_command(
                 options = model.model_validate(values)
             except ValidationError as error:
                 raise InputError(
-                    "\n".join(map(_with_config_locations, _error_messages(error)))
+                    "\n".join(map(_append_config_file_lines, _error_messages(error)))
                 ) from None
             click.get_current_context().exit(function(options) or 0)
 
@@ -237,8 +237,7 @@ def _error_messages(error: ValidationError) -> Iterator[str]:
         yield from (flag + each["msg"].removeprefix("Value error, ")).splitlines()
 
 
-def _with_config_locations(message: str) -> str:
-    """Append the file and line of each flag in ``message`` that the configuration file set."""
+def _append_config_file_lines(message: str) -> str:
     ctx = click.get_current_context()
     keys = dict.fromkeys(re.findall(r"--([a-z][a-z-]*)", message))
     places = [

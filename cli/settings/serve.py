@@ -15,7 +15,7 @@ from cli.settings.model import Option
 from cli.settings.values import HealthBind, HealthPort, Port, Size
 from cli.validation.options import Mutations, PolicyOptions
 from rules.mutate import MUTATIONS
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from webhook.gate.decision import GateMode
 from webhook.settings import WebhookSettings
 
@@ -62,7 +62,7 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
         ),
     ] = timedelta(seconds=WebhookSettings.drain)
     mode: Annotated[
-        Mode,
+        ApiMode,
         Option(
             "Where pods list their responders: in the spec (native) or in an annotation (crd). "
             "auto asks the API server. Admission decisions are the same in both modes."

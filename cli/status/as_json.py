@@ -8,7 +8,7 @@ from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from controller.evictor.planning import blocking_pdb_name
 from rules.api import EvictionRequest
-from rules.request_metadata import CALLER_ANNOTATION, call_time_of, deadline_of
+from rules.request_metadata import CALLER_ANNOTATION, deadline_of, last_eviction_call_time
 from rules.times import ZERO, format_time
 
 
@@ -54,7 +54,7 @@ def _pod_json(eviction: PodEviction) -> dict[str, Any]:
         "state": eviction.phase.value,
         "cause": eviction.cause or None,
         "terminating": eviction.is_terminating,
-        "since": _format_optional_time(eviction.since),
+        "since": _format_optional_time(eviction.waiting_since),
         "deadline": _format_optional_time(eviction.deadline),
         "eviction": eviction.eviction and eviction.eviction.metadata.name,
         "requests": [_request_json(request) for request in eviction.requests],
@@ -86,7 +86,7 @@ def _request_json(request: EvictionRequest) -> dict[str, Any]:
         "name": request.metadata.name,
         "requester": request.spec.requester,
         "lastCaller": request.metadata.annotations.get(CALLER_ANNOTATION),
-        "lastCallTime": _format_optional_time(call_time_of(request)),
+        "lastCallTime": _format_optional_time(last_eviction_call_time(request)),
         "deadline": _format_optional_time(deadline_of(request)),
     }
 

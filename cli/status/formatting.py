@@ -10,7 +10,7 @@ from cli.status.overview import Phase, PodEviction
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
 from rules.api import EVICTOR, EvictionRequest
 from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
-from rules.request_metadata import CALLER_ANNOTATION, call_time_of
+from rules.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
 from rules.texts import pluralize, printable, truncate
 from rules.times import format_duration
 from rules.turns import ActiveResponder
@@ -52,7 +52,7 @@ def _describe_evicting_phase(eviction: PodEviction) -> str:
     return "waiting for the caller to retry" if eviction.cause else "being evicted"
 
 
-def message(eviction: PodEviction) -> str:
+def status_message(eviction: PodEviction) -> str:
     """Return the message that explains the eviction's state, or "" if there is none."""
     if eviction.refusal is not None:
         text = eviction.refusal.words
@@ -92,7 +92,10 @@ def requesters(eviction: PodEviction, now: datetime | None) -> str:
 
 def _describe_requester(request: EvictionRequest, now: datetime | None) -> str:
     name = printable(request.spec.requester)
-    caller, called = request.metadata.annotations.get(CALLER_ANNOTATION), call_time_of(request)
+    caller, called = (
+        request.metadata.annotations.get(CALLER_ANNOTATION),
+        last_eviction_call_time(request),
+    )
     if caller is None:
         return name
     when = f", {format_ago(called, now)}" if called and now else ""

@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from cluster.client import Document
-from cluster.controller_lease import Pause, parse_lease_time, pause_of
+from cluster.controller_lease import Pause, parse_lease_time, read_pause_state
 from cluster.key import Key
 
 
@@ -20,7 +20,7 @@ class Leadership(NamedTuple):
     """Why Usher leaves Evictions to the upstream controller; empty if it does not."""
 
 
-def leadership_of(key: Key, lease: Document, now: datetime) -> Leadership:
+def read_leader_status(key: Key, lease: Document, now: datetime) -> Leadership:
     """Return the leader and pause state in ``lease`` at API server time ``now``."""
     spec = lease.get("spec") or {}
     renewed = parse_lease_time(spec.get("renewTime"))
@@ -31,5 +31,5 @@ def leadership_of(key: Key, lease: Document, now: datetime) -> Leadership:
         leader=spec["holderIdentity"] if is_held else "",
         since=parse_lease_time(spec.get("acquireTime")) if is_held else None,
         heard=renewed,
-        pause=pause_of(lease),
+        pause=read_pause_state(lease),
     )

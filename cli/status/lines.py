@@ -20,7 +20,7 @@ def overview_lines(overview: Overview) -> Iterator[str]:
     if not overview.evictions:
         yield formatting.summary_line((), overview.namespace)
     for eviction in overview.evictions:
-        yield f"{_pod_line(eviction)}; for {format_duration(overview.now - eviction.since)}"
+        yield f"{_pod_line(eviction)}; for {format_duration(overview.now - eviction.waiting_since)}"
 
 
 def change_line(change: StatusChange) -> str:
@@ -39,7 +39,7 @@ def change_line(change: StatusChange) -> str:
 def _pod_line(eviction: PodEviction) -> str:
     node = f" on {eviction.node}" if eviction.node else ""
     text = f"{'/'.join(eviction.pod)}{node}: {formatting.describe_state(eviction)}"
-    if message := formatting.message(eviction):
+    if message := formatting.status_message(eviction):
         text += f': "{message}"'
     if requesters := formatting.requesters(eviction, None):
         text += f"; requested by {requesters}"

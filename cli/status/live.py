@@ -10,10 +10,10 @@ from prometheus_client import Counter
 
 from cli.exits import InputError
 from cli.pausing import find_lease
-from cli.status.leadership import Leadership, leadership_of
+from cli.status.leadership import Leadership, read_leader_status
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Denied, Unauthenticated
+from cluster.failures import ClusterFailure, Forbidden, Unauthenticated
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
@@ -102,7 +102,7 @@ class StatusCache(Generic[PodT]):
         await self._read_lease()
 
     @asynccontextmanager
-    async def running(self) -> AsyncIterator[None]:
+    async def run_informers(self) -> AsyncIterator[None]:
         """Run the informers and poll the Lease for the duration of the ``with`` block."""
         work = [self._poll_lease(), *(informer.run() for informer in self._informers)]
         self._tasks = [asyncio.create_task(each) for each in work]
@@ -149,12 +149,12 @@ class StatusCache(Generic[PodT]):
             key, lease = await find_lease(self._cluster, self._leases)
         except Unauthenticated:
             raise  # every other call would fail too
-        except Denied as denied:
+        except Forbidden as denied:
             problem = f"controller state: {denied.explanation}"
         except InputError as error:
             problem = f"controller state: {error.message}"
         else:
-            leadership = leadership_of(key, lease, self._cluster.time.now())
+            leadership = read_leader_status(key, lease, self._cluster.time.now())
             await self._other_controller.check_cluster_role()
             reason = self._other_controller.stand_down_reason()
             leadership = leadership._replace(stood_down=reason or "")

@@ -101,7 +101,7 @@ class PodEviction:
     """Why a PENDING eviction is queued, or what an EVICTING one is stuck on."""
 
     @property
-    def since(self) -> datetime:
+    def waiting_since(self) -> datetime:
         """When the wait began: the start of the current turn, Eviction or oldest request."""
         if self.turn is not None and self.turn.start_time is not None:
             return self.turn.start_time
@@ -166,7 +166,7 @@ def pod_evictions(
             continue  # deleted, or replaced by a pod of the same name
         by_age = sorted(requests_of[target], key=lambda r: r.metadata.creation_timestamp or ZERO)
         found.append(_summarize_eviction(target, pod, evictions_of[target], tuple(by_age)))
-    return sorted(filter(None, found), key=lambda each: (each.since, each.pod))
+    return sorted(filter(None, found), key=lambda each: (each.waiting_since, each.pod))
 
 
 def stuck_terminating_cause(finalizers: Sequence[str], node: str) -> str:

@@ -32,9 +32,9 @@ class PodRow(NamedTuple):
 
 
 def eviction_row(eviction: PodEviction, now: datetime, details: tuple[str, ...] = ()) -> PodRow:
-    age = format_duration(now - eviction.since) if eviction.since != ZERO else ""
+    age = format_duration(now - eviction.waiting_since) if eviction.waiting_since != ZERO else ""
     state = Text(formatting.describe_state(eviction), _STYLES.get(eviction.phase, ""))
-    return PodRow("/".join(eviction.pod), age, state, formatting.message(eviction), details)
+    return PodRow("/".join(eviction.pod), age, state, formatting.status_message(eviction), details)
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 
 from cli.status.overview import PodFilter
 from cluster.client import Cluster
-from cluster.failures import Denied, Missing
+from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES
 
@@ -23,7 +23,7 @@ class StatusQuery(NamedTuple):
     """The candidates for the controller's Lease."""
 
 
-async def selection_of(cluster: Cluster, question: StatusQuery) -> PodFilter:
+async def resolve_pod_filter(cluster: Cluster, question: StatusQuery) -> PodFilter:
     """Resolve arguments to a pod and node filter. A node implies all namespaces by default."""
     nodes = {name for name in question.names if await _is_node(cluster, name)}
     selection = split_pods_and_nodes(question.names, nodes, question.namespace)
@@ -42,6 +42,6 @@ async def _is_node(cluster: Cluster, name: str) -> bool:
         return name.startswith(NODE)
     try:
         await cluster.get(NODES, Key("", name))
-    except (Missing, Denied):
+    except (NotFound, Forbidden):
         return False
     return True

@@ -39,7 +39,7 @@ def show(overview: Overview, *, as_json: bool) -> None:
 async def follow(observer: StatusCache[Any], selection: PodFilter, *, as_json: bool) -> None:
     """Print the status and every change until cancelled."""
     console = Console()
-    async with observer.running():
+    async with observer.run_informers():
         if _is_interactive(console) and not as_json:
             await _watch_as_table(observer, selection, console)
         else:

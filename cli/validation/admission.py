@@ -15,11 +15,11 @@ from cli.validation import checks
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.kinds import check_kind
 from cli.validation.reporting import (
-    finding_at,
-    input_error_at,
-    json_problems,
+    finding_for_field,
+    input_error_for_field,
     manifest_report,
-    warning_at,
+    warning_for_field,
+    yaml_to_json_findings,
 )
 from cli.validation.responder_declarations import (
     ManifestKey,
@@ -36,7 +36,7 @@ from cli.validation.suppressions import suppress
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
 from rules.decode import (
     DecodeError,
-    ValidatedPart,
+    KindSchema,
     decode_model,
     decode_object,
     unknown_fields,
@@ -45,7 +45,7 @@ from rules.evaluate import Policy, Validation, Violation
 from rules.facts import NO_FACTS
 from rules.field import Path
 from rules.mutations import fill_target_uid
-from rules.pod.declaration import annotation_path
+from rules.pod.responder_lists import annotation_path
 from rules.request import Operation, Request, User, ValidatedObject
 from rules.rule import Enforcement
 
@@ -111,11 +111,11 @@ def validate_manifest(
         return _validate(manifest, terms, alone=alone)
     except NoSingleMatch as error:
         return manifest_report(
-            manifest, [input_error_at(manifest, checks.STORED_OBJECT, str(error))]
+            manifest, [input_error_for_field(manifest, checks.STORED_OBJECT, str(error))]
         )
     except PatchError as error:
         return manifest_report(
-            manifest, [input_error_at(manifest, checks.FITTING_PATCH, str(error))]
+            manifest, [input_error_for_field(manifest, checks.FITTING_PATCH, str(error))]
         )
 
 
@@ -125,12 +125,12 @@ def _validate(manifest: Manifest, settings: ValidationSettings, *, alone: bool) 
     if settings.is_namespace_given and manifest.name.namespace not in ("", settings.namespace):
         message = f"must be '{settings.namespace}' to match --namespace"
         path = Path("metadata.namespace")
-        findings.append(input_error_at(manifest, checks.GIVEN_NAMESPACE, message, path))
+        findings.append(input_error_for_field(manifest, checks.GIVEN_NAMESPACE, message, path))
     if findings:
         return manifest_report(manifest, findings)
-    if manifest.shape is None:
+    if manifest.kind_schema is None:
         return _validate_unknown_kind(manifest, settings)
-    if settings.subresource and manifest.shape.model is Pod:
+    if settings.subresource and manifest.kind_schema.model is Pod:
         return manifest_report(manifest, (), skipped=True)
     stored = settings.stored.find(manifest, alone=alone)
     if stored is None and (settings.operation == Operation.UPDATE or settings.subresource):
@@ -146,7 +146,7 @@ def _validate_known_kind(
     old: Manifest | None,
     settings: ValidationSettings,
 ) -> DocumentReport:
-    shape = manifest.shape
+    shape = manifest.kind_schema
     assert shape is not None  # noqa: S101 - checked by the caller
     findings: list[Finding] = []
     if settings.operation != Operation.DELETE:
@@ -167,7 +167,7 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
     findings = list(find_misplaced(manifest, mode=settings.mode, strict=settings.strict))
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
         message = "skipped: a manifest is an object, not a single value"
-        findings.append(warning_at(manifest, checks.JSON_VALUES, message))
+        findings.append(warning_for_field(manifest, checks.JSON_VALUES, message))
     is_validated = False
     for root in (
         pod_template_paths(manifest) if findings or find_responder_like_keys(manifest.value) else ()
@@ -179,7 +179,7 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
             continue
         if _has_responders(pod) and not settings.subresource:
             is_validated = True
-            shape = ValidatedPart(Pod, root)
+            shape = KindSchema(Pod, root)
             findings += _unknown_fields(manifest, shape, strict=settings.strict)
             request = _admission_request(manifest, pod, None, shape, settings)
             violations, _ = _run_rules(request, settings)
@@ -197,7 +197,7 @@ def _annotation_findings(
     """Validate a responder annotation as if it were on a pod."""
     pod = decode_model(Pod, {"metadata": {"annotations": {mention.key: mention.value}}})
     root = Path("template")
-    request = _admission_request(manifest, pod, None, ValidatedPart(Pod, root), settings)
+    request = _admission_request(manifest, pod, None, KindSchema(Pod, root), settings)
     violations, _ = _run_rules(request, settings)
     for violation in violations:
         path = Path(mention.path + violation.error.field.partition(annotation_path(root))[2])
@@ -215,9 +215,9 @@ def _duplicate_key_may_hide_responders(manifest: Manifest) -> bool:
 
 def _decode_manifest(manifest: Manifest) -> tuple[ValidatedObject | None, list[Finding]]:
     """Decode a manifest if Usher validates its kind, and return the object and any errors."""
-    shape = manifest.shape
+    shape = manifest.kind_schema
     if shape is not None or manifest.value is None or _duplicate_key_may_hide_responders(manifest):
-        found = list(json_problems(manifest))
+        found = list(yaml_to_json_findings(manifest))
         if found:
             return None, found
     if shape is None:
@@ -234,7 +234,7 @@ def _type_error_finding(manifest: Manifest, error: DecodeError) -> Finding:
         hint = ' that holds the list as JSON: \'[{"name": …, "priority": …}]\''
     elif "string" in error.detail:
         hint = "; put values such as numbers, yes and no in quotes"
-    return input_error_at(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
+    return input_error_for_field(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
 
 
 def _has_responders(decoded: ValidatedObject) -> bool:
@@ -244,26 +244,26 @@ def _has_responders(decoded: ValidatedObject) -> bool:
     )
 
 
-def _unknown_fields(manifest: Manifest, shape: ValidatedPart, *, strict: bool) -> Iterator[Finding]:
+def _unknown_fields(manifest: Manifest, shape: KindSchema, *, strict: bool) -> Iterator[Finding]:
     """Report unknown fields. In a pod, only the responders are checked."""
     paths: list[Path] = []
     if shape.model is Pod:
         for path, responders in declared_responders(manifest.value, shape.root):
             for position, responder in enumerate(responders):
-                paths += unknown_fields(EvictionResponder, responder, path.at(position))
+                paths += unknown_fields(EvictionResponder, responder, path.at_index(position))
     else:
         paths += unknown_fields(shape.model, manifest.value)
     severity = Severity.ERROR if strict else Severity.WARNING
     for path in paths:
         message = "unknown field; API servers drop it"
-        yield finding_at(manifest, checks.KNOWN_FIELDS, message, path, severity=severity)
+        yield finding_for_field(manifest, checks.KNOWN_FIELDS, message, path, severity=severity)
 
 
 def _admission_request(
     manifest: Manifest,
     new: ValidatedObject,
     old: Manifest | None,
-    shape: ValidatedPart,
+    shape: KindSchema,
     settings: ValidationSettings,
 ) -> Request:
     stored = decode_object(shape, old.value) if old is not None else None
@@ -313,7 +313,7 @@ def _run_rules(
 def violation_finding(manifest: Manifest, violation: Violation, path: Path) -> Finding:
     """Convert a rule violation to a finding at the field ``path``."""
     error, severity = violation.error, SEVERITIES[violation.enforcement]
-    return finding_at(
+    return finding_for_field(
         manifest, violation.rule, error.message, path, severity=severity, type_=error.type
     )
 
@@ -326,7 +326,9 @@ def _to_finding(
     if settings.fills_uids and is_new_request and error.field == _UID and rule == "required-fields":
         rule, severity = fill_target_uid.MUTATION.name, Severity.NOTE
         message = "not set: Usher fills it in if the pod exists, other API servers refuse this"
-        return finding_at(manifest, rule, message, error.field, severity=severity, type_=error.type)
+        return finding_for_field(
+            manifest, rule, message, error.field, severity=severity, type_=error.type
+        )
     return violation_finding(manifest, violation, error.field)
 
 

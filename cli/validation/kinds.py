@@ -8,16 +8,16 @@ from cli.manifests.objects import Manifest
 from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import Finding
-from cli.validation.reporting import input_error_at
+from cli.validation.reporting import input_error_for_field
 from rules.api import API_VERSION, GROUP
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from rules.field import Path
 from rules.policies import POLICY_API_VERSION, POLICY_GROUP
 
 _API_VERSIONS: Final = {GROUP: API_VERSION, POLICY_GROUP: POLICY_API_VERSION}
 """The API groups whose kinds all have rules, each with its only version."""
 _OWN_KINDS: Final = frozenset(
-    {kind for group, _, kind in SHAPES if group in _API_VERSIONS} - {"Eviction"}
+    {kind for group, _, kind in KIND_SCHEMAS if group in _API_VERSIONS} - {"Eviction"}
 )
 """Kinds that no other group has; ``policy`` has an Eviction, too."""
 _TYPO_SIMILARITY: Final = 0.8
@@ -28,56 +28,56 @@ def check_kind(manifest: Manifest) -> Iterator[Finding]:
     """Report a wrong or missing apiVersion or kind. Unrelated kinds give no finding."""
     (group, _), kind = manifest.group_version, manifest.name.kind
     if not isinstance(manifest.value, dict):
-        yield from _check_array_or_scalar(manifest)
+        yield from _report_non_object_document(manifest)
     elif kind == "List" and manifest.item is not None:
         message = "must be an object: kubectl does not support nested Lists"
-        yield input_error_at(manifest, checks.JSON_VALUES, message)
+        yield input_error_for_field(manifest, checks.JSON_VALUES, message)
     elif not manifest.name.api_version:
-        versions = [f"{g}/{v}".removeprefix("/") for g, v, k in SHAPES if k == kind]
+        versions = [f"{g}/{v}".removeprefix("/") for g, v, k in KIND_SCHEMAS if k == kind]
         # Helm values often have a bare "kind: DaemonSet".
         if versions and ("metadata" in manifest.value or "spec" in manifest.value):
             message = f"apiVersion must be set, for example to '{versions[0]}'"
-            yield input_error_at(manifest, checks.KNOWN_KIND, message)
+            yield input_error_for_field(manifest, checks.KNOWN_KIND, message)
     elif group in _API_VERSIONS:
         yield _unknown_version_or_kind(manifest, group)
     elif meant := _suggest_api_group(group, kind):
         message = f"must be '{_API_VERSIONS[meant]}' for {kind}, which no other group has"
-        yield input_error_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        yield input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
 
 
 def _unknown_version_or_kind(manifest: Manifest, group: str) -> Finding:
     if manifest.name.api_version != _API_VERSIONS[group]:
         message = f"must be '{_API_VERSIONS[group]}', the only supported version"
-        return input_error_at(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     kind = manifest.name.kind
-    kinds = [known for of, _, known in SHAPES if of == group]
+    kinds = [known for of, _, known in KIND_SCHEMAS if of == group]
     if not kind:
         message = f"must be set: to one of {', '.join(kinds)}"
     else:
         message = f"must be one of {', '.join(kinds)}; not '{kind}'{did_you_mean(kind, kinds)}"
-    return input_error_at(manifest, checks.KNOWN_KIND, message, Path("kind"))
+    return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("kind"))
 
 
 def _suggest_api_group(group: str, kind: str) -> str:
     """Return the API group that ``group`` is a typo of, or ""."""
-    of_kind = {g for g, _, k in SHAPES if k == kind and g in _API_VERSIONS}
+    of_kind = {g for g, _, k in KIND_SCHEMAS if k == kind and g in _API_VERSIONS}
     if kind in _OWN_KINDS and len(of_kind) == 1:
         return of_kind.pop()
     return next(iter(get_close_matches(group, of_kind, cutoff=_TYPO_SIMILARITY)), "")
 
 
-def _check_array_or_scalar(manifest: Manifest) -> Iterator[Finding]:
+def _report_non_object_document(manifest: Manifest) -> Iterator[Finding]:
     """Report a List item that is not an object, or a bare YAML array of Kubernetes objects."""
     if manifest.item is not None:
-        yield input_error_at(manifest, checks.JSON_VALUES, "must be an object")
+        yield input_error_for_field(manifest, checks.JSON_VALUES, "must be an object")
     elif isinstance(manifest.value, list) and any(map(_is_kubernetes_object, manifest.value)):
         message = "must be an object, not a list; write {kind: List, apiVersion: v1, items: […]}"
-        yield input_error_at(
+        yield input_error_for_field(
             manifest, checks.JSON_VALUES, f"{message}, or a document for each item"
         )
 
 
 def _is_kubernetes_object(item: Any) -> bool:
     return isinstance(item, dict) and (
-        "apiVersion" in item or any(item.get("kind") == kind for _, _, kind in SHAPES)
+        "apiVersion" in item or any(item.get("kind") == kind for _, _, kind in KIND_SCHEMAS)
     )

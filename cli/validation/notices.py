@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from cli.validation.findings import Notice, Report
 from cli.validation.skipped_guards import explain_skipped_guards
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from rules.texts import pluralize
 
 _MAX_NAMED = 3
@@ -19,7 +19,7 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
     """
     documents = list(report.documents)
     if documents and all(document.skipped for document in documents):
-        kinds = ", ".join(sorted({kind for _, _, kind in SHAPES}))
+        kinds = ", ".join(sorted({kind for _, _, kind in KIND_SCHEMAS}))
         yield Notice(
             f"nothing was validated: no object is of a kind with rules ({kinds})", expects_objects
         )

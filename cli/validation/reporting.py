@@ -45,7 +45,7 @@ def manifest_report(
     )
 
 
-def json_problems(manifest: Manifest) -> Iterator[Finding]:
+def yaml_to_json_findings(manifest: Manifest) -> Iterator[Finding]:
     """Report YAML with no unambiguous JSON equivalent, such as duplicate keys."""
     for problem in manifest.problems:
         yield Finding(
@@ -59,16 +59,18 @@ def json_problems(manifest: Manifest) -> Iterator[Finding]:
         )
 
 
-def input_error_at(manifest: Manifest, rule: str, message: str, path: Path = Path()) -> Finding:
+def input_error_for_field(
+    manifest: Manifest, rule: str, message: str, path: Path = Path()
+) -> Finding:
     """Build an error finding for input that cannot be validated at all (exit code 2)."""
-    return finding_at(manifest, rule, message, path, severity=Severity.ERROR, broken=True)
+    return finding_for_field(manifest, rule, message, path, severity=Severity.ERROR, broken=True)
 
 
-def warning_at(manifest: Manifest, rule: str, message: str, path: Path = Path()) -> Finding:
-    return finding_at(manifest, rule, message, path, severity=Severity.WARNING)
+def warning_for_field(manifest: Manifest, rule: str, message: str, path: Path = Path()) -> Finding:
+    return finding_for_field(manifest, rule, message, path, severity=Severity.WARNING)
 
 
-def finding_at(
+def finding_for_field(
     manifest: Manifest,
     rule: str,
     message: str,
@@ -78,7 +80,7 @@ def finding_at(
     type_: str = "",
     broken: bool = False,
 ) -> Finding:
-    place = manifest.locate(path)
+    place = manifest.field_position(path)
     return Finding(
         rule=rule,
         message=printable(message),

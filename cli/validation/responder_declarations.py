@@ -13,12 +13,12 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import Finding, Severity
-from cli.validation.reporting import finding_at, warning_at
+from cli.validation.reporting import finding_for_field, warning_for_field
 from cluster.files.positions import Step, format_field_path
 from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.decode import DecodeError, load
 from rules.field import Path
-from rules.pod.declaration import annotation_path
+from rules.pod.responder_lists import annotation_path
 from rules.request_metadata import (
     ANNOTATION_PREFIX,
     CACHED_ANNOTATIONS,
@@ -63,7 +63,7 @@ class _PodTemplatePath(Path):
 
 def pod_template_paths(manifest: Manifest) -> tuple[Path, ...]:
     """Return the paths of the pod or pod templates in an object of any kind."""
-    shape = manifest.shape
+    shape = manifest.kind_schema
     if shape is not None:
         return (shape.root,) if shape.model is Pod else ()
     return tuple(_find_pod_templates(manifest.value, ()))
@@ -107,7 +107,7 @@ def _has_responder_like_key(value: Any) -> bool:
 def _walk_responder_like_keys(value: Any, path: Path) -> Iterator[ManifestKey]:
     if isinstance(value, list):
         for position, item in enumerate(value):
-            yield from _walk_responder_like_keys(item, path.at(position))
+            yield from _walk_responder_like_keys(item, path.at_index(position))
     elif isinstance(value, dict):
         for key, item in value.items():
             if _is_candidate_key(key):
@@ -175,7 +175,7 @@ def _warn_if_ignored_by_api(manifest: Manifest, root: Path, mode: str) -> Iterat
         message = f"has no effect: API servers read {native} only; add it"
     else:
         return
-    yield warning_at(manifest, checks.EFFECTIVE_RESPONDERS, message, paths[0])
+    yield warning_for_field(manifest, checks.EFFECTIVE_RESPONDERS, message, paths[0])
 
 
 def _check_spelling_and_location(
@@ -191,17 +191,17 @@ def _check_spelling_and_location(
             severity = Severity.ERROR if strict and not mention.is_annotation else Severity.WARNING
             meant = RESPONDERS_ANNOTATION if mention.is_annotation else FIELD
             message = f"has no effect: unknown key; did you mean '{meant}'?"
-            yield finding_at(
+            yield finding_for_field(
                 manifest, checks.KNOWN_FIELDS, message, mention.path, severity=severity
             )
         elif mention.key in (RESPONDERS_ANNOTATION, FIELD):
             if paths.isdisjoint(valid_paths):  # A copy of a pod's declaration is harmless.
-                yield from _report_outside_pod(manifest, mention, roots)
+                yield from _report_responders_outside_pod(manifest, mention, roots)
         elif _is_unknown_annotation(manifest, mention):
             names = [name.removeprefix(ANNOTATION_PREFIX) for name in _ANNOTATIONS]
             hint = did_you_mean(mention.key.removeprefix(ANNOTATION_PREFIX), names)
             message = f"has no effect: Usher has no such annotation{hint}"
-            yield warning_at(manifest, checks.KNOWN_FIELDS, message, mention.path)
+            yield warning_for_field(manifest, checks.KNOWN_FIELDS, message, mention.path)
 
 
 def _is_typo(mention: ManifestKey, roots: tuple[Path, ...]) -> bool:
@@ -210,12 +210,12 @@ def _is_typo(mention: ManifestKey, roots: tuple[Path, ...]) -> bool:
     if key in (FIELD, *_ANNOTATIONS):
         return False
     if mention.is_annotation:
-        return _is_spelled_like(key, RESPONDERS_ANNOTATION)
+        return _has_similar_spelling(key, RESPONDERS_ANNOTATION)
     in_pod = any(mention.parent == root.child("spec") for root in roots)
-    return _is_spelled_like(key, FIELD) or (in_pod and "respond" in key.lower())
+    return _has_similar_spelling(key, FIELD) or (in_pod and "respond" in key.lower())
 
 
-def _is_spelled_like(key: str, name: str) -> bool:
+def _has_similar_spelling(key: str, name: str) -> bool:
     return SequenceMatcher(None, key.lower(), name.lower()).ratio() >= _TYPO_SIMILARITY
 
 
@@ -229,10 +229,9 @@ def _is_unknown_annotation(manifest: Manifest, mention: ManifestKey) -> bool:
     )
 
 
-def _report_outside_pod(
+def _report_responders_outside_pod(
     manifest: Manifest, mention: ManifestKey, roots: tuple[Path, ...]
 ) -> Iterator[Finding]:
-    """Report responders that are declared outside a pod or pod template."""
     severity = Severity.WARNING
     if roots:
         root = roots[0]
@@ -244,7 +243,7 @@ def _report_outside_pod(
         message = "has no effect by itself: only pods have responders"
     else:
         return  # Probably an operator's own form of pod template.
-    yield finding_at(
+    yield finding_for_field(
         manifest, checks.EFFECTIVE_RESPONDERS, message, mention.path, severity=severity
     )
 

@@ -15,7 +15,9 @@ from cluster.files.documents import UnreadableDocument
 def validate_file(source: Source, terms: ValidationSettings, *, is_only: bool) -> FileReport:
     """Validate a file. ``is_only`` means that it is the only one on the command line."""
     parts = list(read_manifest_file(source, nulls=terms.patch == PatchType.MERGE))
-    known_kinds = [part for part in parts if isinstance(part, Manifest) and part.shape is not None]
+    known_kinds = [
+        part for part in parts if isinstance(part, Manifest) and part.kind_schema is not None
+    ]
     alone = is_only and len(known_kinds) == 1
     documents = tuple(
         report_unreadable(part)
@@ -26,7 +28,9 @@ def validate_file(source: Source, terms: ValidationSettings, *, is_only: bool) -
     return FileReport(source.name, documents)
 
 
-def read_stored(sources: Iterable[Source], report: Report, *, is_file: bool) -> StoredObjects:
+def read_stored_objects(
+    sources: Iterable[Source], report: Report, *, is_file: bool
+) -> StoredObjects:
     """Read the existing objects that ``--old`` names, and add their errors to ``report``.
 
     ``is_file`` means that --old named one file, whose single object may then have any name.
@@ -37,7 +41,7 @@ def read_stored(sources: Iterable[Source], report: Report, *, is_file: bool) -> 
         for part in read_manifest_file(source):
             if isinstance(part, UnreadableDocument):
                 documents.append(report_unreadable(part))
-            elif part.shape is not None or part.value is None:  # None: it exceeded a limit.
+            elif part.kind_schema is not None or part.value is None:  # None: it exceeded a limit.
                 found = report_malformed(part)
                 objects.append(StoredObject(part, sound=not found.findings))
                 documents.append(found)

@@ -14,7 +14,7 @@ from kubernetes_asyncio import client, config
 from cluster.credentials.exec_plugin import run_plugin
 from cluster.credentials.oidc import id_token
 from cluster.credentials.schema import ExecConfig
-from cluster.kubeconfig import ConfigurationError, Settings, contents_of
+from cluster.kubeconfig import ConfigurationError, Settings, read_files
 
 _CONFLICTS: Final = (
     ("certificate-authority", "certificate-authority-data"),
@@ -76,7 +76,7 @@ async def _effective_user(fields: Settings, cluster: Settings, files: Iterable[P
 
 
 def _read_token(file: Path, fallback: str) -> str:
-    token = (contents_of([file])[file] or b"").decode("utf-8-sig").strip() or fallback
+    token = (read_files([file])[file] or b"").decode("utf-8-sig").strip() or fallback
     if not token:
         raise ConfigurationError(f"tokenFile {file} is missing or empty")
     return token

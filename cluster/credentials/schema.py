@@ -11,12 +11,12 @@ from pydantic.alias_generators import to_camel
 from cluster.files.models import FileModel
 
 
-def _bool_to_y_or_n(value: Any) -> Any:
+def _yaml_bool_to_string(value: Any) -> Any:
     """Restore a name "y" or "n" that was parsed as a boolean: PyYAML writes them unquoted."""
     return ("y" if value else "n") if isinstance(value, bool) else value
 
 
-_Name = Annotated[str, BeforeValidator(_bool_to_y_or_n)]
+_Name = Annotated[str, BeforeValidator(_yaml_bool_to_string)]
 
 
 class _KubeconfigModel(FileModel):

@@ -13,12 +13,12 @@ import yaml
 from cluster.files.content import BOM, MAX_BYTES, FileError, encoding_of, size_limit_message
 from cluster.files.plain_yaml import read_values
 from cluster.files.positions import SourcePosition, json_positions
-from cluster.files.scalars import resolve
+from cluster.files.scalars import parse_yaml_scalar
 from cluster.files.yaml_values import (
     ALIAS_LIMIT,
     DEPTH_LIMIT,
     MAX_VALUES,
-    Problem,
+    DocumentError,
     read_with_positions,
 )
 from rules.decode import DecodeError, load
@@ -34,13 +34,13 @@ MAX_UNREADABLE: Final = 100
 _next_document = re.compile(r"^---(?=\s|\Z)", re.MULTILINE)
 _json_place = re.compile(r" at line (\d+) column (\d+)\Z")
 _non_space = re.compile(r"\S")
-_conflict = re.compile(r"^(<{7}|={7}|>{7})(?= |$)", re.MULTILINE)
+_GIT_CONFLICT_MARKER = re.compile(r"^(<{7}|={7}|>{7})(?= |$)", re.MULTILINE)
 _leading_bom = re.compile(rf"^{BOM}+|(?<=\}}){BOM}(?=\{{)", re.MULTILINE)
 """The byte order mark of a file, or of each of several files that were concatenated."""
 _unseparated_bom = re.compile(rf"(?<=[^\n}}]){BOM}|(?<=\n)(?<!---\n)(?<!---\r\n){BOM}(?!---|\{{)")
 _whole_float = re.compile(r"(?:\.0+|[eE]\+?\d+)\s*[,}\]]")
 _unusual_space = re.compile(r"[\xa0\u2000-\u200b\u202f\u3000]")
-_template = re.compile(r"^# Source: (\S.*)\n(?:[ \t]*(?:#.*)?\n)*", re.MULTILINE)
+_HELM_SOURCE_COMMENT = re.compile(r"^# Source: (\S.*)\n(?:[ \t]*(?:#.*)?\n)*", re.MULTILINE)
 """The comment in which Helm names the template of each rendered document."""
 _not_yaml = re.compile(r"[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that YAML forbids (YAML 1.2 § 5.1)."""
@@ -65,7 +65,7 @@ class Document:
         number: int,
         value: Any,
         places: Callable[[], SourcePosition],
-        problems: tuple[Problem, ...] = (),
+        problems: tuple[DocumentError, ...] = (),
         template: str = "",
     ) -> None:
         self.number = number
@@ -167,7 +167,9 @@ def _load_json(text: str, *, nulls: bool) -> Any:
     value = load(text.encode())
     if nulls or _whole_float.search(text):
         # kubectl re-encodes what it reads, so the API server receives 11000.0 as 11000.
-        return json.loads(text, parse_float=resolve, object_hook=None if nulls else _drop_nulls)
+        return json.loads(
+            text, parse_float=parse_yaml_scalar, object_hook=None if nulls else _drop_nulls
+        )
     return value
 
 
@@ -240,7 +242,7 @@ def _helm_templates_by_line(text: str) -> Mapping[int, str]:
     """Map the first line of each Helm-rendered document to the name of its template."""
     found: dict[int, str] = {}
     line, offset = 1, 0
-    for comment in _template.finditer(text) if "# Source: " in text else ():
+    for comment in _HELM_SOURCE_COMMENT.finditer(text) if "# Source: " in text else ():
         line += text.count("\n", offset, comment.end())
         offset = comment.end()
         found[line] = comment[1].rstrip()
@@ -306,7 +308,7 @@ def _yaml_error(
     nearby = text[previous:start] + text[start:].partition("\n")[0]
     if "nesting depth" in message:
         message = DEPTH_LIMIT
-    elif _conflict.search(text, previous):
+    elif _GIT_CONFLICT_MARKER.search(text, previous):
         message = "must be valid YAML: found git merge conflict markers; resolve the conflict first"
     elif space := _unusual_space.search(nearby):
         index = previous + space.start()

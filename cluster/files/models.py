@@ -11,8 +11,8 @@ from pydantic_core import ErrorDetails
 
 from cluster.files.content import FileError
 from cluster.files.documents import Document, read_document
-from cluster.files.positions import Step, position_at
-from cluster.files.yaml_values import Problem
+from cluster.files.positions import Step, position_of_field
+from cluster.files.yaml_values import DocumentError
 from rules.times import parse_time
 
 ModelT = TypeVar("ModelT", bound=BaseModel)
@@ -65,7 +65,7 @@ def load_model(
     return result
 
 
-def file_error(name: str, problems: Iterable[Problem]) -> FileError:
+def file_error(name: str, problems: Iterable[DocumentError]) -> FileError:
     """Build one error that lists ``problems`` in file order, as ``file:line: path: message``."""
     lines = [
         ": ".join(filter(None, (f"{name}:{problem.line}", problem.path, problem.message)))
@@ -76,39 +76,39 @@ def file_error(name: str, problems: Iterable[Problem]) -> FileError:
     return FileError(*lines)
 
 
-def field_problem(document: Document, steps: Sequence[Step], message: str) -> Problem:
-    """Build a Problem with the line of the field at a path such as ``("cases", 0, "name")``."""
-    place = position_at(document.position, steps)
-    return Problem(message, place.line, place.column, tuple(steps))
+def field_error(document: Document, steps: Sequence[Step], message: str) -> DocumentError:
+    """Build an error with the line of the field at a path such as ``("cases", 0, "name")``."""
+    place = position_of_field(document.position, steps)
+    return DocumentError(message, place.line, place.column, tuple(steps))
 
 
 def validation_problems(
     model: type[BaseModel], document: Document, error: ValidationError
-) -> Iterator[Problem]:
-    """Convert pydantic's validation errors to Problems with their lines in ``document``."""
+) -> Iterator[DocumentError]:
+    """Convert pydantic's validation errors to errors with their lines in ``document``."""
     for details in error.errors(include_url=False)[: _MAX_ERRORS + 1]:
         steps = [step for step in details["loc"] if step != "[key]"]
-        yield field_problem(document, steps, _error_message(model, details))
+        yield field_error(document, steps, _error_message(model, details))
 
 
 def _error_message(model: type[BaseModel], details: ErrorDetails) -> str:
     if details["type"] == "extra_forbidden":
         *parents, key = details["loc"]
-        close = get_close_matches(str(key), list(_allowed_keys_at(model, parents)), n=1)
+        close = get_close_matches(str(key), list(_allowed_keys_at_path(model, parents)), n=1)
         return f"unknown key; did you mean '{close[0]}'?" if close else "unknown key"
     message = details["msg"].removeprefix("Value error, ").replace("Input should", "must", 1)
     return _MESSAGES.get(details["type"], message)
 
 
-def _allowed_keys_at(annotation: Any, steps: Sequence[Step]) -> Iterator[str]:
+def _allowed_keys_at_path(annotation: Any, steps: Sequence[Step]) -> Iterator[str]:
     """Yield the keys that the pydantic type ``annotation`` allows at the field path ``steps``."""
     if not hasattr(annotation, "model_fields"):
         for argument in get_args(annotation):
-            yield from _allowed_keys_at(argument, steps)
+            yield from _allowed_keys_at_path(argument, steps)
         return
     fields = {field.alias or name: field for name, field in annotation.model_fields.items()}
     for position, step in enumerate(steps):
         if step in fields:
-            yield from _allowed_keys_at(fields[step].annotation, steps[position + 1 :])
+            yield from _allowed_keys_at_path(fields[step].annotation, steps[position + 1 :])
             return
     yield from fields

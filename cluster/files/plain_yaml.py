@@ -20,12 +20,12 @@ from yaml.events import (
 )
 
 from cluster.files.positions import SourcePosition
-from cluster.files.scalars import resolve
+from cluster.files.scalars import parse_yaml_scalar
 from cluster.files.yaml_values import MERGE, YamlDocument, read_with_positions
 from rules.decode import MAX_DEPTH
 
-_STARTS: Final = (MappingStartEvent, SequenceStartEvent)
-_ENDS: Final = (MappingEndEvent, SequenceEndEvent)
+_START_EVENTS: Final = (MappingStartEvent, SequenceStartEvent)
+_END_EVENTS: Final = (MappingEndEvent, SequenceEndEvent)
 
 
 class _NeedsFullParser(Exception):  # noqa: N818 - a signal, caught where the document begins
@@ -73,16 +73,16 @@ def _read_document(  # noqa: C901, PLR0912 - one loop: a call takes as long as a
     key: str | None = None
     while True:
         kind = type(event)
-        if kind in _ENDS:
+        if kind in _END_EVENTS:
             value = parent
             if kind is MappingEndEvent and not nulls and None in value.values():
                 value = {name: item for name, item in value.items() if item is not None}
             parent, key = parents.pop()
-        elif kind not in (ScalarEvent, *_STARTS) or event.anchor or event.tag:
+        elif kind not in (ScalarEvent, *_START_EVENTS) or event.anchor or event.tag:
             raise _NeedsFullParser
         elif kind is ScalarEvent:
             try:
-                value = resolve(event.value) if event.implicit[0] else event.value
+                value = parse_yaml_scalar(event.value) if event.implicit[0] else event.value
             except ValueError:
                 raise _NeedsFullParser from None
             if key is None and type(parent) is dict:

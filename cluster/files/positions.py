@@ -14,7 +14,7 @@ from typing import Any, Final
 Step = str | int
 """A mapping key or a list index."""
 
-_STEP: Final = re.compile(r"\[([^\]]*)\]|([^.\[]+)")
+_PATH_SEGMENT: Final = re.compile(r"\[([^\]]*)\]|([^.\[]+)")
 """The next step of a field path: a key or index in brackets, or a field name."""
 _JSON_TOKEN: Final = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[{}\[\]]|[^\s{}\[\],:"]+', re.DOTALL)
 """A JSON token other than a comma or colon, which the order of the other tokens implies."""
@@ -43,7 +43,7 @@ def format_field_path(steps: Iterable[Step]) -> str:
     return "".join(parts).removeprefix(".")
 
 
-def position_at(place: SourcePosition, steps: Iterable[Step]) -> SourcePosition:
+def position_of_field(place: SourcePosition, steps: Iterable[Step]) -> SourcePosition:
     """Return the position of the field at the path ``steps``, or of its nearest existing parent."""
     for step in steps:
         members: Any = place.members
@@ -54,7 +54,7 @@ def position_at(place: SourcePosition, steps: Iterable[Step]) -> SourcePosition:
     return place
 
 
-def locate(root: SourcePosition, path: str) -> SourcePosition:
+def locate_field_path(root: SourcePosition, path: str) -> SourcePosition:
     """Return the position of the field ``path``, or of its nearest existing parent.
 
     ``path`` looks like ``status.responders[0].startTime``. It can lead into an annotation that
@@ -67,7 +67,7 @@ def locate(root: SourcePosition, path: str) -> SourcePosition:
         if isinstance(members, dict) and (key := _first_key_of_path(members, rest)):
             place, rest = members[key], rest.removeprefix(key)
             continue
-        step = _STEP.match(rest)
+        step = _PATH_SEGMENT.match(rest)
         if step is None:
             break
         child: SourcePosition | None = None

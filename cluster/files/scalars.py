@@ -28,11 +28,11 @@ _NON_FINITE: Final = frozenset(
     ]
 )
 
-_integer = re.compile(
+_match_integer = re.compile(
     r"([+-]?)(?:0[xX]([0-9a-fA-F]+)|0[bB]([01]+)|0[oO]?([0-7]+)|(0|[1-9][0-9]*))"
 ).fullmatch
 _BASES: Final = (16, 2, 8, 10)
-_float = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?").fullmatch
+_match_float = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?").fullmatch
 _MAX_DIGITS: Final = 70
 """More than any 64-bit integer has in base 2; longer ones are floats or text."""
 _INT64: Final = range(-(2**63), 2**63)
@@ -41,7 +41,7 @@ _PLAIN_FLOAT_END: Final = 1e21
 """Go encodes floats from this size up with an exponent, so they no longer parse as integers."""
 
 
-def resolve(text: str) -> Scalar:
+def parse_yaml_scalar(text: str) -> Scalar:
     """Convert an unquoted YAML scalar to a string, number, boolean or None.
 
     Raises ValueError for infinities and NaN, which JSON does not have.
@@ -55,13 +55,13 @@ def resolve(text: str) -> Scalar:
     plain = text.replace("_", "")
     if (integer := _parse_integer(plain)) is not None:
         return integer
-    if not _float(plain) or math.isinf(number := float(plain)):
+    if not _match_float(plain) or math.isinf(number := float(plain)):
         return text
     return int(number) if number.is_integer() and abs(number) < _PLAIN_FLOAT_END else number
 
 
 def _parse_integer(plain: str) -> int | None:
-    found = _integer(plain) if len(plain) <= _MAX_DIGITS else None
+    found = _match_integer(plain) if len(plain) <= _MAX_DIGITS else None
     if found is None:
         return None
     sign = found.group(1)

@@ -12,7 +12,7 @@ from typing import Any, Final
 import yaml
 
 from cluster.files.positions import SourcePosition, Step, format_field_path
-from cluster.files.scalars import resolve
+from cluster.files.scalars import parse_yaml_scalar
 from rules.decode import MAX_DEPTH
 
 MAX_VALUES: Final = 1_000_000
@@ -30,7 +30,7 @@ MERGE: Final = "<<"
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class DocumentError:
     message: str
     line: int
     column: int
@@ -46,20 +46,18 @@ class Problem:
 
 @dataclass(frozen=True, slots=True)
 class YamlDocument:
-    """One parsed YAML document."""
-
     value: Any
     line: int
     """Its first line, counted from 1."""
     places: Callable[[], SourcePosition]
     """Returns the positions of the document and its fields."""
-    problems: tuple[Problem, ...] = ()
+    problems: tuple[DocumentError, ...] = ()
     expanded: int = 0
     """The number of values that its aliases expand to."""
 
 
 @dataclass(slots=True)
-class _OpenCollection:
+class _UnclosedMapOrList:
     """A mapping or sequence that is still being parsed."""
 
     value: Any
@@ -120,8 +118,8 @@ class _DocumentBuilder:
         self._nulls = nulls
         self.value: Any = None
         self.place = SourcePosition(1, 1)
-        self.problems: list[Problem] = []
-        self._frames: list[_OpenCollection] = []
+        self.problems: list[DocumentError] = []
+        self._frames: list[_UnclosedMapOrList] = []
         self._anchors: dict[str, _AnchoredValue] = {}
         self.expanded = 0
         self._abandoned = False
@@ -167,7 +165,7 @@ class _DocumentBuilder:
         if self._expects_key:
             raise _InvalidDocument("a key must be a string; render templates in '{{ }}' first")
         place.members = members
-        self._frames.append(_OpenCollection(value, members, place, event.anchor))
+        self._frames.append(_UnclosedMapOrList(value, members, place, event.anchor))
 
     @property
     def _expects_key(self) -> bool:
@@ -188,7 +186,7 @@ class _DocumentBuilder:
         size = 1 + len(value) // _CHARACTERS_PER_VALUE
         if plain and not (self._as_text and self._frames):
             try:
-                value = resolve(event.value)
+                value = parse_yaml_scalar(event.value)
             except ValueError as error:
                 self._report_problem(str(error), place)
         if self._expects_key:
@@ -249,7 +247,9 @@ class _DocumentBuilder:
             frame.value.append(value)
             frame.members.append(place)
 
-    def _apply_merge_key(self, frame: _OpenCollection, value: Any, place: SourcePosition) -> None:
+    def _apply_merge_key(
+        self, frame: _UnclosedMapOrList, value: Any, place: SourcePosition
+    ) -> None:
         # As kubectl does: keys that follow win over merged ones, merged ones over those before;
         # in a list of mappings the first one wins.
         sources = [(value, place)] if isinstance(value, dict) else []
@@ -263,7 +263,7 @@ class _DocumentBuilder:
                 self._set_field(frame, key, item, source_place.members[key])  # type: ignore[index]
 
     def _set_field(
-        self, frame: _OpenCollection, key: str, value: Any, place: SourcePosition
+        self, frame: _UnclosedMapOrList, key: str, value: Any, place: SourcePosition
     ) -> None:
         frame.members[key] = place
         if value is None and not self._nulls:
@@ -281,7 +281,7 @@ class _DocumentBuilder:
             for frame in self._frames
         )
         steps = tuple(key for key in keys if key is not None)
-        self.problems.append(Problem(message, place.line, place.column, steps, duplicate_key))
+        self.problems.append(DocumentError(message, place.line, place.column, steps, duplicate_key))
 
     def _position_of(self, event: yaml.Event) -> SourcePosition:
         mark: Any = event.start_mark  # libyaml sets it on every event

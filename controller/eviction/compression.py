@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from cluster.store import CompactValue
+from cluster.store import CompactCachedObject
 from controller.eviction.planning import conditions
 from controller.eviction.planning.request import is_done
 from controller.eviction.planning.writes import request_reference
@@ -23,7 +23,7 @@ from rules.states import FINAL_CONDITIONS, is_condition_true
 ModelT = TypeVar("ModelT", Eviction, EvictionRequest)
 
 _FAILURES: Final = (
-    conditions.invalid_outcome("Target pod not found.").failed,
+    conditions.invalid_target_outcome("Target pod not found.").failed,
     conditions.CANCELED.failed,
     conditions.NO_FURTHER_RESPONDER.failed,
 )
@@ -74,14 +74,13 @@ class MetricsSummary(NamedTuple):
     outcome: str = ""
     """The type of an Eviction's true condition."""
     states: tuple[str, ...] = ()
-    """The states of an Eviction's responders."""
 
 
 _shared_summary: Final = lru_cache(maxsize=1024)(MetricsSummary)
 """Shares the few distinct summaries between all objects."""
 
 
-class Compressed(CompactValue[ModelT]):
+class CompressedObject(CompactCachedObject[ModelT]):
     __slots__ = ("_data", "_model", "summary")
 
     def __init__(self, model: ModelT, summary: MetricsSummary) -> None:
@@ -91,7 +90,7 @@ class Compressed(CompactValue[ModelT]):
         self.summary = summary
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Compressed) and self._data == other._data
+        return isinstance(other, CompressedObject) and self._data == other._data
 
     def __hash__(self) -> int:
         return hash(self._data)
@@ -107,8 +106,8 @@ def _decompress(data: bytes, model: type[ModelT]) -> ModelT:
     return read(model, zlib.decompressobj(-_WINDOW_BITS, zdict=_PRESET_DICTIONARY).decompress(data))
 
 
-def summary_of(kept: Eviction | EvictionRequest | Compressed[Any]) -> MetricsSummary:
-    if isinstance(kept, Compressed):
+def metrics_summary(kept: Eviction | EvictionRequest | CompressedObject[Any]) -> MetricsSummary:
+    if isinstance(kept, CompressedObject):
         return kept.summary
     if isinstance(kept, EvictionRequest):
         return _shared_summary(wants=wants_eviction(kept), intent=str(kept.spec.intent))
@@ -119,18 +118,18 @@ def summary_of(kept: Eviction | EvictionRequest | Compressed[Any]) -> MetricsSum
     return _shared_summary(outcome=next(ended, ""), states=states)
 
 
-def pack_eviction(eviction: Eviction) -> Eviction | Compressed[Eviction]:
+def pack_eviction(eviction: Eviction) -> Eviction | CompressedObject[Eviction]:
     """Compress an Eviction if it has ended, dropping its responders and requesters."""
-    summary = summary_of(eviction)
+    summary = metrics_summary(eviction)
     if not summary.outcome:
         return eviction
     status = EvictionStatus(
         conditions=eviction.status.conditions,
         observed_generation=eviction.status.observed_generation,
     )
-    return Compressed(replace(eviction, status=status), summary)
+    return CompressedObject(replace(eviction, status=status), summary)
 
 
-def pack_request(request: EvictionRequest) -> EvictionRequest | Compressed[EvictionRequest]:
+def pack_request(request: EvictionRequest) -> EvictionRequest | CompressedObject[EvictionRequest]:
     """Compress a request if its status is final."""
-    return Compressed(request, summary_of(request)) if is_done(request) else request
+    return CompressedObject(request, metrics_summary(request)) if is_done(request) else request

@@ -9,18 +9,18 @@ from typing import Final, NamedTuple, TypeAlias
 import structlog
 
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
-    Missing,
-    Refused,
+    Forbidden,
+    NotFound,
+    RequestRejected,
     ServerFailure,
+    TooManyRequests,
 )
 from cluster.work_queue import WorkQueue
 from controller.eviction.routing import POOLS, WorkItem
-from controller.eviction.verification import UNPROVED_SECONDS, LateViewError
-from controller.eviction.writer import NotLeadingError, RefusedPlanError
+from controller.eviction.verification import UNPROVED_SECONDS, StaleCacheError
+from controller.eviction.writer import InvalidWriteError, NotLeadingError
 from controller.metrics import Metrics
 from rules.api import Eviction
 from rules.current_eviction import has_ended
@@ -38,7 +38,7 @@ LONGEST_WAIT: Final = HEARTBEAT_DEADLINE
 
 Handler: TypeAlias = Callable[[WorkItem], Awaitable[timedelta | None]]
 """Reconciles an item and returns its requeue delay. Raises ClusterFailure, NotLeadingError,
-RefusedPlanError and LateViewError.
+InvalidWriteError and StaleCacheError.
 """
 
 
@@ -54,21 +54,21 @@ class RetryPolicy(NamedTuple):
 def retry_policy_for(failure: ClusterFailure) -> RetryPolicy:
     """Return how to retry and log a failed API call. The default is exponential backoff."""
     match failure:
-        case Denied(is_terminating=True):
+        case Forbidden(is_terminating=True):
             event = "the namespace is being deleted, nothing to do"
             return RetryPolicy(retry=False, level="info", event=event)
-        case Denied():
+        case Forbidden():
             return RetryPolicy(at_least=PERMISSION_SECONDS, event=failure.explanation)
-        case Busy() | ServerFailure():
+        case TooManyRequests() | ServerFailure():
             return RetryPolicy(at_least=failure.retry_after or 0.0)
-    return _REACTIONS.get(type(failure), RetryPolicy())
+    return _RETRY_POLICIES.get(type(failure), RetryPolicy())
 
 
-_REACTIONS: Final = {
+_RETRY_POLICIES: Final = {
     Conflict: RetryPolicy(level="debug"),
     # A deleted object also leaves the cache. A repeated 404 means that the API is not served.
-    Missing: RetryPolicy(at_least=_ERROR_RETRY_SECONDS, level="info"),
-    Refused: RetryPolicy(
+    NotFound: RetryPolicy(at_least=_ERROR_RETRY_SECONDS, level="info"),
+    RequestRejected: RetryPolicy(
         at_least=REJECTED_RETRY_SECONDS,
         level="error",
         event="the API server rejected a write",
@@ -117,8 +117,8 @@ class WorkerLoop:
             requeue_after = await handler(item) if handler is not None else None
         except ClusterFailure as failure:
             self._handle_failure(item, failure)
-        except LateViewError as error:
-            self._metrics.failures.labels(item.work, type(error).__name__).inc()
+        except StaleCacheError as error:
+            self._metrics.failures.labels(item.work, "LateViewError").inc()
             delay = self._queue.retry(item, at_least=UNPROVED_SECONDS)
             _log.warning(
                 "informer cache is stale; deferring the final status update",
@@ -126,7 +126,7 @@ class WorkerLoop:
                 reason=str(error),
                 retry_seconds=delay,
             )
-        except RefusedPlanError:
+        except InvalidWriteError:
             self._queue.add(item, REJECTED_RETRY_SECONDS)
         except NotLeadingError:
             # This process may regain the Lease in a moment.
@@ -142,16 +142,16 @@ class WorkerLoop:
                 self._queue.add(item, max(requeue_after.total_seconds(), 0.0))
 
     def _handle_failure(self, item: WorkItem, failure: ClusterFailure) -> None:
-        reaction = retry_policy_for(failure)
+        policy = retry_policy_for(failure)
         delay = None
-        if reaction.retry:
-            self._metrics.failures.labels(item.work, type(failure).__name__).inc()
-            delay = self._queue.retry(item, reaction.at_least)
-        log = getattr(_log, reaction.level)
-        log(reaction.event, **_log_fields(item), error=str(failure), retry_seconds=delay)
+        if policy.retry:
+            self._metrics.failures.labels(item.work, failure.metric_label).inc()
+            delay = self._queue.retry(item, policy.at_least)
+        log = getattr(_log, policy.level)
+        log(policy.event, **_log_fields(item), error=str(failure), retry_seconds=delay)
 
 
-def ends_eviction(old: Eviction | None, new: Eviction | None) -> bool:
+def has_eviction_just_ended(old: Eviction | None, new: Eviction | None) -> bool:
     """Whether the change from ``old`` to ``new`` ended or deleted the Eviction."""
     return old is not None and (new is None or (has_ended(new) and not has_ended(old)))
 

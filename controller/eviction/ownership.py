@@ -37,7 +37,7 @@ class ManagedFields(ApiType):
     fields: _FieldsV1 = field(name="fieldsV1", default=_FieldsV1())
 
 
-def without_foreign_requesters(
+def drop_unowned_requester_labels(
     labels: dict[str, str], managed_fields: Sequence[ManagedFields]
 ) -> dict[str, str]:
     """Return an Eviction's labels without the requester labels that other managers own.

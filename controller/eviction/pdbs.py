@@ -1,12 +1,11 @@
-"""Look up cached pods and PodDisruptionBudgets in the form that ``rules.budgets`` takes."""
+"""Look up cached pods and PodDisruptionBudgets in the form that ``rules.pdbs`` takes."""
 
 from cluster.store import Entry
-from controller.eviction.view import InformerCaches, PodCacheEntry
-from rules.budgets import DisruptionBudget, PodForPdbCheck
+from controller.eviction.caches import InformerCaches, PodCacheEntry
+from rules.pdbs import DisruptionBudget, PodForPdbCheck
 
 
 def pod_for_pdb_check(entry: Entry[PodCacheEntry]) -> PodForPdbCheck:
-    """Return the fields of a cached pod that PDB checks need."""
     labels, health = dict(entry.value.labels), entry.value.health
     return PodForPdbCheck(
         entry.key.namespace, labels, health.phase, health.is_ready, health.is_deleted

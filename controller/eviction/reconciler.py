@@ -7,24 +7,24 @@ import structlog
 
 from cluster.key import Key
 from cluster.recorder import Record
+from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import MANAGER
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.admission import to_admission_request
-from controller.eviction.planning.assumptions import assumptions_of
+from controller.eviction.planning.assumptions import assumptions_to_verify
 from controller.eviction.planning.deferral import defer_interim_status
-from controller.eviction.planning.events import event_targets, status_change_events
-from controller.eviction.planning.extras import (
+from controller.eviction.planning.events import involved_objects, status_change_events
+from controller.eviction.planning.extensions import (
     PlanningOptions,
+    apply_deadline_and_retry_delay,
     check_ttl,
-    with_deadline_and_retry_delay,
 )
 from controller.eviction.planning.metadata import with_labels_and_owners
-from controller.eviction.planning.owners import bounded_owners, with_bounded_owners
+from controller.eviction.planning.owners import cap_owner_references, cap_owner_references_in_plan
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Plan, Write
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import AssumptionVerifier
-from controller.eviction.view import InformerCaches
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
 from rules.api import Eviction, EvictionRequest
@@ -47,10 +47,10 @@ class Reconciler:
         now: Callable[[], datetime],
     ) -> None:
         """Create a reconciler. ``now`` must return the API server's time, which validation uses."""
-        self._view = view
+        self._cache = view
         self._writer = writer
         self._verifier = verifier
-        self._extras = extras
+        self._options = extras
         self._record = record
         self._metrics = metrics
         self._now = now
@@ -60,24 +60,26 @@ class Reconciler:
     def forget(self, eviction: Eviction) -> None:
         """Drop the state of an Eviction that has ended or was deleted."""
         self._terminal_times.pop(eviction.metadata.uid, None)
-        self._view.settled.pop(eviction.metadata.uid, None)
+        self._cache.settled.pop(eviction.metadata.uid, None)
 
     async def run(self, item: WorkItem) -> timedelta | None:
         """Reconcile the Eviction or EvictionRequest of ``item``, and return its requeue delay.
 
-        Raises LateViewError, and what :meth:`controller.eviction.writer.Writer.apply` raises.
+        Raises StaleCacheError, and what :meth:`controller.eviction.writer.Writer.apply` raises.
         """
-        store = self._view.requests if item.work == ReconcileKind.REQUEST else self._view.evictions
+        store = (
+            self._cache.requests if item.work == ReconcileKind.REQUEST else self._cache.evictions
+        )
         entry = store.get(item.key)
         if entry is None:
             return None
         value: Eviction | EvictionRequest = entry.value
-        snapshot = self._view.snapshot(item.key.namespace, value, self._terminal_times)
+        snapshot = self._cache.snapshot(item.key.namespace, value, self._terminal_times)
         now, sync = self._now(), ReconcileKind(item.work)
         planned = self._plan(sync, item.key, snapshot, now)
         for write in planned.writes:
-            if write.is_final:
-                claims = assumptions_of(write, value, snapshot)
+            if write.sets_terminal_condition:
+                claims = assumptions_to_verify(write, value, snapshot)
                 await self._verifier.verify(write.key.namespace, claims)
             await self._write(write, snapshot, now, ignore_echo=planned.requeue_after is not None)
         if sync == ReconcileKind.EVICTION:
@@ -88,18 +90,18 @@ class Reconciler:
 
     def _plan(self, sync: ReconcileKind, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
         """Plan as the upstream controller does, then apply Usher's extensions."""
-        extras = self._extras()
+        extras = self._options()
         planned = plan(sync, key, snapshot, now, counts_silence=extras.counts_silence)
-        planned = with_deadline_and_retry_delay(sync, planned, key, snapshot, now, extras)
+        planned = apply_deadline_and_retry_delay(sync, planned, key, snapshot, now, extras)
         if sync == ReconcileKind.METADATA:
-            planned = with_bounded_owners(planned, key, snapshot)
+            planned = cap_owner_references_in_plan(planned, key, snapshot)
         return defer_interim_status(sync, planned, key, snapshot, now)
 
     async def _delete_if_expired(
         self, sync: ReconcileKind, key: Key, value: Eviction | EvictionRequest, snapshot: Snapshot
     ) -> timedelta | None:
         """Delete the object if its TTL has expired; otherwise return the time left."""
-        ttl = check_ttl(sync, key, snapshot, self._now(), self._extras())
+        ttl = check_ttl(sync, key, snapshot, self._now(), self._options())
         if ttl.is_due:
             resource = EVICTION_REQUESTS if sync == ReconcileKind.REQUEST else EVICTIONS
             await self._writer.delete(resource, key, value.metadata)
@@ -111,19 +113,19 @@ class Reconciler:
         """Apply a planned write, and record its Events, metrics and log line."""
         creates = write.resource == EVICTIONS and snapshot.eviction(write.key) is None
         if creates:
-            write = bounded_owners(with_labels_and_owners(write, snapshot, now), snapshot)
+            write = cap_owner_references(with_labels_and_owners(write, snapshot, now), snapshot)
         admission = to_admission_request(write, snapshot, now)
         if ignore_echo and write.subresource and isinstance(admission.object, Eviction):
             # The watch event for this write then triggers no reconciliation.
-            self._view.settled[admission.object.metadata.uid] = admission.object.status
+            self._cache.settled[admission.object.metadata.uid] = admission.object.status
         await self._writer.apply(write, admission, MANAGER)
         before, after = admission.old_object, admission.object
         if isinstance(before, Eviction) and isinstance(after, Eviction):
             for event in status_change_events(before.status, after.status):
-                self._record(event, event_targets(before))
+                self._record(event, involved_objects(before))
             self._metrics.observe_status_update(before, after, now)
         # Only the start and the end of an eviction are logged at info level.
-        log = _log.info if creates or write.is_final else _log.debug
+        log = _log.info if creates or write.sets_terminal_condition else _log.debug
         log("created" if creates else "written", **_log_fields(write))
 
     def _store_pod_stop_time(self, uid: str, planned: Plan) -> None:

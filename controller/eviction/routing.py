@@ -5,14 +5,14 @@ from typing import Final, NamedTuple, TypeVar
 
 from cluster.key import Key
 from cluster.store import Change, Entry
+from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.plan import EVICTOR, ReconcileKind
-from controller.eviction.planning.progression import evictor_turn
+from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.request import is_done
-from controller.eviction.view import InformerCaches, PodCacheEntry
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Eviction, EvictionRequest, OwnerReference
-from rules.budgets import DisruptionBudget
 from rules.current_eviction import has_ended
+from rules.pdbs import DisruptionBudget
 from rules.request_metadata import allows_default_evictor, deadline_of
 from rules.states import FINAL_CONDITIONS, condition_of
 
@@ -97,17 +97,17 @@ class ChangeRouter:
 
     def __init__(self, view: InformerCaches, *, removes_requests: bool = False) -> None:
         """Create a router. ``removes_requests`` also queues finished requests, for their TTL."""
-        self._view = view
+        self._cache = view
         self._removes_requests = removes_requests
 
     def all_items(self) -> Iterator[WorkItem]:
         """Yield the work items for all cached Evictions and requests, for a full resync."""
-        for entry in self._view.evictions:
+        for entry in self._cache.evictions:
             if not has_ended(entry.value):
                 yield _work_item(ReconcileKind.EVICTION, entry)
                 yield from self._evictor_items(entry)
             yield _work_item(ReconcileKind.METADATA, entry)
-        for request in self._view.requests:
+        for request in self._cache.requests:
             yield from self._request_items(request)
 
     def route_pod(self, change: Change[PodCacheEntry]) -> Iterator[WorkItem]:
@@ -115,7 +115,7 @@ class ChangeRouter:
         if entry is None:
             return
         is_in_progress = False
-        for eviction in self._view.evictions_of(entry.key.namespace, entry.uid):
+        for eviction in self._cache.evictions_of(entry.key.namespace, entry.uid):
             if not has_ended(eviction.value):
                 is_in_progress = True
                 yield from self._evictor_items(eviction)
@@ -128,8 +128,8 @@ class ChangeRouter:
         old, new = change
         if new is not None:
             if not has_ended(new.value):
-                if self._view.settled.get(new.uid) != new.value.status:
-                    self._view.settled.pop(new.uid, None)
+                if self._cache.settled.get(new.uid) != new.value.status:
+                    self._cache.settled.pop(new.uid, None)
                     yield _work_item(ReconcileKind.EVICTION, new)
                 yield from self._evictor_items(new)
             if (
@@ -164,25 +164,25 @@ class ChangeRouter:
         yield from self._eviction_items(entry, ReconcileKind.EVICTION)
         yield from self._eviction_items(entry, ReconcileKind.METADATA)
         # Without an active request, the evictor has set no timer of its own.
-        for eviction in self._view.evictions_of(entry.key.namespace, target_uid(entry.value)):
+        for eviction in self._cache.evictions_of(entry.key.namespace, target_uid(entry.value)):
             yield from self._evictor_items(eviction)
 
     def route_pdb(self, change: Change[DisruptionBudget]) -> Iterator[WorkItem]:
         """Wake the evictor for the namespace of a changed PDB, which may now allow an eviction."""
         namespace = next(entry.key.namespace for entry in change if entry is not None)
-        for entry in self._view.evictions.find("evicting", namespace):
+        for entry in self._cache.evictions.find("evicting", namespace):
             yield _work_item(EVICTOR, entry)
 
     def _evictor_items(self, entry: Entry[Eviction]) -> Iterator[WorkItem]:
-        if evictor_turn(entry.value) is not None:
+        if active_evictor_status(entry.value) is not None:
             yield _work_item(EVICTOR, entry)
 
     def _eviction_items(self, entry: Entry[ValueT], work: ReconcileKind) -> Iterator[WorkItem]:
-        for eviction in self._view.evictions_of(entry.key.namespace, target_uid(entry.value)):
+        for eviction in self._cache.evictions_of(entry.key.namespace, target_uid(entry.value)):
             yield _work_item(work, eviction)
 
     def _request_items_for_pod(self, namespace: str, uid: str) -> Iterator[WorkItem]:
-        for request in self._view.requests_of(namespace, uid):
+        for request in self._cache.requests_of(namespace, uid):
             yield from self._request_items(request)
 
     def _request_items(self, entry: Entry[EvictionRequest]) -> Iterator[WorkItem]:
@@ -195,7 +195,7 @@ class ChangeRouter:
         owner_uids = {owner.uid for owner in owners}
         return EVICTOR_NAME not in labels or any(
             request.uid not in owner_uids or request.value.spec.requester not in labels
-            for request in self._view.requests_of(entry.key.namespace, target_uid(entry.value))
+            for request in self._cache.requests_of(entry.key.namespace, target_uid(entry.value))
         )
 
 

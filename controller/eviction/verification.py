@@ -5,16 +5,16 @@ from contextlib import suppress
 from typing import Final
 
 from cluster.client import Cluster
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, PODS
+from controller.eviction.caches import InformerCaches, read_request
 from controller.eviction.planning.assumptions import (
-    Claim,
+    Assumption,
     NoActiveRequest,
     PodIsGone,
     RequestIsInactive,
 )
-from controller.eviction.view import InformerCaches, read_request
 from rules.api import PodReference
 from rules.decode import DecodeError, Encoded
 from rules.request_metadata import wants_eviction
@@ -26,7 +26,7 @@ UNPROVED_SECONDS: Final = 2.0
 """The retry delay after a failed check. A lagging watch has usually caught up by then."""
 
 
-class LateViewError(Exception):
+class StaleCacheError(Exception):
     """The informer cache is too stale to end an Eviction or EvictionRequest safely."""
 
 
@@ -42,19 +42,19 @@ class AssumptionVerifier:
     ) -> None:
         """Create a verifier. ``lateness`` returns why the caches may be stale, or None."""
         self._cluster = cluster
-        self._view = view
+        self._cache = view
         self._update_cache = learn
         self._staleness = lateness
 
-    async def verify(self, namespace: str, claims: Iterable[Claim]) -> None:
-        """Raise LateViewError unless the cached facts ``claims`` hold. May raise ClusterFailure."""
+    async def verify(self, namespace: str, claims: Iterable[Assumption]) -> None:
+        """Raise StaleCacheError if a cached fact in ``claims`` is false, or ClusterFailure."""
         if (reason := self._staleness()) is not None:
-            raise LateViewError(reason)
+            raise StaleCacheError(reason)
         for claim in claims:
             if not await self._assumption_holds(namespace, claim):
-                raise LateViewError(f"the API server contradicts {claim}")
+                raise StaleCacheError(f"the API server contradicts {claim}")
 
-    async def _assumption_holds(self, namespace: str, claim: Claim) -> bool:
+    async def _assumption_holds(self, namespace: str, claim: Assumption) -> bool:
         match claim:
             case PodIsGone(pod):
                 return await self._is_pod_gone(namespace, pod)
@@ -64,21 +64,21 @@ class AssumptionVerifier:
                 return await self._has_no_active_request(namespace, pod)
 
     async def _is_pod_gone(self, namespace: str, pod: PodReference) -> bool:
-        if self._view.pods.was_deleted(pod.uid):
+        if self._cache.pods.was_deleted(pod.uid):
             return True
         try:
             document = await self._cluster.get(PODS, Key(namespace, pod.name))
-        except Missing:
+        except NotFound:
             return True
         self._update_cache[PODS.name](document)
         return bool(document["metadata"]["uid"] != pod.uid)
 
     async def _is_request_inactive(self, namespace: str, claim: RequestIsInactive) -> bool:
-        if self._view.requests.was_deleted(claim.uid):
+        if self._cache.requests.was_deleted(claim.uid):
             return True
         key = Key(namespace, claim.name)
         watch_reported = self._watch_saw_request_inactive(key, claim.uid)
-        with suppress(Missing):
+        with suppress(NotFound):
             document = await self._cluster.get(EVICTION_REQUESTS, key)
             self._update_cache[EVICTION_REQUESTS.name](document)
             if document["metadata"]["uid"] == claim.uid and _is_active_request(document):
@@ -90,7 +90,7 @@ class AssumptionVerifier:
 
         Only then are all earlier requests known. The response to a write is ahead of the watch.
         """
-        requests = self._view.requests
+        requests = self._cache.requests
         entry = requests.get(key)
         return (
             entry is not None

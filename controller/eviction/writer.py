@@ -7,7 +7,7 @@ from typing import Any
 import structlog
 
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Conflict, Refused
+from cluster.failures import ClusterFailure, Conflict, RequestRejected
 from cluster.key import Key
 from cluster.resources import BY_NAME, PODS
 from controller.eviction.planning.writes import EVICTIONS, Write
@@ -25,7 +25,7 @@ class NotLeadingError(Exception):
     """This process is not the leader, and must not write."""
 
 
-class RefusedPlanError(Exception):
+class InvalidWriteError(Exception):
     """A planned write is invalid, which is a bug. It has been logged and was not sent."""
 
 
@@ -48,7 +48,7 @@ class Writer:
     async def apply(self, write: Write, judged: Request | None, manager: str) -> None:
         """Send ``write`` if Usher's rules admit it. ``judged`` is it as an admission request.
 
-        Raises ClusterFailure, NotLeadingError and RefusedPlanError.
+        Raises ClusterFailure, NotLeadingError and InvalidWriteError.
         """
         self._validate(write, judged)
         stored = judged.old_object if judged else None
@@ -56,7 +56,7 @@ class Writer:
         jumps = self._cluster.time.jumps
         try:
             response = await self._apply(write, document, manager)
-        except Refused:
+        except RequestRejected:
             if self._cluster.time.jumps != jumps:
                 # The response revealed a clock jump, so the planned timestamps are wrong.
                 raise Conflict("the API server's time has jumped") from None
@@ -129,7 +129,7 @@ class Writer:
         try:
             yield
         except ClusterFailure as failure:
-            self._metrics.writes.labels(resource, subresource, type(failure).__name__).inc()
+            self._metrics.writes.labels(resource, subresource, failure.metric_label).inc()
             raise
         self._metrics.writes.labels(resource, subresource, "ok").inc()
 
@@ -145,7 +145,7 @@ class Writer:
             name=write.key.name,
             violations=[f"{violation.rule}: {violation.error}" for violation in verdict.denied],
         )
-        raise RefusedPlanError
+        raise InvalidWriteError
 
 
 def _needs_version_precondition(write: Write) -> bool:

@@ -11,26 +11,26 @@ import structlog
 
 from cluster.backoff import jittered
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
-    Missing,
-    Refused,
+    Forbidden,
+    NotFound,
+    RequestRejected,
     ServerFailure,
+    TooManyRequests,
     TooManyRequestsCause,
     Unauthenticated,
 )
 from cluster.key import Key
 from cluster.recorder import Record
+from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
-from controller.eviction.planning.events import event_targets, refusal_event
-from controller.eviction.planning.progression import evictor_turn
+from controller.eviction.planning.events import eviction_denied_event, involved_objects
+from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import AssumptionVerifier
-from controller.eviction.view import InformerCaches
 from controller.eviction.writer import Writer
 from controller.evictor.planning import (
     TERMINATION_MARGIN,
@@ -44,8 +44,8 @@ from controller.evictor.planning import (
 )
 from controller.metrics import Metrics
 from rules.api import Eviction, PodReference
-from rules.budgets import BudgetRefusal, budgets_for_pod, refusal_of
 from rules.delete_options import DeleteOptions, requested_options
+from rules.pdbs import PdbDenial, pdbs_for_pod, predict_pdb_denial
 
 _log = structlog.get_logger()
 
@@ -73,7 +73,7 @@ class Evictor:
         termination_cause: Callable[[Key], Awaitable[str]] | None = None,
     ) -> None:
         """Create an evictor that sends Events to ``record``. ``now`` is the API server's time."""
-        self._view = view
+        self._cache = view
         self._writer = writer
         self._verifier = verifier
         self._metrics = metrics
@@ -92,20 +92,20 @@ class Evictor:
     async def run(self, item: WorkItem) -> timedelta | None:
         """Reconcile the Eviction of ``item``, and return when to do so again.
 
-        Raises LateViewError, and what :meth:`controller.eviction.writer.Writer.apply` raises.
+        Raises StaleCacheError, and what :meth:`controller.eviction.writer.Writer.apply` raises.
         """
-        key, entry = item.key, self._view.evictions.get(item.key)
+        key, entry = item.key, self._cache.evictions.get(item.key)
         if entry is None:
             return None
         eviction = entry.value
         pod, uid = eviction.spec.target.pod, eviction.metadata.uid
-        if pod is None or evictor_turn(eviction) is None:
+        if pod is None or active_evictor_status(eviction) is None:
             return None
         # Only once: later heartbeats would move the time of the recovered attempt.
         self._attempts.setdefault(uid, recover_attempts(eviction))
         handled = self._handled.setdefault(uid, _SeenPdbsAndEvents())
         refusal = self._check_pdbs(uid, Key(key.namespace, pod.name))
-        snapshot = self._view.snapshot(key.namespace, eviction, {})
+        snapshot = self._cache.snapshot(key.namespace, eviction, {})
         target = ResolvedTarget.find(snapshot, key.namespace, pod)
         cause = await self._stuck_termination_cause(key.namespace, target)
         plan_at = partial(
@@ -118,7 +118,7 @@ class Evictor:
             plan = plan_at(self._now(), self._attempts.get(uid))
         if plan.stuck is not None and plan.stuck.reason not in handled.event_reasons:
             handled.event_reasons.add(plan.stuck.reason)
-            self._record(plan.stuck, event_targets(eviction))
+            self._record(plan.stuck, involved_objects(eviction))
         if plan.claim is not None:
             await self._verifier.verify(key.namespace, [plan.claim])
         if plan.report is not None:
@@ -128,15 +128,15 @@ class Evictor:
             )
         return plan.requeue_after
 
-    def _check_pdbs(self, uid: str, pod_key: Key) -> BudgetRefusal | None:
+    def _check_pdbs(self, uid: str, pod_key: Key) -> PdbDenial | None:
         """Return why PDBs would deny the eviction. End the backoff if they newly allow it."""
-        entry = self._view.pods.get(pod_key)
+        entry = self._cache.pods.get(pod_key)
         if entry is None:
             return None
         pod = pod_for_pdb_check(entry)
-        pdbs = budgets_for_pod(pod, pdbs_in_namespace(self._view, pod.namespace))
-        refusal = refusal_of(pod, pdbs)
-        stored = (self._view.budgets.get(Key(pod.namespace, each.metadata.name)) for each in pdbs)
+        pdbs = pdbs_for_pod(pod, pdbs_in_namespace(self._cache, pod.namespace))
+        refusal = predict_pdb_denial(pod, pdbs)
+        stored = (self._cache.budgets.get(Key(pod.namespace, each.metadata.name)) for each in pdbs)
         state = [(each.version, pod.is_ready) for each in stored if each] or None
         handled, attempts = self._handled[uid], self._attempts[uid]
         # Concurrent evictions under one PDB can also fail with a conflict on its status.
@@ -165,14 +165,21 @@ class Evictor:
             )
         except Unauthenticated:
             raise  # not specific to this pod
-        except (Busy, Conflict, Denied, Missing, Refused, ServerFailure) as failure:
+        except (
+            TooManyRequests,
+            Conflict,
+            Forbidden,
+            NotFound,
+            RequestRejected,
+            ServerFailure,
+        ) as failure:
             result, message = _classify_failure(failure), _error_message(failure)
-            if isinstance(failure, (Busy, ServerFailure)):
+            if isinstance(failure, (TooManyRequests, ServerFailure)):
                 retry_after = jittered(failure.retry_after or 0.0)
         uid = eviction.metadata.uid
         before = self._attempts.get(uid) or recover_attempts(eviction)
         attempts = before.with_attempt(self._now(), result, message, timedelta(seconds=retry_after))
-        stored = self._view.evictions.get(key)
+        stored = self._cache.evictions.get(key)
         if stored is not None and stored.uid == uid:  # else it was forgotten meanwhile
             self._attempts[uid] = attempts
         if result is AttemptResult.REFUSED:
@@ -187,13 +194,15 @@ class Evictor:
             )
             if before.answer is not AttemptResult.REFUSED:
                 self._metrics.failed_evictions.inc()
-            self._record(refusal_event(message), event_targets(eviction))
+            self._record(eviction_denied_event(message), involved_objects(eviction))
 
 
 def _classify_failure(failure: ClusterFailure) -> AttemptResult:
-    if isinstance(failure, Busy):
+    if isinstance(failure, TooManyRequests):
         return _RESULT_BY_BUSY_SOURCE[failure.source]
-    return AttemptResult.NONE if isinstance(failure, (Conflict, Missing)) else AttemptResult.REFUSED
+    return (
+        AttemptResult.NONE if isinstance(failure, (Conflict, NotFound)) else AttemptResult.REFUSED
+    )
 
 
 _RESULT_BY_BUSY_SOURCE: Final = {
@@ -205,5 +214,5 @@ _RESULT_BY_BUSY_SOURCE: Final = {
 
 def _error_message(failure: ClusterFailure) -> str:
     """Return the error message with its causes, which name the PDB."""
-    causes = failure.causes if isinstance(failure, Busy) else ()
+    causes = failure.causes if isinstance(failure, TooManyRequests) else ()
     return " ".join((str(failure), *causes))

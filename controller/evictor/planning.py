@@ -16,12 +16,12 @@ from cluster.event import Event
 from cluster.key import Key
 from controller.eviction.planning.assumptions import PodIsGone
 from controller.eviction.planning.deadline import without_stale_requests
-from controller.eviction.planning.progression import evictor_turn
+from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Write, status_write
 from rules.api import MAX_MESSAGE, Eviction, PodReference, ResponderStatus
-from rules.budgets import BudgetRefusal
+from rules.pdbs import PdbDenial
 from rules.progress import (
     AWAITING_RETRY_MESSAGE,
     BLOCKED_MESSAGE,
@@ -132,7 +132,7 @@ def plan_evictor(
     now: datetime,
     attempts: EvictionAttempts | None,
     *,
-    budget_refusal: BudgetRefusal | None = None,
+    budget_refusal: PdbDenial | None = None,
     termination_cause: str = "",
 ) -> EvictorPlan:
     """Plan the evictor's next eviction call or status update, if its turn has come.
@@ -141,7 +141,7 @@ def plan_evictor(
     the eviction now, and ``termination_cause`` why the pod has outlived its grace period.
     """
     eviction = snapshot.eviction(key)
-    stored = evictor_turn(eviction)
+    stored = active_evictor_status(eviction)
     if eviction is None or stored is None or eviction.spec.target.pod is None:
         return EvictorPlan()
     reference = eviction.spec.target.pod
@@ -175,7 +175,7 @@ def recover_attempts(eviction: Eviction) -> EvictionAttempts:
 
 
 def _wait_for_client_retry(
-    stored: ResponderStatus, refusal: BudgetRefusal | None, now: datetime
+    stored: ResponderStatus, refusal: PdbDenial | None, now: datetime
 ) -> EvictorPlan:
     """Plan the evictor's status while the client that the gate held has yet to retry."""
     waited = now - (stored.start_time or now)

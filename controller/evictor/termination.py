@@ -1,7 +1,7 @@
 """Find out why a deleted pod still exists after its grace period."""
 
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Missing
+from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import NODES, PODS
 
@@ -22,7 +22,7 @@ async def termination_cause(cluster: Cluster, key: Key) -> str:
 async def _node_problems(cluster: Cluster, name: str) -> list[str]:
     try:
         node = await cluster.get(NODES, Key("", name), is_cache_enough=True)
-    except Missing:
+    except NotFound:
         return [f"node {name} no longer exists"]
     return [
         f"node {name} is {'not ready' if condition['status'] == 'False' else 'unreachable'}"

@@ -5,11 +5,11 @@ from datetime import timedelta
 from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
 from controller.add_on import AddOn, AddOnContext
-from controller.eviction.view import PodCacheEntry
+from controller.eviction.caches import PodCacheEntry
 from controller.gate.queue_reconciler import GATE_SLOTS, GateQueueReconciler
 from controller.gate.reconciler import GateReconciler
 from rules.api import EvictionRequest
-from rules.budgets import DisruptionBudget
+from rules.pdbs import DisruptionBudget
 
 
 class GateAddOn(AddOn):

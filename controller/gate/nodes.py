@@ -7,7 +7,7 @@ from typing import Final
 from cachetools import TTLCache
 
 from cluster.client import Cluster
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import NODES
 from rules.node_drain import NodeDrainState, node_drain_state
@@ -36,7 +36,7 @@ class NodeDrainCache:
                 return drain
             try:
                 drain = node_drain_state(await self._cluster.get(NODES, Key("", name)))
-            except Missing:
+            except NotFound:
                 drain = NodeDrainState.CORDONED
             if drain is not NodeDrainState.NONE:
                 self._drained[name] = drain

@@ -14,8 +14,8 @@ from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
     GATE_REQUESTER,
-    call_time_of,
     is_descheduler_request,
+    last_eviction_call_time,
     wants_eviction,
 )
 from rules.times import format_duration
@@ -56,7 +56,7 @@ def plan_gate_request(
         return GateRequestPlan()
     if not patience or is_descheduler_request(request):
         return GateRequestPlan()
-    last_call = call_time_of(request) or request.metadata.creation_timestamp or now
+    last_call = last_eviction_call_time(request) or request.metadata.creation_timestamp or now
     idle = now - last_call
     if idle >= patience:
         return GateRequestPlan(WithdrawalCause.SILENCE)

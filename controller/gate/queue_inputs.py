@@ -8,12 +8,12 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from cluster.store import Change, Entry
+from controller.eviction.caches import InformerCaches, PodCacheEntry, unpack_pod
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning.target import ResolvedTarget
-from controller.eviction.view import InformerCaches, PodCacheEntry, unpack_pod
 from rules.api import EVICTOR, EvictionRequest, PodReference
-from rules.budgets import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
 from rules.disruption_slots import STUCK_TIME, EvictionCandidate
+from rules.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
 
 _RECREATION_TIME: Final = timedelta(seconds=15)
 """How long a PDB that has lost a pod still expects it."""
@@ -46,7 +46,7 @@ class PdbStatusCorrector:
     """Recounts PDBs' healthy pods, as their status lags. It never allows more disruptions."""
 
     def __init__(self, view: InformerCaches) -> None:
-        self._view = view
+        self._cache = view
         self._shrunk: dict[Key, tuple[datetime, int]] = {}
         """When a PDB's ``expectedPods`` last dropped, and its value before that."""
 
@@ -66,13 +66,13 @@ class PdbStatusCorrector:
         self, namespace: str, pods: Sequence[PodForPdbCheck], now: datetime
     ) -> list[DisruptionBudget] | None:
         """Return the PDBs that select any of ``pods``, or None before the first list of PDBs."""
-        if self._view.budgets.synced_version < 0:
+        if self._cache.budgets.synced_version < 0:
             return None
-        budgets = pdbs_in_namespace(self._view, namespace)
+        budgets = pdbs_in_namespace(self._cache, namespace)
         budgets = [each for each in budgets if any(pdb_selects_pod(each, pod) for pod in pods)]
         if not budgets:
             return []
-        entries = (each for each in self._view.pods if each.key.namespace == namespace)
+        entries = (each for each in self._cache.pods if each.key.namespace == namespace)
         cached = map(pod_for_pdb_check, entries)
         healthy = [pod for pod in cached if pod.is_ready and not pod.is_deleted]
         return [self._recount_healthy_pods(budget, healthy, now) for budget in budgets]

@@ -17,9 +17,9 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
 from rules.api import EvictionRequest, Intent
-from rules.budgets import DisruptionBudget
 from rules.disruption_slots import EvictionBlocker, EvictionCandidate, find_blocker
 from rules.node_drain import NodeDrainState
+from rules.pdbs import DisruptionBudget
 from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BLOCKER_ANNOTATION,
@@ -28,9 +28,9 @@ from rules.request_metadata import (
     QUEUE_ANNOTATIONS,
     QUEUED_ANNOTATION,
     RETRY_WINDOW,
-    call_time_of,
     is_descheduler_request,
     is_queued,
+    last_eviction_call_time,
     queued_reason,
     time_from_annotation,
     wants_eviction,
@@ -87,7 +87,7 @@ class GatedPod(NamedTuple):
 
     @property
     def last_attempt_time(self) -> datetime:
-        return call_time_of(self.request) or ZERO
+        return last_eviction_call_time(self.request) or ZERO
 
     @property
     def queued_time(self) -> datetime:
@@ -144,7 +144,7 @@ class _EvictionSlotAllocator:
     """Decides for each queued pod of a namespace, in order, whether its eviction may start."""
 
     def __init__(self, state: QueueSnapshot, active: Sequence[GatedPod], now: datetime) -> None:
-        self._budgets = state.budgets
+        self._pdbs = state.budgets
         self._now = now
         self._started = {**state.requested, **{each.pod.name: each.pod for each in active}}
         self._offered: list[EvictionCandidate] = []
@@ -177,20 +177,20 @@ class _EvictionSlotAllocator:
                 QueueAction.GRANT, request, {**_LEAVE_QUEUE, **_drain_annotations(held)}
             )
         elif self._find_blocker(held.pod, self._offered) is None:
-            yield from self._offer_slot(held)
+            yield from self._reserve_slot_for_retry(held)
 
     def _find_blocker(
         self, pod: EvictionCandidate, reserved: Sequence[EvictionCandidate] = ()
     ) -> EvictionBlocker | None:
         if pod.name in self._started or not pod.needs_slot:
             return None
-        if self._budgets is None:
+        if self._pdbs is None:
             return EvictionBlocker(
                 "Usher's controller cannot list PodDisruptionBudgets; see its log"
             )
-        return find_blocker(pod, (*self._started.values(), *reserved), self._budgets)
+        return find_blocker(pod, (*self._started.values(), *reserved), self._pdbs)
 
-    def _offer_slot(self, held: GatedPod) -> Iterator[GateRequestUpdate]:
+    def _reserve_slot_for_retry(self, held: GatedPod) -> Iterator[GateRequestUpdate]:
         offered = time_from_annotation(held.request, OFFER_ANNOTATION)
         if offered is None:
             offered = self._now

@@ -10,7 +10,7 @@ from typing import Final
 import structlog
 
 from cluster.event import Event, pod_reference
-from cluster.failures import ClusterFailure, Conflict, Missing
+from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
@@ -33,8 +33,8 @@ from controller.gate.queue_planning import (
     plan_queue_updates,
 )
 from rules.api import EvictionRequest, PodReference
-from rules.budgets import DisruptionBudget
 from rules.node_drain import NodeDrainState
+from rules.pdbs import DisruptionBudget
 from rules.request_metadata import (
     BLOCKER_ANNOTATION,
     GATE_REQUESTER,
@@ -64,11 +64,11 @@ class GateQueueReconciler:
         withdrawn: Callable[[EvictionRequest, WithdrawalCause], None],
     ) -> None:
         """Create a reconciler that calls ``withdrawn`` for each gate request that it preempts."""
-        self._patience = patience
+        self._idle_timeout = patience
         self._core = core
         self._on_withdrawn = withdrawn
         self._nodes = NodeDrainCache(core.cluster)
-        self._budgets = PdbStatusCorrector(core.view)
+        self._pdbs = PdbStatusCorrector(core.view)
         self._requests: dict[str, dict[str, EvictionRequest]] = {}
         """The gate's active and queued requests, by namespace and name."""
         self._unconfirmed: set[Key] = set()
@@ -99,7 +99,7 @@ class GateQueueReconciler:
         self.enqueue_namespace(key.namespace)
 
     def pdb_changed(self, change: Change[DisruptionBudget]) -> None:
-        self._budgets.pdb_changed(change, self._core.cluster.time.now())
+        self._pdbs.pdb_changed(change, self._core.cluster.time.now())
         self.enqueue_namespace(next(entry.key.namespace for entry in change if entry is not None))
 
     async def run(self, item: WorkItem) -> timedelta | None:
@@ -114,7 +114,7 @@ class GateQueueReconciler:
             return None
         state = await self._read_snapshot(namespace, requests)
         now = self._core.cluster.time.now()
-        updates = list(plan_queue_updates(state, now, self._patience))
+        updates = list(plan_queue_updates(state, now, self._idle_timeout))
         updates += (
             dequeue_request(each)
             for each in requests
@@ -157,7 +157,7 @@ class GateQueueReconciler:
         )
         requested = {each.key.name: to_eviction_candidate(each, now) for each in others if each}
         queued = [each.pod.pod for each in held if is_queued(each.request)]
-        return QueueSnapshot(held, requested, self._budgets.pdbs_for_pods(namespace, queued, now))
+        return QueueSnapshot(held, requested, self._pdbs.pdbs_for_pods(namespace, queued, now))
 
     async def _read_drain_state(self, node: str) -> NodeDrainState | None:
         try:
@@ -176,7 +176,7 @@ class GateQueueReconciler:
             self._unconfirmed.add(key)
         try:
             await self._core.writer.merge(EVICTION_REQUESTS.name, key, update.patch)
-        except (Conflict, Missing):
+        except (Conflict, NotFound):
             return None  # the watch is about to report the change
         except ClusterFailure as failure:
             return failure

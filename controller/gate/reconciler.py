@@ -7,18 +7,18 @@ from typing import Final
 import structlog
 
 from cluster.client import Cluster
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.recorder import Record
 from cluster.resources import EVICTION_REQUESTS, PODS
 from cluster.store import Change, Entry
+from controller.eviction.caches import InformerCaches, read_request
 from controller.eviction.loop import Handler
 from controller.eviction.planning.admission import to_admission_request
-from controller.eviction.planning.events import event_targets
+from controller.eviction.planning.events import involved_objects
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import request_write
 from controller.eviction.routing import GATE_REQUEST, WorkItem, target_uid
-from controller.eviction.view import InformerCaches, read_request
 from controller.eviction.writer import Writer
 from controller.gate.metrics import withdrawals_counter
 from controller.gate.nodes import NodeDrainCache
@@ -61,9 +61,9 @@ class GateReconciler:
 
         ``learn`` caches a freshly read request; ``add`` queues an item after a delay in seconds.
         """
-        self._patience = patience
+        self._idle_timeout = patience
         self._cluster = cluster
-        self._view = view
+        self._cache = view
         self._writer = writer
         self._update_cache = learn
         self._record = record
@@ -77,13 +77,13 @@ class GateReconciler:
 
     async def withdraw_abandoned(self) -> None:
         """Withdraw all abandoned gate requests now. Raises ClusterFailure and NotLeadingError."""
-        for entry in self._view.requests:
+        for entry in self._cache.requests:
             if isinstance(entry.kept, EvictionRequest):
                 await self._reconcile(WorkItem(GATE_REQUEST, entry.key, target_uid(entry.kept)))
 
     def enqueue_all(self) -> None:
         """Queue a check of each active gate request for when it could count as abandoned."""
-        for entry in self._view.requests:
+        for entry in self._cache.requests:
             self._enqueue_request(entry)
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:
@@ -92,14 +92,14 @@ class GateReconciler:
 
     def _enqueue_request(self, entry: Entry[EvictionRequest]) -> None:
         if isinstance(entry.kept, EvictionRequest):  # a request that has ended is packed
-            plan = plan_gate_request(entry.kept, self._cluster.time.now(), self._patience)
+            plan = plan_gate_request(entry.kept, self._cluster.time.now(), self._idle_timeout)
             if plan != GateRequestPlan():
                 item = WorkItem(GATE_REQUEST, entry.key, target_uid(entry.kept))
                 self._enqueue(item, (plan.requeue_after or timedelta()).total_seconds())
 
     async def _reconcile(self, item: WorkItem) -> timedelta | None:
         """Withdraw the request if it is abandoned; otherwise return when to check again."""
-        entry = self._view.requests.get(item.key)
+        entry = self._cache.requests.get(item.key)
         if entry is None:
             return None
         plan = await self._plan_request(entry.value)
@@ -108,7 +108,7 @@ class GateReconciler:
         # The cache may not show the latest call yet.
         try:
             document = await self._cluster.get(EVICTION_REQUESTS, item.key)
-        except Missing:
+        except NotFound:
             return None
         self._update_cache(document)
         request = read_request(document)
@@ -117,23 +117,22 @@ class GateReconciler:
             return plan.requeue_after
         pod = request.spec.target.pod
         # A client also stops retrying once its eviction has succeeded.
-        if pod is not None and await self._is_pod_undeleted(item.key.namespace, pod):
+        if pod is not None and await self._pod_exists_not_terminating(item.key.namespace, pod):
             await self._withdraw(item.key, request, pod, plan.cause)
         return None
 
     async def _plan_request(self, request: EvictionRequest) -> GateRequestPlan:
         if not self._cluster.time.is_settled:
             return GateRequestPlan(requeue_after=_CLOCK_RECHECK)
-        plan = plan_gate_request(request, self._cluster.time.now(), self._patience)
+        plan = plan_gate_request(request, self._cluster.time.now(), self._idle_timeout)
         if plan.node and await self._nodes.get(plan.node) is NodeDrainState.NONE:
             return GateRequestPlan(WithdrawalCause.UNCORDONED)
         return plan
 
-    async def _is_pod_undeleted(self, namespace: str, pod: PodReference) -> bool:
-        """Whether the pod exists and is not terminating."""
+    async def _pod_exists_not_terminating(self, namespace: str, pod: PodReference) -> bool:
         try:
             document = await self._cluster.get(PODS, Key(namespace, pod.name))
-        except Missing:
+        except NotFound:
             return False
         metadata = document["metadata"]
         return metadata["uid"] == pod.uid and "deletionTimestamp" not in metadata
@@ -153,9 +152,9 @@ class GateReconciler:
         """Count and log a withdrawal, and record its Event."""
         namespace, pod = request.metadata.namespace, request.spec.target.pod or PodReference()
         self._withdrawals.labels(cause).inc()
-        event = withdrawal_event(cause, request, self._patience)
+        event = withdrawal_event(cause, request, self._idle_timeout)
         _log.info(event.message, namespace=namespace, pod=pod.name)
-        evictions = self._view.evictions_of(namespace, pod.uid)
+        evictions = self._cache.evictions_of(namespace, pod.uid)
         eviction = relevant_eviction(entry.value for entry in evictions)
         if eviction is not None:
-            self._record(event, event_targets(eviction))
+            self._record(event, involved_objects(eviction))

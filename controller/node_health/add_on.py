@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
-from cluster.controller_lease import BUDGETS
+from cluster.controller_lease import RATE_LIMITS_ANNOTATION
 from cluster.store import Change
 from controller.add_on import AddOn, AddOnContext
-from controller.eviction.view import PodCacheEntry
+from controller.eviction.caches import PodCacheEntry
+from controller.node_health.index import with_node_and_tolerations
 from controller.node_health.reconciler import NodeHealthSettings, NodeReconciler
-from controller.node_health.view import with_node_and_tolerations
 from rules.api import EvictionRequest
 from rules.decode import Encoded
 
@@ -31,10 +31,10 @@ class NodeHealthAddOn(AddOn):
         self.handlers = self._reconciler.handlers
 
     async def run(self) -> None:
-        await self._reconciler.begin()
+        await self._reconciler.start()
 
     def stop(self) -> None:
-        self._reconciler.end()
+        self._reconciler.stop()
 
     def extend_cached_pod(self, pod: PodCacheEntry, document: Encoded, /) -> PodCacheEntry:
         return with_node_and_tolerations(pod, document, self._mode)
@@ -50,4 +50,4 @@ class NodeHealthAddOn(AddOn):
     def lease_annotations(self) -> Mapping[str, str]:
         """Return the zones' rate limiter state as a Lease annotation, for the next leader."""
         budgets = self._reconciler.serialize_rate_limits()
-        return {} if budgets is None else {BUDGETS: budgets}
+        return {} if budgets is None else {RATE_LIMITS_ANNOTATION: budgets}

@@ -9,7 +9,7 @@ from contextlib import suppress
 import structlog
 
 from cluster.client import Cluster
-from cluster.failures import Conflict, Missing
+from cluster.failures import Conflict, NotFound
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.recorder import Record
@@ -17,11 +17,11 @@ from cluster.resources import NODES
 from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import NODE_DEADLINE, WorkItem
 from controller.eviction.writer import Writer
+from controller.node_health.index import NodeHealthIndex
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.events import overdue_deletion_event
 from controller.node_health.planning.plan import NodeHealthPlan
 from controller.node_health.planning.zones import Node
-from controller.node_health.view import NodeHealthIndex
 
 _log = structlog.get_logger()
 
@@ -65,23 +65,23 @@ class OverduePodDeleter:
         Raises ClusterFailure, and what :class:`controller.eviction.writer.Writer` raises.
         """
         if node := self._failed_node(item):
-            with suppress(Missing):  # the pod garbage collector deletes the pods of a deleted node
+            with suppress(NotFound):  # the pod garbage collector deletes the pods of a deleted node
                 self._informer.cache_response(await self._cluster.get(NODES, Key("", node.name)))
                 await self._delete(item)
         self._pending.discard(item)
 
     def _failed_node(self, item: WorkItem) -> Node | None:
         """Return the pod's node if it is unhealthy and the pod is still overdue."""
-        node = self._nodes.node_of(item.target)
+        node = self._nodes.node_of_pod(item.target)
         return node if item in self._overdue and node and not node.is_healthy else None
 
     async def _delete(self, item: WorkItem) -> None:
         """Delete the pod, unless the refreshed node has recovered."""
-        pod, node = self._nodes.pod_of(item.target), self._failed_node(item)
+        pod, node = self._nodes.pod_by_uid(item.target), self._failed_node(item)
         if pod is None or node is None:
             return
         # The pod may already be deleted or recreated.
-        with suppress(Missing, Conflict):
+        with suppress(NotFound, Conflict):
             await self._writer.delete_pod(pod.key, pod.uid)
             self._metrics.overdue.labels(*node.zone).inc()
             event = overdue_deletion_event(node)

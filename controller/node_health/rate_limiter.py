@@ -35,12 +35,12 @@ class ZoneRateLimiter:
         ``margin`` is how long the leader may keep writing after it last stored the buckets.
         """
         self.now = now
-        self._margin = margin
+        self._renew_deadline = margin
         self.restore("")
 
     def restore(self, inherited: str) -> None:
         """Load the zones' token buckets from the Lease annotation. Start empty if it is invalid."""
-        self._budgets: dict[Zone, ZoneBucket] = {}
+        self._buckets: dict[Zone, ZoneBucket] = {}
         self.outage: Outage | None = None
         """The last total outage, as far as it is known."""
         self._updated_at: float | None = None
@@ -54,13 +54,13 @@ class ZoneRateLimiter:
                 error=str(error),
             )
         else:
-            self._budgets, self.outage = from_lease_state(state), state.outage
+            self._buckets, self.outage = from_lease_state(state), state.outage
 
     def buckets_before_refill(self, now: datetime) -> dict[Zone, ZoneBucket]:
-        return self._empty_in_flight_buckets(self._budgets, now)
+        return self._empty_buckets_of_busy_zones(self._buckets, now)
 
     @property
-    def elapsed(self) -> timedelta:
+    def time_since_update(self) -> timedelta:
         """The monotonic time since the token buckets were updated, or ``timedelta.max``."""
         if self._updated_at is None:
             return timedelta.max
@@ -68,14 +68,14 @@ class ZoneRateLimiter:
 
     def update(self, budgets: Mapping[Zone, ZoneBucket], outage: Outage | None) -> None:
         """Replace the zones' token buckets and the record of the last cluster-wide outage."""
-        self._budgets, self._updated_at = dict(budgets), monotonic()
+        self._buckets, self._updated_at = dict(budgets), monotonic()
         self.outage = outage
 
     def refund_token(self, zone: Zone, node: str) -> None:
         """Refund the rate limit token of a node whose planned eviction was cancelled."""
-        budget = self._budgets[zone]
+        budget = self._buckets[zone]
         turns = {name: time for name, time in budget.turns.items() if name != node}
-        self._budgets[zone] = replace(budget, tokens=CAPACITY, turns=turns)
+        self._buckets[zone] = replace(budget, tokens=CAPACITY, turns=turns)
 
     def begin_request(self, zone: Zone) -> None:
         """Count a request as in flight, which stops the zone's bucket from refilling."""
@@ -85,27 +85,27 @@ class ZoneRateLimiter:
         """Stop counting a write as in flight. ``has_arrived`` means it may have been applied."""
         if has_arrived:
             self.update(self.current_buckets(), self.outage)
-            if zone in self._budgets:
-                self._budgets[zone] = replace(self._budgets[zone], tokens=0.0)
+            if zone in self._buckets:
+                self._buckets[zone] = replace(self._buckets[zone], tokens=0.0)
         self._in_flight[zone] -= 1
 
     def current_buckets(self) -> dict[Zone, ZoneBucket]:
         """Return the zones' token buckets, refilled up to now at their current rates."""
-        now, elapsed = self.now(), self.elapsed
+        now, elapsed = self.now(), self.time_since_update
         budgets = {
-            zone: budget.refill(budget.rate, now, elapsed) for zone, budget in self._budgets.items()
+            zone: budget.refill(budget.rate, now, elapsed) for zone, budget in self._buckets.items()
         }
-        return self._empty_in_flight_buckets(budgets, now)
+        return self._empty_buckets_of_busy_zones(budgets, now)
 
     def serialize(self) -> str:
         """Encode the token buckets for the Lease, delaying the refill if writes are in flight."""
         if self._updated_at is None:
             return self._inherited
-        later = self.now() + self._margin
-        budgets = self._empty_in_flight_buckets(self.current_buckets(), later)
+        later = self.now() + self._renew_deadline
+        budgets = self._empty_buckets_of_busy_zones(self.current_buckets(), later)
         return msgspec.json.encode(lease_state_json(to_lease_state(budgets, self.outage))).decode()
 
-    def _empty_in_flight_buckets(
+    def _empty_buckets_of_busy_zones(
         self, budgets: Mapping[Zone, ZoneBucket], now: datetime
     ) -> dict[Zone, ZoneBucket]:
         """Empty the buckets of the zones that have requests in flight."""

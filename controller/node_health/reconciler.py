@@ -15,21 +15,22 @@ from uuid import UUID
 from cluster import clock
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.failures import ClusterFailure, Missing
+from cluster.failures import ClusterFailure, NotFound
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.recorder import Record
 from cluster.resources import NODES
 from cluster.store import Change
+from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.loop import Handler
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import request_write
 from controller.eviction.routing import NODE_DEADLINE, NODE_REQUEST, PLANNING, WorkItem
-from controller.eviction.view import InformerCaches, PodCacheEntry
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
 from controller.node_health.deadline import OverduePodDeleter
+from controller.node_health.index import NodeHealthIndex, read_node
 from controller.node_health.metrics import NodeMetrics, ZoneCollector
 from controller.node_health.planning.plan import (
     REQUESTER,
@@ -43,7 +44,6 @@ from controller.node_health.planning.zones import DEFAULTS, Node, ZoneRateLimits
 from controller.node_health.rate_limiter import ZoneRateLimiter
 from controller.node_health.recorder import NodeRecorder
 from controller.node_health.requests import DryRunRequestWriter, NodeRequestWriter
-from controller.node_health.view import NodeHealthIndex, read_node
 from rules.api import EvictionRequest, Intent, PodReference
 from rules.evaluate import evaluate
 
@@ -64,8 +64,7 @@ class NodeHealthSettings:
     timing: EvictionTiming = TIMING
 
 
-def requester_error(requester: str) -> str | None:
-    """Return the validation error of a requester name, or None if it is valid."""
+def validate_requester_name(requester: str) -> str | None:
     pod = PodReference(name="pod", uid=str(UUID(int=0)))
     write = request_write(Key("default", "request"), pod, requester, Intent.EVICTION)
     denied = evaluate(to_admission_request(write, Snapshot(), clock.now())).denied
@@ -89,7 +88,7 @@ class NodeReconciler:
         """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay."""
         self._settings = settings
         self._cluster = cluster
-        self._lead = lead
+        self._leader = lead
         self._enqueue = add
         self._is_leading = False
         self._plan: NodeHealthPlan | None = None
@@ -99,11 +98,11 @@ class NodeReconciler:
         self.informer = Informer(
             cluster, NODES, read_node, nodes.store, self.node_changed, metrics.reading_failures
         )
-        self._budgets = ZoneRateLimiter(cluster.time.now, lead.margin)
+        self._limiter = ZoneRateLimiter(cluster.time.now, lead.margin)
         self._requests = (
             DryRunRequestWriter(nodes, counters)
             if settings.dry_run
-            else NodeRequestWriter(settings.requester, nodes, view, writer, self._budgets, counters)
+            else NodeRequestWriter(settings.requester, nodes, view, writer, self._limiter, counters)
         )
         self._deadline = OverduePodDeleter(cluster, nodes, self.informer, writer, record, counters)
         self._recorder = NodeRecorder(nodes, lead, record, counters, dry_run=settings.dry_run)
@@ -116,23 +115,23 @@ class NodeReconciler:
             NODE_DEADLINE: self._deadline.run,
         }
 
-    async def begin(self) -> None:
+    async def start(self) -> None:
         """Wait until the node cache is current, then start planning."""
         await self.informer.catch_up()
         self._requests.clear()
         self._deadline.clear()
         self._recorder.clear()
-        self._budgets.restore(self._lead.inherited)
+        self._limiter.restore(self._leader.inherited)
         self._is_leading = True
         self._enqueue(TICK, 0.0)
 
-    def end(self) -> None:
+    def stop(self) -> None:
         """Stop planning evictions, but keep the zones' rate limiter state for the Lease."""
         self._is_leading = False
         self._plan = None
 
     def node_changed(self, change: Change[Node]) -> None:
-        self._enqueue_if_needed(self._nodes.update_node(change, self._budgets.now()))
+        self._enqueue_if_needed(self._nodes.update_node(change, self._limiter.now()))
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
         self._enqueue_if_needed(self._nodes.update_pod(change))
@@ -147,11 +146,11 @@ class NodeReconciler:
     @property
     def plan(self) -> NodeHealthPlan | None:
         """The latest node health plan with current rate limiter state, or None on a standby."""
-        return replace(self._plan, budgets=self._budgets.current_buckets()) if self._plan else None
+        return replace(self._plan, budgets=self._limiter.current_buckets()) if self._plan else None
 
     def serialize_rate_limits(self) -> str | None:
         """Encode the zones' token buckets for the Lease, or return None in a dry run."""
-        return None if self._settings.dry_run else self._budgets.serialize()
+        return None if self._settings.dry_run else self._limiter.serialize()
 
     async def _reconcile(self, _: WorkItem) -> timedelta | None:
         """Plan evictions for all failed and tainted nodes, and enqueue the resulting writes.
@@ -162,9 +161,9 @@ class NodeReconciler:
             # Never evict a pod based on a cache that may be stale.
             return timedelta(seconds=STALE_CACHE_RETRY_SECONDS)
         plan = self._new_plan()
-        self._requests.drop_superseded_batches(plan)
-        self._budgets.update(plan.budgets, plan.outage)
-        planned, tainted = plan.turns, self._requests.without_queued_pods(plan.tainted)
+        self._requests.drop_superseded_requests(plan)
+        self._limiter.update(plan.budgets, plan.outage)
+        planned, tainted = plan.turns, self._requests.pods_not_yet_queued(plan.tainted)
         batches, verified = await self._spend_rate_limit_tokens(planned, tainted)
         plan = replace(plan, turns=batches, tainted=verified)
         try:
@@ -180,12 +179,12 @@ class NodeReconciler:
         return min((wait for wait in waits if wait is not None), default=None)
 
     def _new_plan(self) -> NodeHealthPlan:
-        now = self._budgets.now()
+        now = self._limiter.now()
         snapshot = self._nodes.snapshot(
-            self._requests.by_pod_uid(),
-            self._budgets.buckets_before_refill(now),
-            self._budgets.elapsed,
-            self._budgets.outage,
+            self._requests.requests_by_pod_uid(),
+            self._limiter.buckets_before_refill(now),
+            self._limiter.time_since_update,
+            self._limiter.outage,
         )
         return plan_node_health(snapshot, now, self._settings.limits, self._settings.timing)
 
@@ -198,12 +197,12 @@ class NodeReconciler:
         flight. Batches of ``tainted`` nodes cost no token.
         """
         for batch in planned:
-            self._budgets.begin_request(batch.node.zone)
+            self._limiter.begin_request(batch.node.zone)
         try:
             verified = await self._drop_stale_nodes(tainted)
             batches = await self._drop_stale_nodes(planned)
             if batches and not self._settings.dry_run:
-                await self._lead.keep()
+                await self._leader.keep()
         except ClusterFailure:
             self._cancel_node_evictions(planned)
             raise
@@ -222,7 +221,7 @@ class NodeReconciler:
         """
         try:
             self.informer.cache_response(await self._cluster.get(NODES, Key("", node.name)))
-        except Missing:
+        except NotFound:
             return False  # the pod garbage collector deletes its pods
         return self._nodes.nodes.get(node.name) == node
 
@@ -230,9 +229,9 @@ class NodeReconciler:
         """Cancel the planned eviction of these nodes, and refund their rate limit tokens."""
         self._unmark_nodes_in_flight(batches)
         for batch in batches:
-            self._budgets.refund_token(batch.node.zone, batch.node.name)
+            self._limiter.refund_token(batch.node.zone, batch.node.name)
 
     def _unmark_nodes_in_flight(self, batches: Iterable[PodBatch]) -> None:
         """Stop counting these nodes as in flight: the rate limiter now counts each request."""
         for batch in batches:
-            self._budgets.end_request(batch.node.zone, has_arrived=False)
+            self._limiter.end_request(batch.node.zone, has_arrived=False)

@@ -8,17 +8,17 @@ import structlog
 from cluster.controller_lease import LeaderRole
 from cluster.event import Event, ObjectReference
 from cluster.recorder import Record
+from controller.node_health.index import NodeHealthIndex
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.events import (
-    eviction_requested,
-    eviction_withdrawn,
+    eviction_requested_event,
+    eviction_withdrawn_event,
     taint_event,
     zone_changed,
 )
 from controller.node_health.planning.plan import NodeHealthPlan
 from controller.node_health.planning.pods import NodeHealthRequest
 from controller.node_health.planning.zones import Zone, ZoneState
-from controller.node_health.view import NodeHealthIndex
 
 _log = structlog.get_logger()
 
@@ -36,7 +36,7 @@ class NodeRecorder:
         dry_run: bool,
     ) -> None:
         self._nodes = nodes
-        self._lead = lead
+        self._leader = lead
         self._record = record
         self._metrics = metrics
         self._dry_run = dry_run
@@ -52,13 +52,15 @@ class NodeRecorder:
         self._record_zone_changes(plan)
         for node, pods in plan.turns:
             self._metrics.turns.labels(*node.zone).inc()
-            self._record_node_event(node.name, eviction_requested(node, len(pods)))
+            self._record_node_event(node.name, eviction_requested_event(node, len(pods)))
         for node, pods in plan.tainted:
             self._record_node_event(node.name, taint_event(node, len(pods)))
-        nodes = (self._nodes.node_of(request.pod_uid) for request in withdrawals)
+        nodes = (self._nodes.node_of_pod(request.pod_uid) for request in withdrawals)
         withdrawn = Counter(node.name for node in nodes if node is not None)
         for name, count in withdrawn.items():
-            self._record_node_event(name, eviction_withdrawn(count, is_down=plan.status.is_down))
+            self._record_node_event(
+                name, eviction_withdrawn_event(count, is_down=plan.status.is_down)
+            )
 
     def _record_zone_changes(self, plan: NodeHealthPlan) -> None:
         before, self._zone_states = self._zone_states, {}
@@ -69,7 +71,7 @@ class NodeRecorder:
                 continue
             # A zone is not an API object, so its Events go on the controller's Lease.
             self._log_and_record_event(
-                zone_changed(zone, status), self._lead.reference, zone=str(zone)
+                zone_changed(zone, status), self._leader.reference, zone=str(zone)
             )
 
     def _record_node_event(self, name: str, event: Event) -> None:

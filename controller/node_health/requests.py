@@ -10,21 +10,28 @@ from time import monotonic
 from typing import Final, NamedTuple
 
 from cluster import clock
-from cluster.failures import ClusterFailure, Denied, Missing, Refused, ServerFailure, Unreachable
+from cluster.failures import (
+    ClusterFailure,
+    Forbidden,
+    NotFound,
+    RequestRejected,
+    ServerFailure,
+    Unreachable,
+)
 from cluster.store import Entry
+from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import NODE_HEALTH_MANAGER
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, request_write
 from controller.eviction.routing import NODE_REQUEST, WorkItem, target_uid
-from controller.eviction.view import InformerCaches
-from controller.eviction.writer import RefusedPlanError, Writer
+from controller.eviction.writer import InvalidWriteError, Writer
+from controller.node_health.index import NodeHealthIndex
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.plan import NodeHealthPlan, PodBatch, request_key
 from controller.node_health.planning.pods import NodeHealthRequest, NodePod
 from controller.node_health.planning.zones import Node, Zone
 from controller.node_health.rate_limiter import ZoneRateLimiter
-from controller.node_health.view import NodeHealthIndex
 from rules.api import EvictionRequest, Intent, PodReference
 
 REFUSED_SECONDS: Final = 300.0
@@ -65,9 +72,9 @@ class NodeRequestWriter:
     ) -> None:
         self._requester = requester
         self._nodes = nodes
-        self._view = view
+        self._index = view
         self._writer = writer
-        self._budgets = budgets
+        self._limiter = budgets
         self._metrics = metrics
         self.clear()
 
@@ -84,7 +91,7 @@ class NodeRequestWriter:
 
     # --- for plans ------------------------------------------------------------------------------
 
-    def by_pod_uid(self) -> dict[str, NodeHealthRequest]:
+    def requests_by_pod_uid(self) -> dict[str, NodeHealthRequest]:
         """Return node health's requests by pod UID, with placeholders for rejected creations."""
         now = monotonic()
         self._rejected = {uid: each for uid, each in self._rejected.items() if each.retry_at > now}
@@ -96,7 +103,7 @@ class NodeRequestWriter:
         retry_at = min((each.retry_at for each in self._rejected.values()), default=None)
         return timedelta(seconds=max(retry_at - monotonic(), 0.0)) if retry_at is not None else None
 
-    def drop_superseded_batches(self, plan: NodeHealthPlan) -> None:
+    def drop_superseded_requests(self, plan: NodeHealthPlan) -> None:
         """Drop a zone's unsent EvictionRequests when ``plan`` starts to evict its next node.
 
         A total outage drops them in all zones, because tolerations restart afterwards.
@@ -123,7 +130,7 @@ class NodeRequestWriter:
                 self._begin_write(item, write)
             yield item
 
-    def without_queued_pods(self, turns: Iterable[PodBatch]) -> tuple[PodBatch, ...]:
+    def pods_not_yet_queued(self, turns: Iterable[PodBatch]) -> tuple[PodBatch, ...]:
         """Return each tainted node's pods, except those whose request is already in the queue."""
         remaining = (
             PodBatch(node, tuple(pod for pod in pods if not self._is_creation_queued(pod, node)))
@@ -146,10 +153,10 @@ class NodeRequestWriter:
 
     def _planned_writes(self, plan: NodeHealthPlan) -> Iterator[tuple[WorkItem, _PendingWrite]]:
         for request in plan.withdrawals:
-            node = self._nodes.node_of(request.pod_uid)
+            node = self._nodes.node_of_pod(request.pod_uid)
             write = _PendingWrite(Intent.WITHDRAWN, request.pod_name, node.zone if node else Zone())
             yield WorkItem(NODE_REQUEST, request.key, request.pod_uid), write
-        deletions = [self._view.requests.get(key) for key in plan.deletions]
+        deletions = [self._index.requests.get(key) for key in plan.deletions]
         self._deleted &= {entry.uid for entry in deletions if entry}
         for entry in deletions:
             if entry is not None and entry.uid not in self._deleted:
@@ -166,7 +173,7 @@ class NodeRequestWriter:
         write = self._pending.get(item)
         if write is None:
             return
-        entry = self._view.requests.get(item.key)
+        entry = self._index.requests.get(item.key)
         if write.intent is Intent.EVICTION:
             await self._create(item, write, entry)
         elif entry is not None and write.intent is Intent.WITHDRAWN:
@@ -180,8 +187,8 @@ class NodeRequestWriter:
     async def _create(
         self, item: WorkItem, write: _PendingWrite, entry: Entry[EvictionRequest] | None
     ) -> None:
-        node = self._nodes.node_of(item.target)
-        if node is None or self._is_down or not self._nodes.has_to_leave(item.target):
+        node = self._nodes.node_of_pod(item.target)
+        if node is None or self._is_down or not self._nodes.pod_needs_eviction(item.target):
             return  # the node recovered while the item was queued
         if write.is_limited and node.is_healthy:
             return
@@ -192,9 +199,9 @@ class NodeRequestWriter:
         self._sending.add(item)
         try:
             await self._apply(item, write.pod_name, Intent.EVICTION)
-        except (ClusterFailure, RefusedPlanError) as failure:
+        except (ClusterFailure, InvalidWriteError) as failure:
             self._end_write(item, has_arrived=isinstance(failure, _AMBIGUOUS_FAILURES))
-            if isinstance(failure, (Denied, Refused, RefusedPlanError)):
+            if isinstance(failure, (Forbidden, RequestRejected, InvalidWriteError)):
                 self._retry_creation_later(item, write)
             raise
         self._end_write(item, has_arrived=True)
@@ -210,7 +217,7 @@ class NodeRequestWriter:
         await self._writer.apply(write, admission, NODE_HEALTH_MANAGER)
 
     async def _delete(self, entry: Entry[EvictionRequest]) -> None:
-        with suppress(Missing):  # already deleted
+        with suppress(NotFound):  # already deleted
             await self._writer.delete(EVICTION_REQUESTS, entry.key, entry.value.metadata)
         self._deleted.add(entry.uid)
 
@@ -222,12 +229,12 @@ class NodeRequestWriter:
     def _begin_write(self, item: WorkItem, write: _PendingWrite) -> None:
         if item not in self._in_flight and write.is_limited:
             self._in_flight[item] = write.zone
-            self._budgets.begin_request(write.zone)
+            self._limiter.begin_request(write.zone)
 
     def _end_write(self, item: WorkItem, *, has_arrived: bool) -> None:
         self._sending.discard(item)
         if item in self._in_flight:
-            self._budgets.end_request(self._in_flight.pop(item), has_arrived=has_arrived)
+            self._limiter.end_request(self._in_flight.pop(item), has_arrived=has_arrived)
 
     def _drop_pending_write(self, item: WorkItem) -> None:
         self._pending.pop(item, None)
@@ -259,16 +266,16 @@ class DryRunRequestWriter:
     def clear(self) -> None:
         self._simulated: dict[str, NodeHealthRequest] = {}
 
-    def by_pod_uid(self) -> dict[str, NodeHealthRequest]:
+    def requests_by_pod_uid(self) -> dict[str, NodeHealthRequest]:
         return self._simulated
 
     def next_retry_delay(self) -> None:
         """Return None: simulated requests are never rejected."""
 
-    def drop_superseded_batches(self, plan: NodeHealthPlan) -> None:
+    def drop_superseded_requests(self, plan: NodeHealthPlan) -> None:
         """Do nothing: a dry run has no unsent requests."""
 
-    def without_queued_pods(self, turns: Iterable[PodBatch]) -> tuple[PodBatch, ...]:
+    def pods_not_yet_queued(self, turns: Iterable[PodBatch]) -> tuple[PodBatch, ...]:
         """Return every node's pods unfiltered: a dry run queues nothing."""
         return tuple(turns)
 
@@ -283,7 +290,7 @@ class DryRunRequestWriter:
         """Apply the plan to the simulated requests."""
         for request in plan.withdrawals:
             del self._simulated[request.pod_uid]
-            node = self._nodes.node_of(request.pod_uid)
+            node = self._nodes.node_of_pod(request.pod_uid)
             self._metrics.withdrawn.labels(*(node.zone if node else Zone())).inc()
         ended = set(plan.deletions)
         self._simulated = {uid: r for uid, r in self._simulated.items() if r.key not in ended}

@@ -18,7 +18,7 @@ class SurgeAddOn(AddOn):
         await self._reconciler.run_responder()
 
     def stop(self) -> None:
-        self._reconciler.end()
+        self._reconciler.stop()
 
     def on_pod_event(self, document: Encoded) -> None:
         self._reconciler.on_pod_event(document)

@@ -18,7 +18,7 @@ from rules.pod_parts import SpecWithNodeName, StatusWithConditions
 from rules.policies import LabelRequirement, LabelSelector, Operator
 from rules.states import condition_of
 
-COST: Final = "controller.kubernetes.io/pod-deletion-cost"
+DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 """The annotation that orders a ReplicaSet's scale-down (core/v1, ``PodDeletionCost``)."""
 _STARTING_REASONS: Final = ("ContainerCreating", "PodInitializing")
 """The waiting reasons of a container that is starting normally."""
@@ -226,7 +226,7 @@ def _to_replica(pod: ReplicaPod, min_ready: timedelta, now: datetime) -> model.R
         name=metadata.name,
         created=metadata.creation_timestamp or now,
         is_available=is_ready and now - since >= min_ready,
-        cost=metadata.annotations.get(COST),
+        cost=metadata.annotations.get(DELETION_COST),
         trouble=None if is_ready else _unready_cause(pod),
     )
 

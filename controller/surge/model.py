@@ -80,15 +80,15 @@ class ReplicaOverride(ApiType):
     """The target of Usher's last change, which may not be applied yet."""
 
     @classmethod
-    def of(cls, found: int) -> "ReplicaOverride":
+    def from_replicas(cls, found: int) -> "ReplicaOverride":
         """Start tracking a replica count that Usher has not changed."""
         return cls(users=found, previous=found, wanted=found)
 
-    def with_live_value(self, found: int) -> "ReplicaOverride":
+    def adopt_live_replicas(self, found: int) -> "ReplicaOverride":
         """Make the live replica count ``found`` the one to restore, if another client set it."""
-        return self if found in (self.previous, self.wanted) else self.of(found)
+        return self if found in (self.previous, self.wanted) else self.from_replicas(found)
 
-    def with_pending_change(self, found: int, wanted: int) -> "ReplicaOverride":
+    def with_pending_scale(self, found: int, wanted: int) -> "ReplicaOverride":
         """Record that Usher is about to change the replica count from ``found`` to ``wanted``."""
         if wanted == self.wanted:
             return self
@@ -104,7 +104,7 @@ class OriginalPods(ApiType):
     """The UIDs of those created in that second."""
 
     @classmethod
-    def of(cls, pods: Sequence["Replica"]) -> "OriginalPods | None":
+    def from_pods(cls, pods: Sequence["Replica"]) -> "OriginalPods | None":
         if not pods:
             return None
         latest = max(pod.created for pod in pods)
@@ -197,13 +197,13 @@ class PodToReplace(NamedTuple):
     since: datetime
 
 
-class SaveSurge(NamedTuple):
+class SaveSurgeState(NamedTuple):
     """A planned write that stores a Deployment's surge state, or deletes it if None."""
 
     surge: Surge | None
 
 
-class Scale(NamedTuple):
+class ScaleDeployment(NamedTuple):
     replicas: int
 
 
@@ -221,7 +221,7 @@ class SetDeletionCost(NamedTuple):
     cost: str | None
 
 
-Write: TypeAlias = SaveSurge | Scale | SetMinReplicas | SetDeletionCost
+Write: TypeAlias = SaveSurgeState | ScaleDeployment | SetMinReplicas | SetDeletionCost
 
 
 class SurgePlan(NamedTuple):

@@ -29,8 +29,8 @@ from controller.surge.model import (
     ReplacementProblem,
     Replica,
     ReplicaOverride,
-    SaveSurge,
-    Scale,
+    SaveSurgeState,
+    ScaleDeployment,
     SetDeletionCost,
     SetMinReplicas,
     Surge,
@@ -69,7 +69,7 @@ def plan(
     after = _start_replacements(after, deployment, requested, now)
     after = _fail_stuck_replacements(after, deployment, now, patience)
     after = _mark_surplus_pods(before, after, deployment, now)
-    after = _mark_replaced_pods_leaving(after, deployment)
+    after = _mark_replaced_pods_for_removal(after, deployment)
     after = _set_replica_counts(after, deployment, requested)
     write = next(_pending_writes(surge, after, deployment), None)
     progress = {
@@ -80,13 +80,15 @@ def plan(
 
 def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> Surge:
     """Update the replica counts to restore and, between surges, the set of original pods."""
-    surge = surge or Surge(ReplicaOverride.of(deployment.replicas))
+    surge = surge or Surge(ReplicaOverride.from_replicas(deployment.replicas))
     minimum = surge.minimum
     if scaler := deployment.autoscaler:
-        minimum = (minimum or ReplicaOverride.of(scaler.minimum)).with_live_value(scaler.minimum)
-    replicas = surge.replicas.with_live_value(deployment.replicas)
+        minimum = (minimum or ReplicaOverride.from_replicas(scaler.minimum)).adopt_live_replicas(
+            scaler.minimum
+        )
+    replicas = surge.replicas.adopt_live_replicas(deployment.replicas)
     is_idle = not surge.replacements_in_phases(*_MARKED) and replicas.users == deployment.replicas
-    baseline = OriginalPods.of(deployment.pods) if is_idle else surge.baseline
+    baseline = OriginalPods.from_pods(deployment.pods) if is_idle else surge.baseline
     return replace(surge, replicas=replicas, minimum=minimum, baseline=baseline)
 
 
@@ -258,7 +260,7 @@ def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now:
     return replace(after, replacements=(*kept, *surplus.values()))
 
 
-def _mark_replaced_pods_leaving(surge: Surge, deployment: Deployment) -> Surge:
+def _mark_replaced_pods_for_removal(surge: Surge, deployment: Deployment) -> Surge:
     """Move the pods being replaced to Leaving once enough others exist and all are available."""
     staying = _pods_to_keep(surge, deployment)
     if len(staying) < surge.replicas.users or not all(pod.is_available for pod in staying):
@@ -275,8 +277,8 @@ def _set_replica_counts(surge: Surge, deployment: Deployment, requested: Collect
     if minimum and deployment.autoscaler:
         # An autoscaler would remove the added replica at once.
         min_replicas = max(minimum.users, needed) if adding else minimum.users
-        minimum = minimum.with_pending_change(deployment.autoscaler.minimum, min_replicas)
-    replicas = surge.replicas.with_pending_change(deployment.replicas, wanted)
+        minimum = minimum.with_pending_scale(deployment.autoscaler.minimum, min_replicas)
+    replicas = surge.replicas.with_pending_scale(deployment.replicas, wanted)
     return replace(surge, replicas=replicas, minimum=minimum)
 
 
@@ -313,10 +315,10 @@ def _pending_writes(before: Surge | None, after: Surge, deployment: Deployment) 
     scaling = list(_scaling_writes(after, deployment))
     if not after.replacements and not scaling and deployment.replicas == after.replicas.users:
         if before is not None:
-            yield SaveSurge(None)
+            yield SaveSurgeState(None)
         return
     if after != before:
-        yield SaveSurge(after)
+        yield SaveSurgeState(after)
     for pod in deployment.pods:
         # Mark early: the ReplicaSet controller may see a new replica count before an annotation.
         if pod.uid in marked and pod.cost != FIRST_TO_GO:
@@ -330,7 +332,7 @@ def _scaling_writes(surge: Surge, deployment: Deployment) -> Iterator[Write]:
     if scaler and minimum and scaler.minimum != minimum.wanted:
         yield SetMinReplicas(minimum.wanted)
     if deployment.replicas != surge.replicas.wanted:
-        yield Scale(surge.replicas.wanted)
+        yield ScaleDeployment(surge.replicas.wanted)
 
 
 _PHASE_MESSAGES: Final = {

@@ -7,7 +7,7 @@ import structlog
 from cachetools import LRUCache, TTLCache
 
 from cluster.client import Cluster, Document
-from cluster.failures import Denied, Missing
+from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, NODES, PODS, REPLICA_SETS
 from controller.surge import model
@@ -56,10 +56,10 @@ class Reader:
         """The controller of each ReplicaSet, by the ReplicaSet's UID."""
 
     async def find_deployment(self, pod: Key, uid: str) -> OwnerReference | ReplacementProblem:
-        """Return the pod's Deployment, or why it cannot surge. Raises Missing for a deleted pod."""
+        """Return the pod's Deployment, or why it cannot surge. Raises NotFound without the pod."""
         metadata = decode(MetadataOnlyObject, await self._cluster.get(PODS, pod)).metadata
         if metadata.uid != uid:
-            raise Missing("the pod was recreated with another UID")
+            raise NotFound("the pod was recreated with another UID")
         replica_set = controller_of(metadata)
         owner = await self._replica_set_owner(pod.namespace, replica_set)
         if owner.kind != "Deployment":
@@ -71,7 +71,7 @@ class Reader:
         """Read the Deployment, or return None if it was deleted."""
         try:
             live = await self._cluster.get(DEPLOYMENTS, key)
-        except Missing:
+        except NotFound:
             return None
         found = decode(DeploymentObject, live)
         if found.metadata.uid != uid:
@@ -125,9 +125,9 @@ class Reader:
         if node is None:
             try:
                 node = decode(TopologyNode, await self._cluster.get(NODES, Key("", name)))
-            except Missing:
+            except NotFound:
                 node = TopologyNode()
-            except Denied as failure:
+            except Forbidden as failure:
                 _log.warning("cannot check the topology spread", error=failure.explanation)
                 node = TopologyNode()
             self._nodes[name] = node
@@ -142,7 +142,7 @@ class Reader:
         if replica_set.uid not in self._owners:
             try:
                 found = await self._cluster.get(REPLICA_SETS, Key(namespace, replica_set.name))
-            except Missing:
+            except NotFound:
                 return OwnerReference()
             self._owners[replica_set.uid] = controller_of(
                 decode(MetadataOnlyObject, found).metadata

@@ -16,7 +16,7 @@ from prometheus_client import CollectorRegistry
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.failures import ClusterFailure, Conflict, Denied, Missing
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
 from cluster.key import Key
 from cluster.recorder import Record
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
@@ -35,8 +35,8 @@ from controller.surge.model import (
     PodToReplace,
     ReplacementPhase,
     ReplacementProblem,
-    SaveSurge,
-    Scale,
+    SaveSurgeState,
+    ScaleDeployment,
     Surge,
 )
 from controller.surge.ownership import replicas_field_manager
@@ -112,7 +112,7 @@ class SurgeReconciler:
         """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay."""
         self._settings = settings
         self._cluster = cluster
-        self._lead = lead
+        self._leader = lead
         self._record = record
         self._metrics = SurgeMetrics(registry)
         self._enqueue = add
@@ -144,7 +144,7 @@ class SurgeReconciler:
         for wait in backoff_delays():
             try:
                 await action()
-            except Denied as failure:
+            except Forbidden as failure:
                 if self._settings.respond is None:
                     return  # surge is disabled and lacks the permission, so it stored nothing
                 _log.warning(failure.explanation)
@@ -160,7 +160,7 @@ class SurgeReconciler:
         for uid, stored in self._store:
             self._enqueue_deployment(WorkItem(SURGE, Key(stored.namespace, stored.name), uid))
 
-    def end(self) -> None:
+    def stop(self) -> None:
         """Stop tracking Deployments after a pause or the loss of the Lease."""
         self._items.clear()
         self._metrics.running.set(0)
@@ -211,7 +211,7 @@ class SurgeReconciler:
         for wait in backoff_delays():
             try:
                 owner = await self._reader.find_deployment(pod, waiter.pod)
-            except Missing:
+            except NotFound:
                 return None  # the pod or its Deployment was deleted
             except ClusterFailure as failure:
                 await waiter.report_progress(_describe_failure(failure))
@@ -254,21 +254,21 @@ class SurgeReconciler:
         if observed is None:
             for waiter in self._waiting_turns(item):
                 waiter.finish()
-            write: model.Write | None = SaveSurge(None) if surge else None
+            write: model.Write | None = SaveSurgeState(None) if surge else None
         else:
             write = await self._plan(item, surge, observed.deployment)
         if write is None:
             return False
-        if not self._lead.leads():
+        if not self._leader.leads():
             raise NotLeadingError
-        if isinstance(write, SaveSurge):
+        if isinstance(write, SaveSurgeState):
             if write.surge is None and observed:
                 replicas = self._settings.releases_replicas
                 await self._writer.release_field_ownership(item.key, observed, replicas=replicas)
             await self._save_surge(item, surge, write.surge)
         elif observed:
             await self._writer.write(item.key, write, observed)
-            if isinstance(write, Scale) and not self._settings.releases_replicas:
+            if isinstance(write, ScaleDeployment) and not self._settings.releases_replicas:
                 self._warn_of_apply_conflict(item, observed)
         return True
 
@@ -317,4 +317,4 @@ Respond: TypeAlias = Callable[[SurgeReconciler, Cluster], Coroutine[Any, Any, No
 
 
 def _describe_failure(failure: ClusterFailure) -> str:
-    return failure.explanation if isinstance(failure, Denied) else str(failure)
+    return failure.explanation if isinstance(failure, Forbidden) else str(failure)

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Final
 
 from cluster.client import Cluster
-from cluster.failures import Denied, Missing
+from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES
 from controller.eviction.ownership import MANAGER
@@ -33,7 +33,7 @@ class SurgePolicyManager:
         """Create, update or delete the surge responder's ClusterResponderPolicy."""
         if self._pods is None:
             # Without the permission, this controller never created a policy.
-            with suppress(Missing, Denied):
+            with suppress(NotFound, Forbidden):
                 policy = await self._cluster.get(CLUSTER_POLICIES, self._key)
                 await self._cluster.delete(CLUSTER_POLICIES, self._key, policy["metadata"]["uid"])
             return

@@ -6,10 +6,10 @@ from datetime import datetime
 
 from usher_responder import GiveUp, Turn, respond, responder
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError
-from usher_responder.protocol import Document, manager_of, status_patch
+from usher_responder.protocol import Document, field_manager, status_patch
 
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Missing
+from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS
 from controller.surge.reconciler import SurgeReconciler
@@ -49,7 +49,7 @@ class SdkEvictionClient:
     async def report(self, eviction: Document, report: Document) -> None:
         """Write the responder's status entry, unless ``eviction`` has changed since it was read."""
         key = Key(eviction["metadata"]["namespace"], eviction["metadata"]["name"])
-        document, manager = status_patch(eviction, report), manager_of(report["name"])
+        document, manager = status_patch(eviction, report), field_manager(report["name"])
         with _raise_as_sdk_errors():
             await self._cluster.apply(
                 EVICTIONS, key, document, subresource="status", manager=manager
@@ -82,7 +82,7 @@ class SdkEvictionClient:
 def _raise_as_sdk_errors() -> Iterator[None]:
     try:
         yield
-    except Missing as failure:
+    except NotFound as failure:
         raise MissingError(str(failure)) from None
     except ClusterFailure as failure:
         raise ClusterError(str(failure)) from None

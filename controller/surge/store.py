@@ -13,7 +13,7 @@ import msgspec
 import structlog
 
 from cluster.client import Cluster, Document
-from cluster.failures import Conflict, Missing
+from cluster.failures import Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import CONFIG_MAPS
 from controller.surge.model import Surge
@@ -59,7 +59,7 @@ class SurgeStore:
         """Read the ConfigMap. Raises ClusterFailure."""
         try:
             config_map = await self._cluster.get(CONFIG_MAPS, self._key)
-        except Missing:
+        except NotFound:
             config_map = {"metadata": {"resourceVersion": ""}}
         self._version = config_map["metadata"]["resourceVersion"]
         self._entries = dict(self._decode_entries(config_map.get("data") or {}))
@@ -85,7 +85,7 @@ class SurgeStore:
             except Conflict:
                 await self.load()
                 raise
-            except Missing:
+            except NotFound:
                 self._version = ""  # the ConfigMap was deleted; the retry creates it
                 raise
             self._version = written["metadata"]["resourceVersion"]

@@ -5,11 +5,11 @@ from typing import Final
 import structlog
 
 from cluster.client import Cluster, Document
-from cluster.failures import Denied, Refused
+from cluster.failures import Forbidden, RequestRejected
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
-from controller.surge.deployments import COST
-from controller.surge.model import Scale, SetDeletionCost, SetMinReplicas
+from controller.surge.deployments import DELETION_COST
+from controller.surge.model import ScaleDeployment, SetDeletionCost, SetMinReplicas
 from controller.surge.ownership import metadata_without_own_manager
 from controller.surge.reader import ObservedDeployment
 
@@ -26,14 +26,17 @@ class SurgeWriter:
         self._cluster = cluster
 
     async def write(
-        self, key: Key, write: Scale | SetMinReplicas | SetDeletionCost, seen: ObservedDeployment
+        self,
+        key: Key,
+        write: ScaleDeployment | SetMinReplicas | SetDeletionCost,
+        seen: ObservedDeployment,
     ) -> None:
         """Scale the Deployment, set its HPA's ``minReplicas``, or set a pod's deletion cost.
 
         Raises ClusterFailure, including Conflict if the object has changed since.
         """
         match write:
-            case Scale(replicas):
+            case ScaleDeployment(replicas):
                 await self._scale(key, replicas, seen.version)
             case SetMinReplicas(replicas):
                 await self._set_min_replicas(key.namespace, replicas, seen.autoscaler or {})
@@ -59,7 +62,7 @@ class SurgeWriter:
             deployment = seen.document if replicas else None
             if deployment and (released := metadata_without_own_manager(deployment)):
                 await self._cluster.merge(DEPLOYMENTS, key, {"metadata": released})
-        except (Denied, Refused) as failure:
+        except (Forbidden, RequestRejected) as failure:
             _log.warning(
                 "cannot release field ownership after a surge",
                 namespace=key.namespace,
@@ -87,7 +90,7 @@ class SurgeWriter:
 
         Permission to patch the pod itself would also allow changing its images.
         """
-        annotations = {COST: cost} if cost is not None else {}
+        annotations = {DELETION_COST: cost} if cost is not None else {}
         metadata = {**pod._asdict(), "uid": uid, "annotations": annotations}
         document = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
         await self._cluster.apply(PODS, pod, document, subresource="status", manager=_MANAGER)

@@ -10,14 +10,14 @@ from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.store import Change, Entry
 from controller.add_on import AddOn, AddOnContext
+from controller.eviction.caches import PodCacheEntry
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import WorkItem, target_uid
-from controller.eviction.view import PodCacheEntry
 from controller.evictor.planning import responder_status_write, status_admission_request
 from controller.wait.planning import (
     WaitDecision,
     decide_wait,
-    hold_pod_until_limit,
+    hold_pod_until_timeout,
     next_responder_status,
 )
 from controller.wait.reader import CACHE_SECONDS, RunningPod, WaitPolicyReader
@@ -25,9 +25,9 @@ from rules.api import Eviction, ResponderStatus
 from rules.current_eviction import has_ended
 from rules.decode import DecodeError
 from rules.policies import WAIT_RESPONDER
-from rules.turns import turn_of
+from rules.turns import find_active_responder
 
-_WORK: Final = "wait"
+_WORK_ITEM_KIND: Final = "wait"
 _FIELD_MANAGER: Final = "usher-wait"
 _RECHECK: Final = timedelta(seconds=CACHE_SECONDS)
 
@@ -47,7 +47,7 @@ class WaitAddOn(AddOn):
     """The wait responder: delays a pod's eviction until its policies' ``spec.wait`` allows it."""
 
     def __init__(self, settings: WaitSettings, core: AddOnContext) -> None:
-        self.handlers = {_WORK: self._reconcile}
+        self.handlers = {_WORK_ITEM_KIND: self._reconcile}
         self._limit = settings.limit
         self._core = core
         self._reader = WaitPolicyReader(core.cluster)
@@ -74,7 +74,7 @@ class WaitAddOn(AddOn):
     def _enqueue(self, entry: Entry[Eviction]) -> None:
         eviction = entry.value
         if _active_wait_status(eviction):
-            self._core.enqueue(WorkItem(_WORK, entry.key, target_uid(eviction)), 0)
+            self._core.enqueue(WorkItem(_WORK_ITEM_KIND, entry.key, target_uid(eviction)), 0)
 
     async def _reconcile(self, item: WorkItem) -> timedelta | None:
         entry = self._core.view.evictions.get(item.key)
@@ -105,7 +105,7 @@ class WaitAddOn(AddOn):
             waiting = await self._reader.pod_with_policies(pod, refresh=refresh) if pod else None
         except (ClusterFailure, DecodeError) as error:
             reason = f"cannot read the pod's wait conditions: {error}"
-            return hold_pod_until_limit(reason, start, self._limit, self._now(start))
+            return hold_pod_until_timeout(reason, start, self._limit, self._now(start))
         return decide_wait(waiting, start, self._limit, self._now(start))
 
     async def _get_running_pod(
@@ -127,6 +127,6 @@ def _active_wait_status(eviction: Eviction) -> ResponderStatus | None:
     """The wait responder's status entry, while it is Active and has not completed."""
     for report in eviction.status.responders:
         if report.name == WAIT_RESPONDER and not (report.completion_time or has_ended(eviction)):
-            turn = turn_of(eviction.status)
+            turn = find_active_responder(eviction.status)
             return report if turn and turn.responder == WAIT_RESPONDER else None
     return None

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from controller.wait.windows import next_open_time
 from rules.api import MAX_MESSAGE, ResponderStatus
 from rules.field_validation import validate_fields
-from rules.policies import AnyPolicy, LabelSelector, WaitSpec, selects
+from rules.policies import AnyPolicy, LabelSelector, WaitSpec, selector_matches
 from rules.policy.wait import WAIT_FIELD, validate_wait
 from rules.states import HEARTBEAT_DEADLINE
 from rules.times import format_duration, format_time, parse_duration
@@ -56,7 +56,7 @@ def decide_wait(
     )
 
 
-def hold_pod_until_limit(
+def hold_pod_until_timeout(
     reason: str, start: datetime, limit: timedelta, now: datetime
 ) -> WaitDecision:
     """Hold the pod for ``reason``, unless its turn has already lasted for ``limit``."""
@@ -90,14 +90,14 @@ def _policy_decisions(
         name = f"{type(policy).__name__} {policy.metadata.name}"
         errors = [each.error for each in validate_fields(WAIT_FIELD, wait, None, updating=False)]
         if errors := errors or list(validate_wait(wait)):
-            yield hold_pod_until_limit(f"{name} is invalid: {errors[0]}", start, cap, now)
+            yield hold_pod_until_timeout(f"{name} is invalid: {errors[0]}", start, cap, now)
         elif condition := _unmet_wait_condition(wait, pod, now):
             text, ends = condition
             reason, limit = f"{name} holds the pod {text}", min(_parse_timedelta(wait.at_most), cap)
             if ends and ends <= start + limit:
                 yield WaitDecision(reason, ends)
             else:
-                yield hold_pod_until_limit(reason, start, limit, now)
+                yield hold_pod_until_timeout(reason, start, limit, now)
 
 
 def _unmet_wait_condition(
@@ -106,7 +106,7 @@ def _unmet_wait_condition(
     """Describe the condition that holds the pod, with the time it ends if that is known."""
     if wait.while_ == LabelSelector() or not (wait.while_ or wait.min_age or wait.windows):
         return "until it ends", None
-    if wait.while_ and selects(wait.while_, pod.labels):
+    if wait.while_ and selector_matches(wait.while_, pod.labels):
         return f"while its labels match {_format_selector(wait.while_)}", None
     old_enough = max(now, pod.created + _parse_timedelta(wait.min_age))
     opens = next_open_time(wait.windows, old_enough)

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 from cachetools import TTLCache
 
 from cluster.client import Cluster
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, NODES, PODS, POLICIES
 from controller.wait.planning import WaitingPod
@@ -42,7 +42,7 @@ class WaitPolicyReader:
         """Fetch the pod; None if it is pending, terminating, finished or gone."""
         try:
             pod = await self._cluster.get(PODS, key)
-        except Missing:
+        except NotFound:
             return None
         metadata, phase = pod["metadata"], pod["status"].get("phase")
         if metadata["uid"] != uid or "deletionTimestamp" in metadata or phase != "Running":
@@ -79,7 +79,7 @@ class WaitPolicyReader:
         pages = self._cluster.pages(POLICIES if namespace else CLUSTER_POLICIES, namespace)
         try:
             policies = [decode_model(model, item) async for page in pages for item in page.items]
-        except Missing:  # the CRD is not installed
+        except NotFound:  # the CRD is not installed
             return []
         return [policy for policy in policies if policy.spec.wait is not None]
 
@@ -92,7 +92,7 @@ class WaitPolicyReader:
     async def _is_node_ready(self, name: str) -> bool:
         try:
             node = await self._cluster.get(NODES, Key("", name), is_cache_enough=True)
-        except Missing:
+        except NotFound:
             return False
         conditions = node["status"].get("conditions", ())
         return all(each["status"] == "True" for each in conditions if each["type"] == "Ready")

@@ -29,7 +29,7 @@ from rules.crd.columns import EVICTION_COLUMNS, POLICY_COLUMNS, REQUEST_COLUMNS
 from rules.crd.descriptions import DESCRIPTIONS
 from rules.crd.schema import object_schema
 from rules.crd.type_hints import Schema
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 
 APPROVAL: Final = "unapproved, installed by Usher where Kubernetes does not serve this group itself"
@@ -56,7 +56,7 @@ def policy_definitions() -> list[Schema]:
 def _build_crd(
     model: type[ApiType], plural: str, columns: Sequence[Schema], scope: str = "Namespaced"
 ) -> Schema:
-    group, served, kind = next(key for key, shape in SHAPES.items() if shape.model is model)
+    group, served, kind = next(key for key, shape in KIND_SCHEMAS.items() if shape.model is model)
     version = {
         "name": served,
         "served": True,

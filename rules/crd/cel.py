@@ -19,7 +19,7 @@ from rules.constraints import (
     UnreservedDomain,
     UnreservedPriority,
 )
-from rules.crd.type_hints import Schema, unwrap
+from rules.crd.type_hints import Schema, unwrap_annotation
 from rules.field import ErrorType
 
 
@@ -93,8 +93,8 @@ def rules_of_field(limit: Constraint) -> Sequence[CelRule]:
 
 def rules_of_parent(name: str, info: FieldInfo) -> Sequence[CelRule]:
     """The CEL rules to put on a field's parent, where they can detect the field's removal."""
-    annotation, constraints = unwrap(info)
-    new, old = new_and_old_values(name, time=annotation is Time)
+    annotation, constraints = unwrap_annotation(info)
+    new, old = self_and_old_self_expressions(name, time=annotation is Time)
     rules = []
     for constraint in constraints:
         match constraint:
@@ -113,7 +113,7 @@ def rules_of_parent(name: str, info: FieldInfo) -> Sequence[CelRule]:
     return rules
 
 
-def new_and_old_values(
+def self_and_old_self_expressions(
     name: str, *, time: bool, new: str = "self", old: str = "oldSelf"
 ) -> tuple[str, str]:
     """CEL expressions for a field's new and old value; timestamps in whole seconds."""

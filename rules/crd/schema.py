@@ -39,8 +39,8 @@ from rules.constraints import (
 )
 from rules.crd.cel import must_be_set, rules_of_field, rules_of_parent, with_cel_rules
 from rules.crd.descriptions import DESCRIPTIONS
-from rules.crd.status_cel import BEHAVIOURS, LIST_BEHAVIOURS
-from rules.crd.type_hints import Schema, unwrap
+from rules.crd.status_cel import CEL_RULES_BY_MODEL, LIST_BEHAVIOURS
+from rules.crd.type_hints import Schema, unwrap_annotation
 from rules.meta.conditions import MAX_MESSAGE_BYTES, MAX_REASON
 from rules.policies import LabelSelector
 
@@ -62,17 +62,19 @@ def object_schema(model: type[ApiType]) -> Schema:
         schema["x-kubernetes-map-type"] = "atomic"
     rules = [must_be_set(name) for name in required if name in by_cel]
     rules += (rule for name, info in fields.items() for rule in rules_of_parent(name, info))
-    return with_cel_rules(schema, [*rules, *BEHAVIOURS.get(model, ())])
+    return with_cel_rules(schema, [*rules, *CEL_RULES_BY_MODEL.get(model, ())])
 
 
 def _is_required(model: type[ApiType], name: str, info: FieldInfo) -> bool:
     if model is Condition:
         return name in _CONDITION_REQUIRED
-    return any(isinstance(marker, Required | ExactlyOneMember) for marker in unwrap(info)[1])
+    return any(
+        isinstance(marker, Required | ExactlyOneMember) for marker in unwrap_annotation(info)[1]
+    )
 
 
 def _field_schema(model: type[ApiType], name: str, info: FieldInfo) -> Schema:
-    annotation, markers = unwrap(info)
+    annotation, markers = unwrap_annotation(info)
     constraints = [marker for marker in markers if isinstance(marker, Constraint)]
     schema = _type_schema(annotation, markers)
     for constraint in constraints:
@@ -97,7 +99,7 @@ def _type_schema(annotation: Any, markers: Sequence[Any]) -> Schema:
     if annotation is str:
         return {"type": "string"}
     if annotation is Time:
-        return {"type": "string", "format": "date-time", "pattern": _TIME}
+        return {"type": "string", "format": "date-time", "pattern": _TIME_PATTERN}
     if annotation is int:
         (largest,) = (marker.le for marker in markers if isinstance(marker, Meta))
         return {"type": "integer", "format": _INTEGERS[largest]}
@@ -106,7 +108,7 @@ def _type_schema(annotation: Any, markers: Sequence[Any]) -> Schema:
 
 # Matches `rules.times`. The date-time format alone would admit lower case and invalid offsets,
 # which Go cannot decode. The format does reject single-digit hours, which Go accepts.
-_TIME: Final = (
+_TIME_PATTERN: Final = (
     "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?"
     "(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$"
 )
@@ -137,7 +139,7 @@ _ATOMIC: Final = (Requester, TargetResponder, LabelSelector)
 """Types that server-side apply replaces as a whole (``+structType=atomic`` in types.go)."""
 
 
-_BOUNDS: Final[Mapping[type[Constraint], str]] = {
+_LIMIT_KEYWORDS: Final[Mapping[type[Constraint], str]] = {
     Minimum: "minimum",
     Maximum: "maximum",
     MaxItems: "maxItems",
@@ -152,7 +154,7 @@ def _openapi_keywords(constraint: Constraint) -> Schema:
     """
     match constraint:
         case Minimum() | Maximum() | MaxItems() | MaxLength():
-            return {_BOUNDS[type(constraint)]: constraint.limit}
+            return {_LIMIT_KEYWORDS[type(constraint)]: constraint.limit}
         case OneOf():
             return {"enum": [str(choice) for choice in constraint.choices]}
         case Unique():

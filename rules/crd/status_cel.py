@@ -23,8 +23,8 @@ from rules.api import (
 from rules.constraints import (
     RESERVED_PRIORITY_END,
 )
-from rules.crd.cel import CelRule, new_and_old_values
-from rules.crd.type_hints import unwrap
+from rules.crd.cel import CelRule, self_and_old_self_expressions
+from rules.crd.type_hints import unwrap_annotation
 from rules.states import FINAL_CONDITIONS, PROCESSED, TRANSITIONS
 
 
@@ -37,30 +37,31 @@ def _has_state(item: str, *states: str) -> str:
     return f"(has({item}.state) && {item}.state in {_cel_list(states)})"
 
 
-def _has_status(condition: str, status: ConditionStatus) -> str:
+def _condition_is(condition: str, status: ConditionStatus) -> str:
     return f"(has({condition}.status) && {condition}.status == '{status}')"
 
 
 def _same_field(new: str, old: str, name: str, *, time: bool = False) -> str:
     """Build a CEL test that the field ``name`` is equal, or unset, in both objects."""
-    left, right = new_and_old_values(name, time=time, new=new, old=old)
+    left, right = self_and_old_self_expressions(name, time=time, new=new, old=old)
     return f"(has({new}.{name}) ? has({old}.{name}) && {left} == {right} : !has({old}.{name}))"
 
 
 def _same_status(new: str, old: str) -> str:
     fields = {info.encode_name: info for info in structs.fields(ResponderStatus)}
     return " && ".join(
-        _same_field(new, old, name, time=unwrap(info)[0] is Time) for name, info in fields.items()
+        _same_field(new, old, name, time=unwrap_annotation(info)[0] is Time)
+        for name, info in fields.items()
     )
 
 
-def _same_names(new: str, old: str) -> str:
+def _same_responder_names(new: str, old: str) -> str:
     """Build a CEL test that two lists of responders have the same length and names."""
     names = ", ".join(f"{items}.map(x, x.name)" for items in (new, old))
     return f"(size({new}) == size({old}) && sets.contains({names}))"
 
 
-def _new_entry(stored: str, condition: str) -> str:
+def _test_new_responder(stored: str, condition: str) -> str:
     """Build a CEL test of ``condition``, in which ``n`` is responder ``stored`` once updated."""
     return f"self.targetResponders.exists(n, n.name == {stored}.name && {condition})"
 
@@ -71,7 +72,7 @@ _FINAL_TYPES: Final = _cel_list(FINAL_CONDITIONS)
 
 _IS_FINAL: Final = f"""
     (has(self.conditions) && self.conditions.exists(c,
-      c.type in {_FINAL_TYPES} && {_has_status("c", ConditionStatus.TRUE)}))
+      c.type in {_FINAL_TYPES} && {_condition_is("c", ConditionStatus.TRUE)}))
 """
 _MAY_START: Final = _has_state("n", *TRANSITIONS[_INACTIVE])
 """CEL: the updated entry ``n`` has a state that is reachable from Inactive."""
@@ -102,7 +103,7 @@ _FIXED_LISTS: Final = (
         name="fixed-target-responders",
         rule=f"""
             {_UNCHANGED} || !{_WAS_INITIALISED} || (has(self.targetResponders)
-              && {_same_names("self.targetResponders", "oldSelf.targetResponders")})
+              && {_same_responder_names("self.targetResponders", "oldSelf.targetResponders")})
         """,
         message="must keep the number and the names of its entries",
         field="targetResponders",
@@ -111,7 +112,8 @@ _FIXED_LISTS: Final = (
         name="matching-responders",
         rule=f"""
             has(self.targetResponders) && size(self.targetResponders) > 0
-              ? has(self.responders) && {_same_names("self.responders", "self.targetResponders")}
+              ? has(self.responders)
+                && {_same_responder_names("self.responders", "self.targetResponders")}
               : !has(self.responders) || size(self.responders) == 0
         """,
         message="must have exactly the names of status.targetResponders",
@@ -123,16 +125,16 @@ _FINAL_CONDITIONS: Final = CelRule(
     name="final-conditions",
     rule=f"""
         !has(oldSelf.conditions) || oldSelf.conditions.all(o,
-          !(o.type in {_FINAL_TYPES} && {_has_status("o", ConditionStatus.TRUE)})
+          !(o.type in {_FINAL_TYPES} && {_condition_is("o", ConditionStatus.TRUE)})
           || (has(self.conditions) && self.conditions.exists(n, n.type == o.type
-            && !{_has_status("n", ConditionStatus.FALSE)} && {_same_field("n", "o", "reason")})))
+            && !{_condition_is("n", ConditionStatus.FALSE)} && {_same_field("n", "o", "reason")})))
     """,
     message=f"a true {' or '.join(FINAL_CONDITIONS)} must stay True and keep its reason",
     field="conditions",
 )
 
-# The part of `rules.states.expected_states` that priorities alone decide. These rules reject only
-# writes that would leave an eviction permanently stuck.
+# The part of `rules.states.allowed_responder_states` that priorities alone decide. These rules
+# reject only writes that would leave an eviction permanently stuck.
 _STATE_MACHINE: Final = (
     CelRule(
         name="responder-states",
@@ -151,11 +153,12 @@ _STATE_MACHINE: Final = (
         name="responder-states",
         rule=f"""
             {_UNCHANGED} || !{_WAS_ACTIVE} || !({_IS_READABLE}) || oldSelf.targetResponders.all(o,
-              {_has_state("o", _ACTIVE)} ? {_new_entry("o", _has_state("n", *TRANSITIONS[_ACTIVE]))}
+              {_has_state("o", _ACTIVE)}
+              ? {_test_new_responder("o", _has_state("n", *TRANSITIONS[_ACTIVE]))}
               : oldSelf.targetResponders.exists(a, {_has_state("a", _ACTIVE)}
                 && a.priority < o.priority)
-              ? {_new_entry("o", _same_field("n", "o", "state"))}
-              : {_new_entry("o", f"({_MAY_START} || {_same_field('n', 'o', 'state')})")})
+              ? {_test_new_responder("o", _same_field("n", "o", "state"))}
+              : {_test_new_responder("o", f"({_MAY_START} || {_same_field('n', 'o', 'state')})")})
         """,
         message="must keep the states of processed entries, and may move the others only from "
         "'Inactive' to 'Active' to a processed state",
@@ -177,7 +180,7 @@ _STATE_MACHINE: Final = (
             {_UNCHANGED} || !{_WAS_IDLE} || !({_IS_READABLE}) || (!{_IS_ACTIVE}
               && (!({_IS_FINAL} || oldSelf.targetResponders.all(o, {_has_state("o", *PROCESSED)}))
                 || oldSelf.targetResponders.all(o,
-                  {_new_entry("o", _same_field("n", "o", "state"))})))
+                  {_test_new_responder("o", _same_field("n", "o", "state"))})))
         """,
         message="may not change when no entry is 'Active'",
         field="targetResponders",
@@ -249,7 +252,7 @@ _SINGLE_ACTIVE: Final = CelRule(
     message="may not have more than one 'Active' entry",
 )
 
-BEHAVIOURS: Final[Mapping[type[ApiType], Sequence[CelRule]]] = {
+CEL_RULES_BY_MODEL: Final[Mapping[type[ApiType], Sequence[CelRule]]] = {
     EvictionStatus: (_FINAL_CONDITIONS, *_FIXED_LISTS, *_STATE_MACHINE, _ACTIVE_REPORTS),
     TargetResponder: (_PRIORITY_BAND,),
     ResponderStatus: (

@@ -9,7 +9,7 @@ Schema: TypeAlias = dict[str, Any]
 """Part of an OpenAPI v3 schema."""
 
 
-def unwrap(info: FieldInfo) -> tuple[Any, tuple[Any, ...]]:
+def unwrap_annotation(info: FieldInfo) -> tuple[Any, tuple[Any, ...]]:
     """Return a field's type without Optional, and its ``Annotated`` metadata."""
     annotation: Any = info.type
     markers: list[Any] = []

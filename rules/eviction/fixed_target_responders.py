@@ -18,7 +18,7 @@ _FIELD = Path("status.targetResponders")
 
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:
     stored = old.status.target_responders
-    if stored and not states.same_names(new.status.target_responders, stored):
+    if stored and not states.same_responder_names(new.status.target_responders, stored):
         names = [responder.name for responder in new.status.target_responders]
         kept = ", ".join(responder.name for responder in stored)
         yield invalid(_FIELD, names, f"must keep exactly these names: {kept}")

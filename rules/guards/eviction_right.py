@@ -33,7 +33,7 @@ Example:
 from collections.abc import Iterator
 
 from rules.api import EvictionRequest, Intent
-from rules.facts import EvictionAccessLookup, Lookup, TargetLookup, evict_permission
+from rules.facts import EvictPermissionLookup, Lookup, TargetLookup, evict_permission
 from rules.field import FieldError, Path, forbidden
 from rules.request_metadata import DELETE_OPTIONS_ANNOTATION, is_descheduler_request, is_queued
 from rules.rule import Context, DenialReason, Rule
@@ -53,20 +53,20 @@ def _check(
 ) -> Iterator[FieldError]:
     if (lookup := _permission_lookup(new, old, context)) is None:
         return
-    access = context.facts.eviction_access(lookup)
+    access = context.facts.evict_permission(lookup)
     if not access.is_granted:
         permission = evict_permission(access.pod, context.namespace)
         whose = "" if access.pod == lookup.target.name else ", whose UID this is,"
         yield forbidden(
             _FIELD,
             f"'{context.user.name}' may not evict pod '{access.pod}'{whose} in namespace "
-            f"'{context.namespace}'; a Role with this rule grants it: {permission.rule}",
+            f"'{context.namespace}'; a Role with this rule grants it: {permission.rbac_rule}",
         )
 
 
 def _permission_lookup(
     new: EvictionRequest, old: EvictionRequest | None, context: Context
-) -> EvictionAccessLookup | None:
+) -> EvictPermissionLookup | None:
     pod = new.spec.target.pod
     if context.caller.is_superuser or pod is None:
         return None
@@ -74,7 +74,7 @@ def _permission_lookup(
         _reactivates_request(new, old) or _has_new_delete_options(new, old)
     ):
         return None
-    return EvictionAccessLookup(TargetLookup(context.namespace, pod.name, pod.uid))
+    return EvictPermissionLookup(TargetLookup(context.namespace, pod.name, pod.uid))
 
 
 def _reactivates_request(new: EvictionRequest, old: EvictionRequest) -> bool:

@@ -12,19 +12,19 @@ from collections.abc import Iterator
 
 from rules.api import MANAGING_PRIORITY, Pod
 from rules.field import FieldError, invalid
-from rules.pod.declaration import declarations
+from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Enforcement, Rule
 
 
 def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldError]:
     controllers = (owner for owner in new.metadata.owner_references if owner.controller)
     groups = {owner.api_version.rpartition("/")[0] for owner in controllers} - {""}
-    for declared in declarations(new, context.root):
+    for declared in responder_lists(new, context.root):
         for position, responder in enumerate(declared.responders):
             manages = responder.name.partition("/")[0] in groups
             if manages and responder.priority not in (None, MANAGING_PRIORITY):
                 yield invalid(
-                    declared.path.at(position).child("priority"),
+                    declared.path.at_index(position).child("priority"),
                     responder.priority,
                     f"should be {MANAGING_PRIORITY} for the controller that manages the pod",
                 )

@@ -70,7 +70,7 @@ def _check(
             _FIELD,
             f"'{context.user.name}' may not {_VERBS[context.operation]} of "
             f"'{new.spec.requester}' in namespace '{context.namespace}'; a Role with this rule "
-            f"grants it: {permission.rule}",
+            f"grants it: {permission.rbac_rule}",
         )
 
 

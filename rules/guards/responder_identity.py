@@ -43,22 +43,22 @@ from rules.rule import Context, DenialReason, Rule
 
 
 def _lookups(new: Eviction, *, old: Eviction, context: Context) -> Iterator[Lookup]:
-    for report in _reports_to_authorize(context):
+    for report in _statuses_to_authorize(context):
         yield responder_permission(report.new.name, context.namespace)
 
 
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:
-    for report in _reports_to_authorize(context):
+    for report in _statuses_to_authorize(context):
         permission = responder_permission(report.new.name, context.namespace)
         if not context.facts.permits(permission):
             yield forbidden(
                 report.path,
                 f"'{context.user.name}' may not respond as '{report.new.name}' in namespace "
-                f"'{context.namespace}'; a Role with this rule grants it: {permission.rule}",
+                f"'{context.namespace}'; a Role with this rule grants it: {permission.rbac_rule}",
             )
 
 
-def _reports_to_authorize(context: Context) -> Iterator[ResponderReport]:
+def _statuses_to_authorize(context: Context) -> Iterator[ResponderReport]:
     """Yield the changed ``status.responders`` entries that need the RBAC verb ``respond``."""
     if context.caller.is_superuser:
         return

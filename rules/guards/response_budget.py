@@ -13,13 +13,13 @@ from collections.abc import Iterator
 from rules import states
 from rules.api import Pod
 from rules.field import FieldError, forbidden
-from rules.pod.declaration import declarations
+from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Enforcement, Rule
 
 
 def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldError]:
     minutes = int(states.HEARTBEAT_DEADLINE.total_seconds()) // 60
-    for declared in declarations(new, context.root):
+    for declared in responder_lists(new, context.root):
         count = len(declared.responders)
         if count > context.response_budget:
             yield forbidden(

@@ -41,7 +41,7 @@ def _lookups(new: EvictionRequest, *, old: None, context: Context) -> Iterator[L
 def _check(new: EvictionRequest, *, old: None, context: Context) -> Iterator[FieldError]:
     if (lookup := target_lookup(new.spec.target.pod, context.namespace)) is None:
         return
-    named, bearer = context.facts.target(lookup)
+    named, bearer = context.facts.target_pods(lookup)
     if named is None and bearer is None:
         detail = f"should be a pod of namespace '{context.namespace}', which has none of that name"
         yield invalid(_NAME, lookup.name, detail)

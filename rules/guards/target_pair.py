@@ -42,7 +42,7 @@ def _lookups(new: Eviction | EvictionRequest, *, old: None, context: Context) ->
 def _check(new: Eviction | EvictionRequest, *, old: None, context: Context) -> Iterator[FieldError]:
     if (lookup := target_lookup(new.spec.target.pod, context.namespace)) is None:
         return
-    by_name, by_uid = context.facts.target(lookup)
+    by_name, by_uid = context.facts.target_pods(lookup)
     if by_uid is None and isinstance(new, Eviction) and context.caller.is_controller:
         return
     if by_name is not None and by_name.uid != lookup.uid:

@@ -39,12 +39,12 @@ def _lookups(new: _Object, *, old: _Object, context: Context) -> Iterator[Lookup
 def _check(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldError]:
     if (pod := _newly_evicted_target(new, old)) is None:
         return
-    by_uid = context.facts.target(TargetLookup(context.namespace, pod.name, pod.uid)).bearer
+    by_uid = context.facts.target_pods(TargetLookup(context.namespace, pod.name, pod.uid)).bearer
     if by_uid is not None and not by_uid.pod.is_terminal:
         types = [condition.type for condition in new.status.conditions]
         index = types.index(ConditionType.TARGET_EVICTED)
         yield forbidden(
-            _FIELD.at(index).child("status"),
+            _FIELD.at_index(index).child("status"),
             f"may not be True while pod '{by_uid.name}' with UID '{pod.uid}' exists and its phase "
             "is neither Succeeded nor Failed",
         )

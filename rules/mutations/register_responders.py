@@ -15,11 +15,17 @@ from typing import Any, Final
 
 from rules.api import MAX_POD_RESPONDERS, MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Pod
 from rules.decode import load
-from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS, Lookup, NamespaceLabels, PoliciesLookup
+from rules.facts import (
+    CLUSTER_POLICIES,
+    NATIVE_RESPONDERS,
+    Lookup,
+    NamespaceLabelsLookup,
+    PoliciesLookup,
+)
 from rules.field import Path
-from rules.mutation import FieldChange, Mode, Mutation, MutationContext
+from rules.mutation import ApiMode, FieldChange, Mutation, MutationContext
 from rules.patch import Document, compact_json
-from rules.pod.declaration import declarations
+from rules.pod.responder_lists import responder_lists
 from rules.policies import policy_selects_pod, registered_responders
 from rules.request import Operation
 
@@ -32,8 +38,8 @@ def _lookups(new: Pod, *, setting: MutationContext) -> Iterator[Lookup]:
         return
     yield PoliciesLookup(setting.namespace)
     yield CLUSTER_POLICIES
-    yield NamespaceLabels(setting.namespace)
-    if setting.mode == Mode.AUTO and not new.spec.eviction_responders:
+    yield NamespaceLabelsLookup(setting.namespace)
+    if setting.mode == ApiMode.AUTO and not new.spec.eviction_responders:
         yield NATIVE_RESPONDERS
 
 
@@ -42,7 +48,7 @@ def _mutate(
 ) -> FieldChange | None:
     if not _may_have_responders(new):
         return None
-    native, annotated = declarations(new, Path())
+    native, annotated = responder_lists(new, Path())
     if native.responders:
         own_entries = list(document["spec"]["evictionResponders"])
     elif annotated.problem is None:
@@ -73,7 +79,7 @@ def _responders_from_policies(
 ) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield (policy, responder) for each responder that the matching policies add to ``pod``."""
     facts, taken = setting.facts, set(own_names)
-    namespace_labels = facts.labels(NamespaceLabels(setting.namespace))
+    namespace_labels = facts.labels(NamespaceLabelsLookup(setting.namespace))
     policies = facts.policies(PoliciesLookup(setting.namespace)) + facts.policies(CLUSTER_POLICIES)
     for policy in policies:
         if not policy_selects_pod(policy, pod.metadata.labels, namespace_labels):
@@ -86,9 +92,9 @@ def _responders_from_policies(
 
 
 def _uses_native_api(setting: MutationContext) -> bool:
-    if setting.mode == Mode.AUTO:
+    if setting.mode == ApiMode.AUTO:
         return setting.facts.has_native_api(NATIVE_RESPONDERS)
-    return setting.mode == Mode.NATIVE
+    return setting.mode == ApiMode.NATIVE
 
 
 MUTATION: Mutation[Pod] = Mutation(

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from rules.api import Pod
 from rules.field import FieldError, invalid
-from rules.pod.declaration import declarations
+from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Rule
 
 
@@ -20,7 +20,7 @@ def _check(new: Pod, *, old: Pod, context: Context) -> Iterator[FieldError]:
     if context.root:
         return  # the template of a workload may change
     for declared, stored in zip(
-        declarations(new, context.root), declarations(old, context.root), strict=True
+        responder_lists(new, context.root), responder_lists(old, context.root), strict=True
     ):
         if declared.problem is None and declared.responders != stored.responders:
             yield invalid(declared.path, list(declared.responders), "field is immutable")

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from rules.api import Pod
 from rules.field import FieldError, Path, forbidden
-from rules.pod.declaration import declarations
+from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Rule
 
 
@@ -25,7 +25,7 @@ def _has_responders_and_group(pod: Pod | None, root: Path) -> bool:
     return (
         pod is not None
         and pod.spec.scheduling_group is not None
-        and any(declared.responders for declared in declarations(pod, root))
+        and any(declared.responders for declared in responder_lists(pod, root))
     )
 
 

@@ -10,13 +10,13 @@ from collections.abc import Iterator
 
 from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.field import FieldError, invalid
-from rules.pod.declaration import declarations
+from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Rule
 
 
 def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldError]:
-    _, annotated = declarations(new, context.root)
-    _, stored = declarations(old, context.root)
+    _, annotated = responder_lists(new, context.root)
+    _, stored = responder_lists(old, context.root)
     if annotated.problem is not None and annotated.problem != stored.problem:
         text = new.metadata.annotations[RESPONDERS_ANNOTATION]
         cause = annotated.problem.removeprefix("must be valid JSON: ")

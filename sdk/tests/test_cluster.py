@@ -31,8 +31,8 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     def pauses() -> Iterator[float]:
         return repeat(0.0)
 
-    monkeypatch.setattr(turn, "pauses", pauses)
-    monkeypatch.setattr(follower, "pauses", pauses)
+    monkeypatch.setattr(turn, "backoff_delays", pauses)
+    monkeypatch.setattr(follower, "backoff_delays", pauses)
 
 
 def failure(status: HTTPStatus) -> Exception:

@@ -20,7 +20,7 @@ NAME = "db.acme.io/failover"
 @pytest.fixture(autouse=True)
 def no_delays(monkeypatch):
     for module in (turn_module, follower):
-        monkeypatch.setattr(module, "pauses", lambda: repeat(0))
+        monkeypatch.setattr(module, "backoff_delays", lambda: repeat(0))
     for name in ("FIRST_REPORT", "REPORT_SPACING"):
         monkeypatch.setattr(turn_module, name, 0)
 

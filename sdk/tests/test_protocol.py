@@ -9,11 +9,11 @@ from usher_responder.protocol import (
     Progress,
     State,
     completion_entry,
-    entry_of,
     format_time,
     message_entry,
     parse_time,
     progress_entry,
+    responder_status,
     state_of,
 )
 
@@ -88,7 +88,7 @@ def test_every_report_is_admitted_without_a_warning(
     stored: Document, now: datetime, report: Any
 ) -> None:
     told = Progress("m" * 5000, ahead(minutes=2))
-    made = report(entry_of(stored, NAME), told, now)
+    made = report(responder_status(stored, NAME), told, now)
     assert _violations(stored, made, now) == ()
 
 
@@ -114,7 +114,7 @@ def _violations(stored: Document, report: Document, now: datetime) -> Any:
 
 
 def test_heartbeats_have_distance() -> None:
-    entry, told = entry_of(said(ahead(minutes=1)), NAME), Progress("50 percent")
+    entry, told = responder_status(said(ahead(minutes=1)), NAME), Progress("50 percent")
     soon = progress_entry(entry, told, ahead(minutes=1, seconds=19))
     assert soon["heartbeatTime"] == format_time(ahead(minutes=1))
     later = progress_entry(entry, told, ahead(minutes=1, seconds=20))
@@ -122,7 +122,7 @@ def test_heartbeats_have_distance() -> None:
 
 
 def test_a_passed_estimate_is_not_given() -> None:
-    entry, told = entry_of(eviction(), NAME), Progress("", ahead(minutes=2))
+    entry, told = responder_status(eviction(), NAME), Progress("", ahead(minutes=2))
     assert progress_entry(entry, told, START)["expectedCompletionTime"] == format_time(
         told.expected_end
     )  # type: ignore[arg-type]

@@ -17,7 +17,7 @@ from uuid import uuid4
 
 from kubernetes_asyncio import client
 
-from usher_responder.evictions import ClusterError, MissingError, translated_errors
+from usher_responder.evictions import ClusterError, MissingError, raise_as_cluster_error
 from usher_responder.permissions import RequiredPermission
 from usher_responder.protocol import Document
 
@@ -120,7 +120,7 @@ class LeaseElection:
     async def _read(self) -> Document:
         """Fetch the Lease, or return an empty one if it does not exist."""
         lease: Document = {"metadata": {"name": self._name}, "spec": {}}
-        with suppress(MissingError), translated_errors():
+        with suppress(MissingError), raise_as_cluster_error():
             lease |= await self._api.get_namespaced_custom_object(
                 *self._path, self._name, _request_timeout=_REQUEST_SECONDS
             )
@@ -130,7 +130,7 @@ class LeaseElection:
         now = datetime.now(UTC).isoformat(timespec="microseconds")  # noqa: TID251 - never compared
         spec = {"holderIdentity": holder, "leaseDurationSeconds": _LEASE_SECONDS, "renewTime": now}
         body = lease | {"spec": spec}
-        with translated_errors():
+        with raise_as_cluster_error():
             if "resourceVersion" in lease["metadata"]:
                 await self._api.replace_namespaced_custom_object(
                     *self._path, self._name, body, _request_timeout=_REQUEST_SECONDS

@@ -19,7 +19,7 @@ from usher_responder.protocol import (
     Document,
     Pod,
     PodDetails,
-    manager_of,
+    field_manager,
     status_patch,
 )
 
@@ -122,7 +122,7 @@ class ClusterEvictions:
             self._api.patch_namespaced_custom_object_status_with_http_info,
             *(GROUP, VERSION, metadata["namespace"], PLURAL, metadata["name"]),
             body=status_patch(eviction, report),
-            field_manager=manager_of(report["name"]),
+            field_manager=field_manager(report["name"]),
             force=True,
             _content_type="application/apply-patch+yaml",
         )
@@ -156,7 +156,7 @@ class ClusterEvictions:
     async def get_pod(self, pod: Pod) -> PodDetails:
         """Fetch a pod. Raises MissingError if its name now belongs to another pod."""
         core = client.CoreV1Api(self._api.api_client)  # type: ignore[attr-defined]
-        with translated_errors():
+        with raise_as_cluster_error():
             found = await core.read_namespaced_pod(
                 pod.name, pod.namespace, _request_timeout=REQUEST_SECONDS
             )
@@ -171,14 +171,14 @@ class ClusterEvictions:
 
     async def _request(self, send: Any, *path: str, **options: Any) -> Document:
         document: Document
-        with translated_errors():
+        with raise_as_cluster_error():
             document, _, headers = await send(*path, _request_timeout=REQUEST_SECONDS, **options)
         self._time.learn(headers.get("Date"))
         return document
 
 
 async def _watch_events(events: watch.Watch) -> AsyncGenerator[Event, None]:
-    with translated_errors():
+    with raise_as_cluster_error():
         async for event in events:
             if not isinstance(event, dict):  # the library yields undecodable lines as text
                 raise ClusterError("the watch returned a truncated or malformed event")
@@ -186,7 +186,7 @@ async def _watch_events(events: watch.Watch) -> AsyncGenerator[Event, None]:
 
 
 @contextmanager
-def translated_errors() -> Iterator[None]:
+def raise_as_cluster_error() -> Iterator[None]:
     """Raise the client library's errors as :class:`ClusterError` or one of its subclasses."""
     try:
         yield

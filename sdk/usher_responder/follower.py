@@ -16,14 +16,14 @@ from usher_responder.protocol import (
     State,
     creation_order,
     ended_at,
-    entry_of,
     has_condition,
     is_withdrawn,
+    responder_status,
     state_of,
     superseded_uids,
 )
 from usher_responder.responder import Responder
-from usher_responder.turn import GiveUp, Turn, Work, pauses
+from usher_responder.turn import GiveUp, Turn, Work, backoff_delays
 
 _HANDLER_ATTEMPTS: Final = 50
 """With backoff, enough attempts to outlast the 20-minute heartbeat timeout."""
@@ -66,12 +66,12 @@ class ResponderRunner:
 
     async def run(self) -> None:
         """Run until cancelled, then cancel all handlers and wait for them."""
-        backoff = pauses()
+        backoff = backoff_delays()
         try:
             while True:
                 try:
                     await self._list_and_watch()
-                    backoff = pauses()
+                    backoff = backoff_delays()
                 except ClusterError as error:
                     self.trouble = f"cannot watch the Evictions of {self._responder.name}: {error}"
                     _log.warning(self.trouble)
@@ -99,7 +99,7 @@ class ResponderRunner:
 
     def _on_changed(self, eviction: Document, *, may_undo: bool = True) -> None:
         name, uid = self._responder.name, eviction["metadata"]["uid"]
-        state, entry = state_of(eviction, name), entry_of(eviction, name)
+        state, entry = state_of(eviction, name), responder_status(eviction, name)
         if state is State.WAITING or "startTime" not in entry:
             return
         end, withdrawn = ended_at(eviction), state is State.CANCELED or is_withdrawn(eviction)
@@ -135,7 +135,9 @@ class ResponderRunner:
         responder = self._responder
         if has_condition(eviction, "TargetEvicted"):
             return None
-        if responder.undo_completed and "completionTime" in entry_of(eviction, responder.name):
+        if responder.undo_completed and "completionTime" in responder_status(
+            eviction, responder.name
+        ):
             return responder.undo_completed
         return None if state_of(eviction, responder.name) is State.OVER else responder.undo
 
@@ -182,9 +184,9 @@ class ResponderRunner:
 
 async def _run_undo_hook(turn: Turn, hook: Work, *, is_deleted: bool) -> None:
     """Run an undo hook with retries, unless the pod is gone."""
-    for delay in islice(pauses(), _UNDO_ATTEMPTS):
+    for delay in islice(backoff_delays(), _UNDO_ATTEMPTS):
         try:
-            if await _pod_remains(turn, is_deleted=is_deleted):
+            if await _pod_still_exists(turn, is_deleted=is_deleted):
                 await turn.call(hook)
                 _log.info("%s: the pod stays; undo hook finished", turn)
         except GiveUp:
@@ -197,7 +199,7 @@ async def _run_undo_hook(turn: Turn, hook: Work, *, is_deleted: bool) -> None:
     _log.error("%s: giving up on the undo hook", turn)
 
 
-async def _pod_remains(turn: Turn, *, is_deleted: bool) -> bool:
+async def _pod_still_exists(turn: Turn, *, is_deleted: bool) -> bool:
     try:
         return not (await turn.get_pod()).is_terminating
     except MissingError:

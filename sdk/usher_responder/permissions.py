@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from kubernetes_asyncio import client
 
-from usher_responder.evictions import REQUEST_SECONDS, ClusterError, translated_errors
+from usher_responder.evictions import REQUEST_SECONDS, ClusterError, raise_as_cluster_error
 from usher_responder.protocol import GROUP, PLURAL
 
 _RECHECK_SECONDS: Final = 60.0
@@ -78,7 +78,7 @@ class PermissionCheck:
         return permission.verb == "respond" and await self._review_access(wildcard)
 
     async def _review_access(self, permission: RequiredPermission) -> bool:
-        with translated_errors():
+        with raise_as_cluster_error():
             review = await self._api.create_cluster_custom_object(  # needs no extra permission
                 "authorization.k8s.io",
                 "v1",

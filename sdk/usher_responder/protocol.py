@@ -68,7 +68,7 @@ def state_of(eviction: Document, responder: str) -> State:
     """Return the state of ``responder``, or WAITING if the Eviction does not list it."""
     targets = _status_field_items(eviction, "targetResponders")
     state = next((each["state"] for each in targets if each["name"] == responder), None)
-    entry = entry_of(eviction, responder)
+    entry = responder_status(eviction, responder)
     if state in (None, "Inactive"):
         return State.WAITING
     if state == "Canceled" and "startTime" in entry:
@@ -119,7 +119,7 @@ def superseded_uids(evictions: list[Document], responder: str) -> set[str]:
     return superseded
 
 
-def entry_of(eviction: Document, responder: str) -> Document:
+def responder_status(eviction: Document, responder: str) -> Document:
     """Return the responder's entry in ``status.responders``, or an empty dict."""
     entries = (
         each for each in _status_field_items(eviction, "responders") if each["name"] == responder
@@ -168,7 +168,7 @@ def completion_entry(entry: Document, told: Progress, now: datetime) -> Document
 def status_patch(eviction: Document, report: Document) -> Document:
     """Build the server-side apply body that writes ``report`` to ``status.responders``.
 
-    Apply it with force, as :func:`manager_of`. Its resourceVersion makes the write fail if the
+    Apply it with force, as :func:`field_manager`. Its resourceVersion makes the write fail if the
     Eviction was changed or recreated after it was read.
     """
     metadata = eviction["metadata"]
@@ -180,7 +180,7 @@ def status_patch(eviction: Document, report: Document) -> Document:
     }
 
 
-def manager_of(responder: str) -> str:
+def field_manager(responder: str) -> str:
     """Return the responder's field manager. Responders must not share one."""
     return responder[-_MAX_MANAGER_LENGTH:]
 
@@ -205,3 +205,5 @@ progressed = progress_entry
 silent = message_entry
 completed = completion_entry
 applied = status_patch
+entry_of = responder_status
+manager_of = field_manager

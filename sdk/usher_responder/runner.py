@@ -79,7 +79,7 @@ class _Replica:
     ) -> None:
         api = client.CustomObjectsApi(connection)
         evictions = ClusterEvictions(api, namespace)
-        self._followers = [ResponderRunner(each, evictions) for each in responders]
+        self._runners = [ResponderRunner(each, evictions) for each in responders]
         self._election = LeaseElection(api, lease, namespace) if lease else None
         required = responder_permissions((each.name for each in responders), namespace or "")
         if self._election:
@@ -89,7 +89,7 @@ class _Replica:
     def not_ready_reasons(self) -> list[str]:
         """List why the replica is unready. A standby can be ready, or rollouts would stall."""
         is_standby = self._election and not self._election.is_leader
-        watching = [] if is_standby else self._followers
+        watching = [] if is_standby else self._runners
         return self._permissions.problems + [each.trouble for each in watching if each.trouble]
 
     async def run(self) -> None:
@@ -98,9 +98,9 @@ class _Replica:
         check = asyncio.create_task(self._permissions.run())
         try:
             if self._election:
-                await self._election.run(lambda: _run_responders(self._followers))
+                await self._election.run(lambda: _run_responders(self._runners))
             else:
-                await _run_responders(self._followers)
+                await _run_responders(self._runners)
         finally:
             check.cancel()
 

@@ -27,9 +27,9 @@ from usher_responder.protocol import (
     Document,
     Pod,
     PodDetails,
-    entry_of,
     format_time,
     pod_of,
+    responder_status,
 )
 from usher_responder.responder import Responder
 from usher_responder.turn import Turn
@@ -186,7 +186,7 @@ class FakeEvictions:
         if stored.document["metadata"]["resourceVersion"] != metadata["resourceVersion"]:
             raise ClusterError("Conflict: the object has been modified")
         changed = deepcopy(stored.document)
-        entry = entry_of(changed, stored.responder)
+        entry = responder_status(changed, stored.responder)
         start = entry["startTime"]
         entry.clear()
         entry.update(report, startTime=start)

@@ -17,11 +17,11 @@ from usher_responder.protocol import (
     Progress,
     State,
     completion_entry,
-    entry_of,
     message_entry,
     parse_time,
     pod_of,
     progress_entry,
+    responder_status,
     state_of,
 )
 from usher_responder.threads import call_handler
@@ -60,7 +60,7 @@ class Turn:
         """Namespace, name and UID of the pod. See also :meth:`get_pod`."""
         self.eviction: str = eviction["metadata"]["name"]
         """Name of the Eviction, which is in the pod's namespace."""
-        self.start_time: datetime = parse_time(entry_of(eviction, responder)["startTime"])
+        self.start_time: datetime = parse_time(responder_status(eviction, responder)["startTime"])
         """When the turn began, by the API server's clock. Restarts do not change it."""
         self.outcome: str | None = None
         """Result of the handler's last attempt: "completed", "given up" or "failed"."""
@@ -137,7 +137,7 @@ class Turn:
     async def run(self, work: Work, attempts: int = 1) -> str:
         """Run a handler, write its progress and result, and return the outcome. Used by the SDK."""
         outcome = await self._run_handler_once(work, FIRST_REPORT)
-        for delay in islice(pauses(), attempts - 1):
+        for delay in islice(backoff_delays(), attempts - 1):
             if outcome != "failed":
                 break
             await asyncio.sleep(delay)
@@ -181,13 +181,13 @@ class Turn:
         self, build: Callable[[Document, Progress, datetime], Document]
     ) -> None:
         """Write the responder's status entry, retrying until it is stored or the turn has ended."""
-        for delay in pauses():
+        for delay in backoff_delays():
             try:
                 # Read before every attempt: the last one may have failed because the turn ended.
                 eviction = await self._evictions.get(self.pod.namespace, self.eviction)
                 is_same = eviction["metadata"]["uid"] == self._uid
                 if is_same and state_of(eviction, self._responder) is State.ACTIVE:
-                    entry = entry_of(eviction, self._responder)
+                    entry = responder_status(eviction, self._responder)
                     report = build(entry, self._progress, self._evictions.now())
                     await self._evictions.report(eviction, report)
             except MissingError:
@@ -199,9 +199,12 @@ class Turn:
                 return
 
 
-def pauses() -> Iterator[float]:
+def backoff_delays() -> Iterator[float]:
     """Yield exponential backoff delays, from 0.25 to 30 seconds."""
     delay = 0.25
     while True:
         yield delay
         delay = min(delay * 2, _MAX_BACKOFF_SECONDS)
+
+
+pauses = backoff_delays  # the released name

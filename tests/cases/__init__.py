@@ -10,16 +10,16 @@ from typing import Any, Final
 import yaml
 
 from rules.facts import (
-    EvictionAccess,
-    EvictionAccessLookup,
+    EvictPermissionLookup,
+    EvictPermissionResult,
     LivePod,
     Lookup,
     LookupResult,
     NamedPod,
     Permission,
     PodLookup,
+    PodsByNameAndUid,
     TargetLookup,
-    TargetPods,
     evict_permission,
 )
 from rules.request import User
@@ -101,16 +101,16 @@ class Case:
 
 def fact_about(
     question: Lookup, pods: Mapping[str, LivePod], permits: Callable[[Permission], bool]
-) -> TargetPods | EvictionAccess:
+) -> PodsByNameAndUid | EvictPermissionResult:
     """What a cluster that has ``pods``, by name, answers to a question about a target."""
-    if isinstance(question, EvictionAccessLookup):
+    if isinstance(question, EvictPermissionLookup):
         found = fact_about(question.target, pods, permits)
-        assert isinstance(found, TargetPods)
+        assert isinstance(found, PodsByNameAndUid)
         pod = found.bearer.name if found.bearer else question.target.name
-        return EvictionAccess(pod, permits(evict_permission(pod, question.target.namespace)))
+        return EvictPermissionResult(pod, permits(evict_permission(pod, question.target.namespace)))
     assert isinstance(question, TargetLookup)
     bearers = (NamedPod(name, pod) for name, pod in pods.items() if pod.uid == question.uid)
-    return TargetPods(pods.get(question.name), next(bearers, None))
+    return PodsByNameAndUid(pods.get(question.name), next(bearers, None))
 
 
 def case_files() -> list[Path]:

@@ -205,7 +205,7 @@ def _get(port: int, path: str) -> tuple[int, str]:
 async def test_stored_certificate_without_alt_names_does_not_crash_the_agent(tmp_path):
     old, new = issue_authority(START), issue_authority(START)
     store = DirectoryStore(tmp_path)
-    nameless = ServingKeyPair(old.pair, old.certificate)
+    nameless = ServingKeyPair(old.pem_key_pair, old.certificate)
     store.put(encode(StoreContents((new.certificate, old.certificate), new.key, nameless)))
     settings = Settings(NAMES, served=Address("127.0.0.1", free_port()))
     decision = await Agent(store, CaBundleClient(None, ()), settings, lambda: START).reconcile()

@@ -17,7 +17,7 @@ import pytest
 from click.testing import CliRunner
 from cryptography import x509
 
-from certs.contents import CA_KEY, CERTIFICATE, KEY, decode, has_signed, issued_at
+from certs.contents import CA_KEY, CERTIFICATE, KEY, decode, is_issuer_of, issued_at
 from certs.issue import issue_authority, issue_serving
 from cli.main import main
 from tests.certs.programs import CONFIGURATIONS, IDENTITY, PLACE, ROOT, SECRET, Program, Site
@@ -119,10 +119,10 @@ def test_an_expired_authority_is_replaced(site: Site, tmp_path: Path) -> None:
     authority = issue_authority(long_ago)
     serving = issue_serving(authority, ["localhost"], long_ago)
     site.store(
-        **{"ca.crt": authority.pair.certificate, "ca.key": authority.pair.key},
+        **{"ca.crt": authority.pem_key_pair.certificate, "ca.key": authority.pem_key_pair.key},
         **{"tls.crt": serving.certificate, "tls.key": serving.key},
     )
-    site.trust(authority.pair.certificate)
+    site.trust(authority.pem_key_pair.certificate)
     assert site.bundles() == [{authority.certificate}] * 2
     site.agent("--dir", str(tmp_path), "--served", f"localhost:{port}")
     site.serve(tmp_path, port)
@@ -282,7 +282,7 @@ def test_what_has_leaked_is_worth_nothing_after_the_runbook(
     assert set(answers) == {""}
     (trusted,) = site.held().authorities
     assert site.bundles() == [{trusted}] * 2
-    assert not has_signed(trusted, x509.load_pem_x509_certificate(stolen.certificate))
+    assert not is_issuer_of(trusted, x509.load_pem_x509_certificate(stolen.certificate))
 
 
 def _moved(command: tuple[str, ...], port: int) -> Iterator[str]:

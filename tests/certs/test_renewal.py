@@ -120,7 +120,7 @@ def test_the_next_step(case: _Case) -> None:
     )
     assert decision.step is case.step
     assert case.reason in decision.reason
-    assert decision.is_settled == (case.step is Step.NONE and not case.reason)
+    assert decision.is_up_to_date == (case.step is Step.NONE and not case.reason)
 
 
 def test_the_numbers() -> None:

@@ -10,7 +10,7 @@ from typing import Any, Final
 from cryptography import x509
 
 from certs.agent import Agent, Settings
-from certs.contents import CERTIFICATE, Files, decode, encode_bundle, has_signed, is_valid
+from certs.contents import CERTIFICATE, Files, decode, encode_bundle, is_issuer_of, is_valid
 from certs.injection import Injected, Target
 from certs.renewal import Decision, Step
 from certs.store import Stored
@@ -60,7 +60,7 @@ class World:
             if leaf.not_valid_after_utc - self.now < _NEARLY_OVER:
                 continue
             for trusted in self.bundles:
-                assert trusted is None or any(has_signed(ca, leaf) for ca in trusted)
+                assert trusted is None or any(is_issuer_of(ca, leaf) for ca in trusted)
 
     def check_times(self) -> None:
         """No client finds anything expired, or not valid yet."""
@@ -68,7 +68,7 @@ class World:
             leaf = x509.load_pem_x509_certificate(files[CERTIFICATE])
             assert is_valid(leaf, self.now)
             for trusted in self.bundles:
-                signers = [ca for ca in trusted or () if has_signed(ca, leaf)]
+                signers = [ca for ca in trusted or () if is_issuer_of(ca, leaf)]
                 assert any(is_valid(ca, self.now) for ca in signers)
 
     # --- what others do -------------------------------------------------------------------------
@@ -187,7 +187,7 @@ class Replica:
 
     def force(self, step: Step) -> None:
         """Take ``step``, as ``usher certs rotate`` does."""
-        forcing = self.agent.force_step(step)
+        forcing = self.agent.force_renewal_step(step)
         with suppress(StopIteration):
             while True:
                 forcing.send(None)

@@ -10,7 +10,7 @@ _SELECTOR: Final = {"matchLabels": {"acme.io/tier": "one"}}
 _CONDITIONS: Final = [
     {"name": "not-by-backup", "expression": 'request.userInfo.username != "backup"'}
 ]
-_AUTHORITY: Final = issue_authority(datetime.now(UTC)).pair.certificate.decode()
+_AUTHORITY: Final = issue_authority(datetime.now(UTC)).pem_key_pair.certificate.decode()
 _RESOURCES: Final = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"memory": "1Gi"}}
 
 MATRIX: Final[dict[str, Values]] = {

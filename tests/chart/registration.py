@@ -43,7 +43,7 @@ def registered(cluster: Cluster, usher: Usher) -> Iterator[None]:
     values = {"webhook": {"url": f"https://localhost:{usher.port}"}, **_ACCOUNT}
     assert CONTROLLER.startswith(f"system:serviceaccount:{NAMESPACE}:")
     configurations = render(values).all(_KIND)
-    bundle = base64.b64encode(usher.authority.pair.certificate).decode()
+    bundle = base64.b64encode(usher.authority.pem_key_pair.certificate).decode()
     for each in configurations:
         for hook in each["webhooks"]:
             hook["clientConfig"]["caBundle"] = bundle

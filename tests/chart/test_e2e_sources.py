@@ -32,7 +32,7 @@ def test_a_secret_of_ones_own(release: Release) -> None:
     source = {"source": "secret", "existingSecret": {"name": "own-tls"}}
     release.install({**SMALL, "certificates": source}, "--wait")
     assert FAILS in release.write()
-    release.inject(authority.pair.certificate, "somebody")
+    release.inject(authority.pem_key_pair.certificate, "somebody")
     release.await_verdicts()
     release.upgrade({"registration.validating.timeoutSeconds": 7}, "--wait")
     release.await_verdicts()
@@ -42,7 +42,7 @@ def test_a_secret_of_ones_own(release: Release) -> None:
         authority = _authority()
         data = _pair(authority, f"{RELEASE}.{NAMESPACE}.svc")
         cluster.call("PATCH", f"{path}/own-tls", {"data": data}, content_type=MERGE_PATCH)
-        release.inject(authority.pair.certificate, "somebody")
+        release.inject(authority.pem_key_pair.certificate, "somebody")
         release.await_verdicts()
     assert all(pod["status"]["containerStatuses"][0]["restartCount"] == 0 for pod in cluster.pods())
 
@@ -71,7 +71,7 @@ def test_certificates_of_cert_manager(release: Release) -> None:
     for path in release.configurations():
         wanted = cluster.call("GET", path)["metadata"]["annotations"]
         assert wanted["cert-manager.io/inject-ca-from"] == f"{NAMESPACE}/{RELEASE}"
-    release.inject(authority.pair.certificate, "cainjector")
+    release.inject(authority.pem_key_pair.certificate, "cainjector")
     cluster.await_rollout()
     release.await_verdicts()
     release.upgrade({"registration.validating.timeoutSeconds": 7}, "--wait")
@@ -90,7 +90,7 @@ def test_a_switch_of_the_source_refuses_nothing(release: Release) -> None:
         "data": _pair(authority, f"{RELEASE}.{NAMESPACE}.svc"),
     }
     release.cluster.call("POST", SECRET.rpartition("/")[0], body)
-    existing = {"name": "switched-tls", "caBundle": authority.pair.certificate.decode()}
+    existing = {"name": "switched-tls", "caBundle": authority.pem_key_pair.certificate.decode()}
     source = {"certificates.source": "secret", "certificates.existingSecret": existing}
     with repeatedly(release.write, 0.2) as answers:
         release.upgrade({"audit": True}, "--wait")
@@ -112,7 +112,7 @@ def _pair(authority: Authority, *names: str) -> dict[str, str]:
     content = {
         "tls.crt": serving.certificate,
         "tls.key": serving.key,
-        "ca.crt": authority.pair.certificate,
+        "ca.crt": authority.pem_key_pair.certificate,
     }
     return {name: base64.b64encode(value).decode() for name, value in content.items()}
 

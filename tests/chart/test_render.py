@@ -13,7 +13,7 @@ import pytest
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, Pod
 from rules.callers import COLLECTORS
 from rules.crd import definitions
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from rules.evaluate import validates_deletion
 from tests.chart.matrix import MATRIX
 from tests.chart.parameters import parsed
@@ -33,7 +33,7 @@ from tests.chart.rendering import (
 from tests.chart.values import CHART, DEFAULTS, Values, leaves
 from tests.examples.shell import page
 from tools.generate import rbac
-from webhook.review import plural
+from webhook.review import resource_plural
 
 pytestmark = pytest.mark.e2e
 
@@ -397,7 +397,7 @@ def test_deletions_are_registered_where_a_rule_judges_them_and_nowhere_else() ->
         ("validate.usher.dev", "evictions"),
         ("withdrawals.validate.usher.dev", "evictionrequests"),
     }
-    judged = {shape.model for shape in SHAPES.values() if validates_deletion(shape.model)}
+    judged = {shape.model for shape in KIND_SCHEMAS.values() if validates_deletion(shape.model)}
     assert judged == {Eviction, EvictionRequest}
 
 
@@ -418,8 +418,8 @@ def test_everything_that_declares_responders_is_registered() -> None:
         for resource in rule["resources"]
     }
     assert registered == {("", "v1", "pods/status")} | {
-        (group, version, plural(kind))
-        for (group, version, kind), shape in SHAPES.items()
+        (group, version, resource_plural(kind))
+        for (group, version, kind), shape in KIND_SCHEMAS.items()
         if shape.model is Pod
     }
     assert f'"{RESPONDERS_ANNOTATION}"' in _conditions(webhook)["declares-responders"]

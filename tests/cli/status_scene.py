@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from cli.status.leadership import leadership_of
+from cli.status.leadership import read_leader_status
 from cli.status.overview import Overview, PartialPod, PodSummary, pod_evictions, summarize_pod
 from cluster.key import Key
 from rules.api import EVICTOR, Eviction, EvictionRequest
@@ -153,7 +153,7 @@ def overview(**changes: Any) -> Overview:
     """Everything of the scene."""
     shown = Overview(
         now=NOW,
-        leadership=leadership_of(LEASE, lease(), NOW),
+        leadership=read_leader_status(LEASE, lease(), NOW),
         evictions=pod_evictions(PODS, EVICTIONS, REQUESTS),
         present=frozenset(each.uid for each in PODS.values()),
     )

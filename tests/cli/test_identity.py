@@ -10,7 +10,7 @@ import yaml
 from cli.reference import rule_docs
 from cli.validation.skipped_guards import NEEDS
 from rules.catalog import GUARDS
-from rules.decode import SHAPES, decode_object
+from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import Validation
 from rules.facts import Facts, LivePod, Lookup, LookupResult
 from rules.request import Operation, Request, User
@@ -241,7 +241,7 @@ def test_the_example_of_controller_fields(usher: Usher) -> None:
 def _judged(new: str, old: str | None, **pods: LivePod) -> list[str]:
     """What is told of a write, where the cluster has the pods ``pods``, by name."""
     objects = [
-        decode_object(SHAPES["lifecycle.k8s.io", "v1alpha1", text["kind"]], text)
+        decode_object(KIND_SCHEMAS["lifecycle.k8s.io", "v1alpha1", text["kind"]], text)
         for text in _loaded(*(text for text in (new, old) if text))
     ]
     request = Request(

@@ -8,13 +8,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster.files.documents import Document, read_documents
-from cluster.files.positions import json_positions, locate
+from cluster.files.positions import json_positions, locate_field_path
 
 
 def _locate(text: str, path: str, name: str = "file.yaml") -> tuple[int, int]:
     (document,) = read_documents(name, text.encode())
     assert isinstance(document, Document)
-    place = locate(document.position, path)
+    place = locate_field_path(document.position, path)
     return place.line, place.column
 
 
@@ -88,7 +88,7 @@ def test_columns_count_characters() -> None:
 def test_a_later_document_counts_from_the_top_of_the_file() -> None:
     documents = list(read_documents("file.yaml", b"a: 1\n---\n\nb:\n- c: 1\n"))
     assert isinstance(documents[1], Document)
-    assert locate(documents[1].position, "b[0].c").line == 5
+    assert locate_field_path(documents[1].position, "b[0].c").line == 5
 
 
 def test_an_alias_stands_where_it_is_used_and_its_content_where_it_is_defined() -> None:

@@ -237,9 +237,9 @@ def test_what_does_not_fit_together_grants_nothing(objects: list[RbacObject]) ->
 
 def test_a_binding_without_its_role_is_dangling_for_its_subjects() -> None:
     binding = _binding(JANE)
-    assert Authorizer([binding]).is_dangling(binding, User("jane"))
-    assert not Authorizer([binding]).is_dangling(binding, User("joe"))
-    assert not Authorizer([binding, _role(RULE)]).is_dangling(binding, User("jane"))
+    assert Authorizer([binding]).binds_missing_role(binding, User("jane"))
+    assert not Authorizer([binding]).binds_missing_role(binding, User("joe"))
+    assert not Authorizer([binding, _role(RULE)]).binds_missing_role(binding, User("jane"))
 
 
 # --- aggregation --------------------------------------------------------------------------------

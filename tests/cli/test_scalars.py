@@ -2,22 +2,22 @@
 
 import pytest
 
-from cluster.files.scalars import resolve
+from cluster.files.scalars import parse_yaml_scalar
 
 
 @pytest.mark.parametrize("word", ["y", "Y", "yes", "Yes", "YES", "true", "True", "on", "On", "ON"])
 def test_yaml_1_1_words_are_true(word: str) -> None:
-    assert resolve(word) is True
+    assert parse_yaml_scalar(word) is True
 
 
 @pytest.mark.parametrize("word", ["n", "N", "no", "No", "NO", "false", "FALSE", "off", "OFF"])
 def test_yaml_1_1_words_are_false(word: str) -> None:
-    assert resolve(word) is False
+    assert parse_yaml_scalar(word) is False
 
 
 @pytest.mark.parametrize("word", ["", "~", "null", "Null", "NULL"])
 def test_nulls(word: str) -> None:
-    assert resolve(word) is None
+    assert parse_yaml_scalar(word) is None
 
 
 @pytest.mark.parametrize(
@@ -41,14 +41,14 @@ def test_nulls(word: str) -> None:
     ],
 )
 def test_integers(text: str, value: int) -> None:
-    assert resolve(text) == value
-    assert type(resolve(text)) is int
+    assert parse_yaml_scalar(text) == value
+    assert type(parse_yaml_scalar(text)) is int
 
 
 @pytest.mark.parametrize(("text", "value"), [("1.5", 1.5), ("-.5", -0.5), ("1e21", 1e21)])
 def test_floats(text: str, value: float) -> None:
-    assert resolve(text) == value
-    assert type(resolve(text)) is float
+    assert parse_yaml_scalar(text) == value
+    assert type(parse_yaml_scalar(text)) is float
 
 
 @pytest.mark.parametrize(
@@ -70,10 +70,10 @@ def test_floats(text: str, value: float) -> None:
     ],
 )
 def test_everything_else_is_text(text: str) -> None:
-    assert resolve(text) == text
+    assert parse_yaml_scalar(text) == text
 
 
 @pytest.mark.parametrize("text", [".nan", ".NaN", ".inf", "-.Inf", "+.INF"])
 def test_what_json_cannot_say_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match="not a JSON number"):
-        resolve(text)
+        parse_yaml_scalar(text)

@@ -11,7 +11,7 @@ from rich.console import Console
 
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
-from cli.status.leadership import leadership_of
+from cli.status.leadership import read_leader_status
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import Overview, Phase, PodFilter, pod_evictions
 from cli.status.table import render
@@ -60,7 +60,7 @@ def test_the_phase_of_each_pod() -> None:
 
 
 def test_who_has_waited_longest_comes_first() -> None:
-    since = [each.since for each in overview().evictions]
+    since = [each.waiting_since for each in overview().evictions]
     assert since == sorted(since)
 
 
@@ -155,7 +155,7 @@ def test_nobody_steers_the_terminal_of_others() -> None:
     ],
 )
 def test_the_controller(stored: Any, words: str) -> None:
-    shown = overview(leadership=leadership_of(LEASE, stored, NOW))
+    shown = overview(leadership=read_leader_status(LEASE, stored, NOW))
     assert words in " ".join(drawn(shown, 80).split())
     assert words in "\n".join(overview_lines(shown))
 
@@ -200,7 +200,7 @@ def test_what_becomes_of_a_pod() -> None:
 
 def test_a_pause_is_a_change() -> None:
     shown = overview()
-    paused = leadership_of(LEASE, lease(**{PAUSED: "why"}), NOW)
+    paused = read_leader_status(LEASE, lease(**{PAUSED: "why"}), NOW)
     (change,) = changes(shown, shown._replace(leadership=paused))
     assert "paused: why" in change_line(change)
     assert change_json(change)["controller"]["paused"] == {"reason": "why", "since": None}

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from rules.api import Pod as PodShape
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from tests.cli.conftest import NOW, Run, Usher
 
 REQUEST = """\
@@ -129,7 +129,7 @@ def _workload(key: tuple[str, str, str], root: str) -> dict[str, Any]:
 
 @pytest.mark.parametrize(
     ("key", "root"),
-    [(key, shape.root) for key, shape in SHAPES.items() if shape.model is PodShape],
+    [(key, shape.root) for key, shape in KIND_SCHEMAS.items() if shape.model is PodShape],
     ids=str,
 )
 def test_pods_in_every_workload(usher: Usher, key: tuple[str, str, str], root: str) -> None:

@@ -17,11 +17,18 @@ from cli.clients import connect
 from cluster import clock, transport
 from cluster import watch as watch_module
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Denied, Gone, ServerFailure, Silent, Unreachable
+from cluster.failures import (
+    ClusterFailure,
+    Forbidden,
+    Gone,
+    ServerFailure,
+    Unreachable,
+    WatchStalled,
+)
 from cluster.key import Key
 from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import EVICTIONS, PODS
-from cluster.store import metadata_of
+from cluster.store import decode_metadata
 
 KEY: Final = Key("default", "pod-1-web")
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
@@ -148,7 +155,7 @@ async def test_without_an_answer_nobody_knows_who_serves_a_resource(
         return web.json_response({"message": message}, status=status)
 
     server.handler = answer
-    for kind in (Denied, Denied, ServerFailure):
+    for kind in (Forbidden, Forbidden, ServerFailure):
         with pytest.raises(kind, match="cannot get resource"):
             await cluster.is_built_in(EVICTIONS)
 
@@ -213,7 +220,7 @@ async def test_each_request_is_observed_once(server: Server) -> None:
         server.handler = streaming(EVENT, EVENT)
         await watched(cluster)
         server.handler = refuse
-        with pytest.raises(Denied):
+        with pytest.raises(Forbidden):
             await cluster.get(PODS, KEY)
         server.handler = lose
         with pytest.raises(Unreachable):
@@ -282,7 +289,7 @@ EVENT: Final = b'{"type":"ADDED","object":{"metadata":{"name":"a","resourceVersi
 
 async def watched(cluster: Cluster) -> list[str]:
     async with aclosing(cluster.watch(PODS, "5")) as events:
-        return [metadata_of(event.object).name async for event in events]
+        return [decode_metadata(event.object).name async for event in events]
 
 
 @pytest.fixture
@@ -322,7 +329,7 @@ async def test_a_watch_that_never_tells_anything(
     hasty: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = streaming(then=never)
-    with pytest.raises(Silent):
+    with pytest.raises(WatchStalled):
         await watched(cluster)
 
 
@@ -407,7 +414,7 @@ async def test_an_apply_that_would_create_names_the_right_that_is_missing(
 
     server.handler = refuse
     for verb in ("create", "patch"):
-        with pytest.raises(Denied) as denied:
+        with pytest.raises(Forbidden) as denied:
             await cluster.apply(EVICTIONS, KEY, {}, manager="me")
         assert denied.value.permission.startswith(f"{verb} evictions ")
 

@@ -19,7 +19,7 @@ from cryptography import x509
 from cluster import configuration as module
 from cluster.client import Cluster
 from cluster.configuration import Configuration
-from cluster.failures import Unauthenticated, Unreachable, Untrusted
+from cluster.failures import Unauthenticated, Unreachable, UntrustedCertificate
 from cluster.key import Key
 from cluster.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.resources import PODS
@@ -181,7 +181,7 @@ async def test_an_authority_that_is_replaced(
         assert await ask(cluster) == "Pod"
         server.move_to(OTHER)
         for _ in range(2):
-            with pytest.raises(Untrusted, match="certificate verify failed"):
+            with pytest.raises(UntrustedCertificate, match="certificate verify failed"):
                 await ask(cluster)
         trusts(client, OTHER)
         assert await ask(cluster) == "Pod"  # the first failure is enough; nobody waits a minute
@@ -198,7 +198,7 @@ async def test_who_is_trusted_no_more(
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
         assert await ask(cluster) == "Pod"
         trusts(client, OTHER)
-        with pytest.raises(Untrusted):
+        with pytest.raises(UntrustedCertificate):
             await ask(cluster)
 
 
@@ -426,7 +426,7 @@ async def test_an_authority_that_is_replaced_behind_a_proxy(
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
         assert await ask(cluster) == "Pod"
         server.move_to(OTHER)
-        with pytest.raises(Untrusted):
+        with pytest.raises(UntrustedCertificate):
             await ask(cluster)
         trusts(OTHER)
         assert await ask(cluster) == "Pod"

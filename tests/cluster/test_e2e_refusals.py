@@ -17,10 +17,10 @@ import yaml
 
 from cluster.client import Cluster as Client
 from cluster.failures import (
-    Busy,
     ClusterFailure,
-    Denied,
-    Refused,
+    Forbidden,
+    RequestRejected,
+    TooManyRequests,
     TooManyRequestsCause,
     Unauthenticated,
 )
@@ -82,7 +82,7 @@ async def failure_of(kubeconfig: Path, namespace: str) -> ClusterFailure:
 
 async def test_a_permission_that_is_missing(cluster: Cluster, namespace: str) -> None:
     failure = await failure_of(cluster.plane.kubeconfig(STRANGER), namespace)
-    assert type(failure) is Denied
+    assert type(failure) is Forbidden
     assert f'create pods/eviction of API group "" in namespace {namespace}' in failure.explanation
 
 
@@ -111,7 +111,7 @@ async def test_a_disruption_budget(cluster: Cluster, namespace: str) -> None:
     }
     put(cluster, f"/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets", budget)
     failure = await failure_of(cluster.plane.kubeconfig(USER), namespace)
-    assert isinstance(failure, Busy)
+    assert isinstance(failure, TooManyRequests)
     assert failure.source is TooManyRequestsCause.BUDGET
     assert failure.causes
 
@@ -158,7 +158,7 @@ async def test_a_server_that_has_too_much_to_do(cluster: Cluster, namespace: str
         while True:
             with endless_eviction(cluster.plane, "drainer", namespace):
                 failure = await failure_of(cluster.plane.kubeconfig("drainer"), namespace)
-            if isinstance(failure, Busy):
+            if isinstance(failure, TooManyRequests):
                 break
             await asyncio.sleep(0.2)  # the level is not in force yet
     assert failure.source is TooManyRequestsCause.SERVER
@@ -192,7 +192,7 @@ async def test_a_quota(cluster: Cluster, namespace: str) -> None:
     assert cluster.api("PATCH", f"{quotas}/q/status", status, content_type=MERGE_PATCH).ok
     async with client_of(cluster.plane.kubeconfig(USER)) as client:
         failure = await first_failure(client, namespace)
-    assert type(failure) is Refused
+    assert type(failure) is RequestRejected
     assert "quota" in str(failure)
 
 
@@ -232,7 +232,7 @@ async def test_a_policy(cluster: Cluster, namespace: str) -> None:
     put(cluster, f"{ADMISSION}/validatingadmissionpolicybindings", binding)
     async with client_of(cluster.plane.kubeconfig(USER)) as client:
         failure = await first_failure(client, namespace)
-    assert type(failure) is Refused
+    assert type(failure) is RequestRejected
     assert "nothing cannot change before Monday" in str(failure)
 
 
@@ -250,9 +250,9 @@ async def first_failure(client: Client, namespace: str) -> ClusterFailure:
 @pytest.mark.parametrize(
     ("code", "message", "kind"),
     [
-        (403, "this pod cannot be evicted now, the operator will move it", Refused),
-        (429, "the migration has begun", Busy),
-        (429, "", Busy),
+        (403, "this pod cannot be evicted now, the operator will move it", RequestRejected),
+        (429, "the migration has begun", TooManyRequests),
+        (429, "", TooManyRequests),
     ],
 )
 async def test_a_webhook(
@@ -272,7 +272,7 @@ async def test_a_webhook(
             failure = await first_failure(client, namespace)
     assert type(failure) is kind
     assert message in str(failure)
-    if isinstance(failure, Busy):
+    if isinstance(failure, TooManyRequests):
         assert failure.source is TooManyRequestsCause.ADMISSION
 
 

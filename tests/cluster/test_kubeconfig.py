@@ -10,9 +10,9 @@ import yaml
 from cluster.kubeconfig import (
     ConfigurationError,
     Kubeconfig,
-    contents_of,
     context_settings,
     find_kubeconfig,
+    read_files,
 )
 
 Write = Callable[..., Path]
@@ -67,11 +67,11 @@ def test_of_several_files_the_first_that_says_something_counts(
     found = find_kubeconfig(None, "", variable(first, missing, second))
     assert found == Kubeconfig((first, missing, second), "y", "db")
     assert found is not None
-    settings = context_settings(contents_of(found.files), "y")
+    settings = context_settings(read_files(found.files), "y")
     assert settings["clusters"][0]["cluster"]["server"] == "https://y.b/second"
     # Files are looked for where they are named.
     assert settings["users"][0]["user"]["tokenFile"] == str(second.parent / "token")
-    settings = context_settings(contents_of(found.files), "x")
+    settings = context_settings(read_files(found.files), "x")
     assert settings["clusters"][0]["cluster"]["server"] == "https://x.a/first"
 
 
@@ -87,7 +87,7 @@ def test_a_program_stays_with_its_context(write: Write) -> None:
     found = find_kubeconfig(file, "", {})
     assert found is not None
     write("config", "x", "y", current="y")
-    settings = context_settings(contents_of(found.files), found.context)
+    settings = context_settings(read_files(found.files), found.context)
     assert settings["clusters"][0]["cluster"]["server"] == "https://x.config"
 
 
@@ -127,7 +127,7 @@ def test_a_context_of_a_cluster_or_user_that_is_not_there(write: Write) -> None:
     ):
         file = write("config", "x", **context)
         with pytest.raises(ConfigurationError, match=words):
-            context_settings(contents_of([file]), "x")
+            context_settings(read_files([file]), "x")
 
 
 def test_a_plug_in_with_a_path_is_looked_for_beside_the_file(tmp_path: Path) -> None:
@@ -138,7 +138,7 @@ def test_a_plug_in_with_a_path_is_looked_for_beside_the_file(tmp_path: Path) -> 
             "users": [{"name": "x", "user": {"exec": {"command": command}}}],
         }
         (tmp_path / "config").write_text(yaml.safe_dump(content))
-        settings = context_settings(contents_of([tmp_path / "config"]), "x")
+        settings = context_settings(read_files([tmp_path / "config"]), "x")
         assert settings["users"][0]["user"]["exec"]["command"] == placed
 
 

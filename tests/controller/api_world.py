@@ -20,13 +20,13 @@ from msgspec import Raw
 
 from cluster.client import Page, WatchEvent
 from cluster.failures import (
-    Busy,
     Conflict,
-    Missing,
-    Refused,
-    Silent,
+    NotFound,
+    RequestRejected,
+    TooManyRequests,
     TooManyRequestsCause,
     Unreachable,
+    WatchStalled,
 )
 from cluster.key import Key
 from cluster.leader_election import PAUSED
@@ -127,7 +127,7 @@ class World:
 
     def listed(self, resource: str) -> list[Document]:
         if resource not in self._known:
-            raise Missing(f"{resource} is not served")
+            raise NotFound(f"{resource} is not served")
         return [document for _, document in self._known[resource].values()]
 
     def events_after(self, resource: str, version: int) -> list[_Event]:
@@ -148,7 +148,7 @@ class World:
         else:
             found = self._known.get(resource, {}).get(name, (b"", None))[1]
         if found is None:
-            raise Missing(f"{resource} {name} not found")
+            raise NotFound(f"{resource} {name} not found")
         return found
 
     def apply(self, write: Write, manager: str) -> Document:
@@ -161,7 +161,7 @@ class World:
         if "uid" in metadata and (not before or before["metadata"]["uid"] != metadata["uid"]):
             raise Conflict("uid mismatch")
         if before is None and write.subresource:
-            raise Missing("there is no such object")
+            raise NotFound("there is no such object")
         bare = replace(write, apply={**write.apply, "metadata": metadata})
         with self.change() as store:
             if manager == EVICTOR_MANAGER:
@@ -171,18 +171,20 @@ class World:
                 verdict = store.apply(bare)
         if not verdict.allowed:
             self.refused(write, [f"{each.rule}: {each.error}" for each in verdict.denied])
-            raise Refused("admission refuses it")
+            raise RequestRejected("admission refuses it")
         return self.find(write.resource, write.key.name)
 
     def evict(self, pod: Key, uid: str) -> None:
         self.called()
         found = self.store.pods.get(pod.name)
         if found is None:
-            raise Missing("there is no such pod")
+            raise NotFound("there is no such pod")
         if found["metadata"]["uid"] != uid:
             raise Conflict("the pod has another UID")
         if not self.is_budget_open:
-            raise Busy("a budget needs it", retry_after=10.0, source=TooManyRequestsCause.BUDGET)
+            raise TooManyRequests(
+                "a budget needs it", retry_after=10.0, source=TooManyRequestsCause.BUDGET
+            )
         self.end_pod(pod.name, self.grace())
 
     def end_pod(self, name: str, grace: timedelta) -> None:
@@ -224,7 +226,7 @@ class World:
     def put_lease(self, key: Key, document: Document, *, is_new: bool) -> Document:
         stored = self.leases.get(key)
         if (stored is None) != is_new:
-            raise Conflict("the Lease exists") if is_new else Missing("there is no such Lease")
+            raise Conflict("the Lease exists") if is_new else NotFound("there is no such Lease")
         if stored and stored["metadata"]["resourceVersion"] != document["metadata"].get(
             "resourceVersion"
         ):
@@ -313,7 +315,7 @@ class Link:
         while world.seconds < begun + _WATCH_SECONDS:
             if world.seconds - heard > _SILENT_SECONDS:
                 if not has_told:
-                    raise Silent("the watch told nothing at all")
+                    raise WatchStalled("the watch told nothing at all")
                 return
             deaf = max(self.deaf_until[name], self.cut_until) - world.seconds
             if deaf > 0:

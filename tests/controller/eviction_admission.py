@@ -34,7 +34,7 @@ class EvictionAdmission:
         self._released = threading.Event()
         self._lock = threading.Lock()
         authority = issue_authority(now())
-        self.authority: bytes = authority.pair.certificate
+        self.authority: bytes = authority.pem_key_pair.certificate
         admission = self
 
         class Handler(BaseHTTPRequestHandler):

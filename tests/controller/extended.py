@@ -1,7 +1,7 @@
 """The controller of the model, with what goes beyond the reference."""
 
 from cluster.key import Key
-from controller.eviction.planning.extras import PlanningOptions, with_deadline_and_retry_delay
+from controller.eviction.planning.extensions import PlanningOptions, apply_deadline_and_retry_delay
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
 from tests.controller.objects import NAMESPACE
@@ -20,6 +20,6 @@ class Extended(Controller):
         seen = snapshot or self.snapshot()
         planned = super().plan(item, seen)
         key = Key(NAMESPACE, item.name)
-        return with_deadline_and_retry_delay(
+        return apply_deadline_and_retry_delay(
             item.sync, planned, key, seen, self.store.now, self._extras
         )

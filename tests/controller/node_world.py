@@ -16,14 +16,14 @@ from typing import Any, Final, NamedTuple
 import pytest
 
 from cluster import clock
-from cluster.failures import ClusterFailure, Missing
+from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import Resource
-from cluster.store import Change, Entry, entry_of
+from cluster.store import Change, Entry, build_cache_entry
 from cluster.work_queue import FIRST_BACKOFF
+from controller.eviction.caches import InformerCaches, PodCacheEntry, read_request
 from controller.eviction.loop import retry_policy_for
 from controller.eviction.routing import WorkItem
-from controller.eviction.view import InformerCaches, PodCacheEntry, read_request
 from controller.eviction.writer import NotLeadingError, Writer
 from controller.metrics import Metrics
 from controller.node_health import rate_limiter
@@ -231,7 +231,7 @@ class Leader:
             self._learn(document)
         self.watch()
         self.reconciler.informer.catch_up = self._caught_up  # type: ignore[method-assign]
-        asyncio.run(self.reconciler.begin())
+        asyncio.run(self.reconciler.start())
 
     @property
     def time(self) -> "Leader":
@@ -259,7 +259,7 @@ class Leader:
             self._learn(document)
 
     def _learn(self, document: Mapping[str, Any]) -> None:
-        entry = entry_of(document, read_request(document))
+        entry = build_cache_entry(document, read_request(document))
         self._notify(self.view.requests.cache_response(entry), self.reconciler.request_changed)
 
     def _notify(self, changes: list[Change[Any]], changed: Callable[[Change[Any]], None]) -> None:
@@ -351,7 +351,7 @@ class Leader:
         await self.world.arrive()
         node = self.world.nodes.get(key.name)
         if node is None:
-            raise Missing("gone")
+            raise NotFound("gone")
         metadata = {"name": node.name, "uid": node.name, "resourceVersion": self.world.version()}
         await self.world.answer()
         return {"metadata": metadata, "node": node}
@@ -363,7 +363,7 @@ class Leader:
             return
         stored = self.world.requests.pop(key.name, None)
         if stored is None:
-            raise Missing("gone")
+            raise NotFound("gone")
         number = int(self.world.version())
         self._notify(self.view.requests.delete(key, uid, number), self.reconciler.request_changed)
         await self.world.answer()

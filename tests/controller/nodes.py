@@ -56,7 +56,7 @@ def snapshot(
     full = ZoneBucket(START, CAPACITY, EVICTION_RATE)
     return NodeHealthSnapshot(
         {node.name: node for node in listed},
-        PodIndex.of(pods if pods is not None else (pod(node.name) for node in listed)),
+        PodIndex.from_pods(pods if pods is not None else (pod(node.name) for node in listed)),
         {item.pod_uid: item for item in requests},
         budgets if budgets is not None else {node.zone: full for node in listed},
     )

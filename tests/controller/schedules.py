@@ -17,13 +17,13 @@ import pytest
 from structlog.testing import capture_logs
 
 from cluster import backoff
-from cluster.event import Level
+from cluster.event import EventVerbosity
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
 from controller import app, policies
 from controller.app import Controller, Settings
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.metrics import Metrics
@@ -82,12 +82,14 @@ class Process:
             lease=_LEASE,
             terms=_TERMS,
             workers=3,
-            events=Level.NONE,
+            events=EventVerbosity.NONE,
             stand_down=False,
             extras=self._extras,
         )
         cluster: Any = self.link
-        self._task = asyncio.create_task(Controller(cluster, settings, self.metrics[-1]).work())
+        self._task = asyncio.create_task(
+            Controller(cluster, settings, self.metrics[-1]).watch_and_reconcile()
+        )
 
     async def stop(self, *, crashes: bool) -> None:
         """End; who ``crashes`` does not give the lead back."""

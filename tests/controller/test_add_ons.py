@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 
-from cluster.event import Level
+from cluster.event import EventVerbosity
 from cluster.failures import Unreachable
 from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES
@@ -74,11 +74,13 @@ class Probe(AddOn):
 def play(scenario):
     async def main():
         probe = Probe()
-        settings = app.Settings(None, "me", Key("usher", "lease"), events=Level.NONE)
+        settings = app.Settings(None, "me", Key("usher", "lease"), events=EventVerbosity.NONE)
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(app, "WorkQueue", partial(WorkQueue, asyncio.get_running_loop().time))
-            patch.setattr(app, "add_ons", probe.attach)
-            task = asyncio.create_task(app.Controller(probe.link, settings, Metrics()).work())
+            patch.setattr(app, "create_enabled_add_ons", probe.attach)
+            task = asyncio.create_task(
+                app.Controller(probe.link, settings, Metrics()).watch_and_reconcile()
+            )
         await scenario(probe)
         task.cancel()
         with suppress(asyncio.CancelledError):

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.progression import COMPLETION_GRACE
 from rules.api import EVICTOR
 from rules.states import HEARTBEAT_DEADLINE

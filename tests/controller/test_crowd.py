@@ -8,20 +8,24 @@ from typing import Any, Final
 import msgspec
 
 from cluster.key import Key
-from cluster.store import Change, entry_of
+from cluster.store import Change, build_cache_entry
 from cluster.work_queue import WorkQueue
-from controller.eviction.loop import WorkerLoop
-from controller.eviction.plan import EVICTOR, ReconcileKind, plan
-from controller.eviction.planning.metadata import with_labels_and_owners
-from controller.eviction.planning.owners import MAX_OWNERS, bounded_owners, with_bounded_owners
-from controller.eviction.routing import ChangeRouter, WorkItem
-from controller.eviction.view import (
+from controller.eviction.caches import (
     MAX_REQUESTS,
     InformerCaches,
     read_eviction,
     read_pod,
     read_request,
 )
+from controller.eviction.loop import WorkerLoop
+from controller.eviction.plan import EVICTOR, ReconcileKind, plan
+from controller.eviction.planning.metadata import with_labels_and_owners
+from controller.eviction.planning.owners import (
+    MAX_OWNERS,
+    cap_owner_references,
+    cap_owner_references_in_plan,
+)
+from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
 from rules import api
 from rules.times import format_time
@@ -51,9 +55,9 @@ def owner(document: Document) -> Document:
 
 def view_of(documents: Iterable[Document]) -> InformerCaches:
     view = InformerCaches()
-    view.pods.put(entry_of(POD, read_pod(POD)))
+    view.pods.put(build_cache_entry(POD, read_pod(POD)))
     for document in documents:
-        view.requests.put(entry_of(document, read_request(document)))
+        view.requests.put(build_cache_entry(document, read_request(document)))
     return view
 
 
@@ -66,7 +70,7 @@ def snapshot_of(view: InformerCaches, name: str) -> Any:
 def test_each_that_comes_and_goes_wakes_no_others() -> None:
     view = view_of(request(number, "Withdrawn") for number in range(4000))
     eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
-    view.evictions.put(entry_of(eviction, read_eviction(eviction)))
+    view.evictions.put(build_cache_entry(eviction, read_eviction(eviction)))
     router = ChangeRouter(view)
     for entry in view.requests:
         assert len(list(router.route_request(Change(None, entry)))) <= 3
@@ -76,7 +80,7 @@ def test_each_that_comes_and_goes_wakes_no_others() -> None:
 def test_a_plan_looks_at_no_more_requests_than_take_part() -> None:
     view = view_of(request(number, "Withdrawn") for number in range(2000))
     wanting = request(5000)
-    view.requests.put(entry_of(wanting, read_request(wanting)))
+    view.requests.put(build_cache_entry(wanting, read_request(wanting)))
     for name in (request(0)["metadata"]["name"], request(1999)["metadata"]["name"]):
         seen = snapshot_of(view, name).eviction_requests
         assert len(seen) <= MAX_REQUESTS + 1
@@ -90,7 +94,7 @@ def test_an_eviction_is_made_with_so_few_owners_that_it_fits() -> None:
     last = documents[-1]["metadata"]["name"]
     snapshot = snapshot_of(view, last)
     creation, _ = plan(ReconcileKind.REQUEST, Key(NAMESPACE, last), snapshot, START).writes
-    write = bounded_owners(with_labels_and_owners(creation, snapshot, START), snapshot)
+    write = cap_owner_references(with_labels_and_owners(creation, snapshot, START), snapshot)
     owners = write.apply["metadata"]["ownerReferences"]
     assert len(owners) == MAX_OWNERS
     assert len(msgspec.json.encode(write.apply)) < 100_000  # etcd takes 1.5 MiB
@@ -100,10 +104,12 @@ def test_who_has_withdrawn_owns_nothing_and_makes_room() -> None:
     view = view_of([*(request(n, "Withdrawn") for n in range(50)), request(60), request(61)])
     eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
     eviction["metadata"]["ownerReferences"] = [owner(request(n)) for n in (*range(40), 60)]
-    view.evictions.put(entry_of(eviction, read_eviction(eviction)))
+    view.evictions.put(build_cache_entry(eviction, read_eviction(eviction)))
     snapshot = snapshot_of(view, request(60)["metadata"]["name"])
     key = Key(NAMESPACE, "pod-1-db-0")
-    planned = with_bounded_owners(plan(ReconcileKind.METADATA, key, snapshot, START), key, snapshot)
+    planned = cap_owner_references_in_plan(
+        plan(ReconcileKind.METADATA, key, snapshot, START), key, snapshot
+    )
     (write,) = planned.writes
     owners = [owner["name"][:5] for owner in write.apply["metadata"]["ownerReferences"]]
     # Ten never wanted the pod gone; those that once did stay as long as they fit.
@@ -111,9 +117,11 @@ def test_who_has_withdrawn_owns_nothing_and_makes_room() -> None:
     crowded = view_of(
         [*(request(n, "Withdrawn") for n in range(50)), *map(request, range(60, 160))]
     )
-    crowded.evictions.put(entry_of(eviction, read_eviction(eviction)))
+    crowded.evictions.put(build_cache_entry(eviction, read_eviction(eviction)))
     snapshot = snapshot_of(crowded, request(60)["metadata"]["name"])
-    planned = with_bounded_owners(plan(ReconcileKind.METADATA, key, snapshot, START), key, snapshot)
+    planned = cap_owner_references_in_plan(
+        plan(ReconcileKind.METADATA, key, snapshot, START), key, snapshot
+    )
     owners = [o["name"][:5] for o in planned.writes[0].apply["metadata"]["ownerReferences"]]
     assert sorted(owners) == [f"{n:05}" for n in range(60, 160)]
 
@@ -127,12 +135,12 @@ def test_what_would_change_nothing_is_not_written() -> None:
         "r1.acme.io/drain": "requester",
         api.EVICTOR: "responder",
     }
-    view.evictions.put(entry_of(eviction, read_eviction(eviction)))
+    view.evictions.put(build_cache_entry(eviction, read_eviction(eviction)))
     snapshot = snapshot_of(view, request(60)["metadata"]["name"])
     key = Key(NAMESPACE, "pod-1-db-0")
     planned = plan(ReconcileKind.METADATA, key, snapshot, START)
     assert planned.writes  # the reference makes everybody an owner
-    assert with_bounded_owners(planned, key, snapshot).writes == ()
+    assert cap_owner_references_in_plan(planned, key, snapshot).writes == ()
 
 
 async def test_the_event_loop_goes_on_and_others_have_their_turn() -> None:

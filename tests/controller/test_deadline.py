@@ -6,7 +6,7 @@ from typing import Final
 import pytest
 
 from controller.eviction.plan import ReconcileKind
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from rules.api import EVICTOR
 from rules.times import format_time
 from tests.controller.extended import Extended

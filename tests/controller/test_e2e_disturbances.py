@@ -18,7 +18,7 @@ from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import PODS
 from cluster.store import Change, Store
 from controller.app import AGENT
-from controller.eviction.view import PodCacheEntry, read_pod
+from controller.eviction.caches import PodCacheEntry, read_pod
 from rules.api import EVICTOR
 from tests.controller.program import Program, Users, prepared, present, running, states
 from tests.controller.proxy import Proxy, Seen

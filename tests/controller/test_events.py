@@ -5,11 +5,11 @@ from typing import Final
 
 import pytest
 
-from cluster.event import Event, Level
+from cluster.event import Event, EventVerbosity
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.events import status_change_events
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from rules.api import EVICTOR, Eviction
 from rules.times import format_time
 from tests.controller.extended import Extended
@@ -59,7 +59,7 @@ def test_turns_of_responders() -> None:
     scene.complete(FIRST)
     completed, active = scene.write()
     assert completed == Event("ResponderCompleted", f"Responder {FIRST} has completed.")
-    assert (active.level, active.message) == (Level.ALL, f"Responder {EVICTOR} is active.")
+    assert (active.level, active.message) == (EventVerbosity.ALL, f"Responder {EVICTOR} is active.")
 
 
 def test_silence_is_a_warning_whoever_keeps_it() -> None:

@@ -9,29 +9,29 @@ from msgspec.structs import replace
 
 from cluster.event import Event, ObjectReference
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
-    Missing,
-    Refused,
+    Forbidden,
+    NotFound,
+    RequestRejected,
     ServerFailure,
+    TooManyRequests,
     TooManyRequestsCause,
     Unauthenticated,
     Unreachable,
 )
 from cluster.key import Key
-from cluster.store import entry_of
-from controller.eviction.plan import EVICTOR
-from controller.eviction.planning.conditions import parse_requested_deadline
-from controller.eviction.routing import ChangeRouter, WorkItem
-from controller.eviction.view import (
+from cluster.store import build_cache_entry
+from controller.eviction.caches import (
     InformerCaches,
     decode_pdb,
     read_eviction,
     read_pod,
     read_request,
 )
+from controller.eviction.plan import EVICTOR
+from controller.eviction.planning.conditions import parse_requested_deadline
+from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
 from rules.api import EVICTOR as EVICTOR_NAME
@@ -43,13 +43,13 @@ from tests.controller.store import START
 from tests.controller.test_evictor import KEY, Scene
 
 ITEM: Final = WorkItem(EVICTOR, KEY, "")
-BUDGET: Final = Busy(
+BUDGET: Final = TooManyRequests(
     "Cannot evict pod", None, ["The disruption budget web needs 3"], TooManyRequestsCause.BUDGET
 )
-BEGUN: Final = Busy(
+BEGUN: Final = TooManyRequests(
     "admission webhook denied: evacuation", None, [], TooManyRequestsCause.ADMISSION
 )
-THROTTLED: Final = Busy(
+THROTTLED: Final = TooManyRequests(
     "Too many requests, please try again later.", 1.0, [], TooManyRequestsCause.SERVER
 )
 KINDS: Final = "imperative_eviction_responder_controller_failed_evictions_total"
@@ -92,7 +92,7 @@ class Trial:
         ):
             document["metadata"]["resourceVersion"] = "5"
             any_store: Any = store
-            any_store.put(entry_of(document, read(document)))
+            any_store.put(build_cache_entry(document, read(document)))
         self.hands: Any = Hands(*answers)
         self.events: list[str] = []
         self.evictor = Evictor(
@@ -127,7 +127,8 @@ class Trial:
 
 
 @pytest.mark.parametrize(
-    "failure", [BUDGET, Denied("no", "create pods/eviction"), Refused("no"), ServerFailure("two")]
+    "failure",
+    [BUDGET, Forbidden("no", "create pods/eviction"), RequestRejected("no"), ServerFailure("two")],
 )
 async def test_a_refusal_is_told_reported_and_counted_once(failure: ClusterFailure) -> None:
     trial = Trial(failure, failure)
@@ -151,7 +152,7 @@ async def test_what_has_begun_elsewhere_is_no_failure() -> None:
     assert trial.failed == 0
 
 
-@pytest.mark.parametrize("failure", [THROTTLED, Missing("gone"), Conflict("changed")])
+@pytest.mark.parametrize("failure", [THROTTLED, NotFound("gone"), Conflict("changed")])
 async def test_what_says_nothing_about_the_pod_costs_nothing(failure: ClusterFailure) -> None:
     trial = Trial(failure)
     assert await trial.evictor.run(ITEM) is not None
@@ -204,7 +205,7 @@ async def test_backoff_ends_once_each_time_the_pdb_opens() -> None:
             "spec": {"selector": {}},
             "status": {"disruptionsAllowed": count},
         }
-        (change,) = trial.view.budgets.put(entry_of(budget, decode_pdb(budget)))
+        (change,) = trial.view.budgets.put(build_cache_entry(budget, decode_pdb(budget)))
         (item,) = ChangeRouter(trial.view).route_pdb(change)
         for _ in range(3):
             await trial.evictor.run(item)

@@ -8,11 +8,11 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
-from controller.eviction.planning.extras import (
+from controller.eviction.planning.extensions import (
     PlanningOptions,
     TtlExpiry,
+    apply_deadline_and_retry_delay,
     check_ttl,
-    with_deadline_and_retry_delay,
 )
 from controller.eviction.planning.snapshot import Snapshot
 from rules.decode import decode_model
@@ -65,7 +65,7 @@ def test_a_new_eviction_waits_only_after_no_avail(
     seen, now = snapshot(reason), START + after
     extras = PlanningOptions(damping=damping)
     planned = plan(ReconcileKind.REQUEST, REQUEST, seen, now)
-    planned = with_deadline_and_retry_delay(
+    planned = apply_deadline_and_retry_delay(
         ReconcileKind.REQUEST, planned, REQUEST, seen, now, extras
     )
     creates = any(write.resource == "evictions" for write in planned.writes)
@@ -93,7 +93,7 @@ def test_nothing_is_old_by_a_clock_that_is_wrong() -> None:
     assert check_ttl(ReconcileKind.METADATA, EVICTION, seen, now, extras) == TtlExpiry()
     planned = plan(ReconcileKind.EVICTION, EVICTION, seen, now)
     assert (
-        with_deadline_and_retry_delay(ReconcileKind.EVICTION, planned, EVICTION, seen, now, extras)
+        apply_deadline_and_retry_delay(ReconcileKind.EVICTION, planned, EVICTION, seen, now, extras)
         is planned
     )
 

@@ -10,18 +10,18 @@ from prometheus_client import CollectorRegistry, Counter
 from cluster import informer as informer_module
 from cluster.client import Page, WatchEvent
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
+    Forbidden,
     Gone,
-    Missing,
-    Refused,
+    NotFound,
+    RequestRejected,
     ServerFailure,
-    Silent,
+    TooManyRequests,
     TooManyRequestsCause,
     Unauthenticated,
     Unreachable,
+    WatchStalled,
 )
 from cluster.informer import Informer
 from cluster.resources import EVICTIONS, PODS
@@ -38,14 +38,14 @@ CALL = RequestAttributes("patch", EVICTIONS, "default", "status")
 @pytest.mark.parametrize(
     ("code", "kind"),
     [
-        (400, Refused),
+        (400, RequestRejected),
         (401, Unauthenticated),
-        (403, Refused),
-        (404, Missing),
+        (403, RequestRejected),
+        (404, NotFound),
         (409, Conflict),
         (410, Gone),
-        (422, Refused),
-        (429, Busy),
+        (422, RequestRejected),
+        (429, TooManyRequests),
         (500, ServerFailure),
         (503, ServerFailure),
         (0, ServerFailure),
@@ -63,7 +63,7 @@ def test_an_answer_without_a_status_is_understood() -> None:
 
 def test_a_missing_permission_is_named_as_a_role_grants_it() -> None:
     failure = failure_from_status(403, {"message": FORBIDDEN}, None, CALL)
-    assert isinstance(failure, Denied)
+    assert isinstance(failure, Forbidden)
     wanted = 'patch evictions/status of API group "lifecycle.k8s.io" in namespace default'
     assert failure.permission == wanted
     reaction = retry_policy_for(failure)
@@ -88,7 +88,7 @@ def test_a_missing_permission_is_named_as_a_role_grants_it() -> None:
 )
 def test_what_the_authorizer_refuses_is_a_missing_permission(message: str) -> None:
     failure = failure_from_status(403, {"message": message}, None, CALL)
-    assert type(failure) is Denied
+    assert type(failure) is Forbidden
     assert "a Role has to grant it" in failure.explanation
 
 
@@ -110,7 +110,7 @@ def test_what_the_authorizer_refuses_is_a_missing_permission(message: str) -> No
     ],
 )
 def test_what_admission_refuses_is_no_missing_permission(message: str) -> None:
-    assert type(failure_from_status(403, {"message": message}, None, CALL)) is Refused
+    assert type(failure_from_status(403, {"message": message}, None, CALL)) is RequestRejected
 
 
 def test_who_is_not_known_lacks_no_permission() -> None:
@@ -129,7 +129,7 @@ def test_a_namespace_that_is_being_deleted_is_no_missing_permission() -> None:
 def test_the_server_says_when_to_come_back() -> None:
     details = {"retryAfterSeconds": 7, "causes": [{"message": "The disruption budget b needs 1"}]}
     failure = failure_from_status(429, {"details": details}, None, CALL)
-    assert isinstance(failure, Busy)
+    assert isinstance(failure, TooManyRequests)
     assert (failure.retry_after, failure.causes) == (7, ["The disruption budget b needs 1"])
     assert retry_policy_for(failure).at_least == 7
     assert retry_policy_for(failure_from_status(503, {}, 3.0, CALL)).at_least == 3
@@ -177,12 +177,12 @@ def test_the_server_says_when_to_come_back() -> None:
 )
 def test_who_is_busy_is_told_apart(status: dict[str, Any], source: TooManyRequestsCause) -> None:
     failure = failure_from_status(429, status, None, CALL)
-    assert isinstance(failure, Busy)
+    assert isinstance(failure, TooManyRequests)
     assert failure.source is source
 
 
 def test_a_refusal_is_not_repeated_hotly() -> None:
-    reaction = retry_policy_for(Refused("spec is wrong"))
+    reaction = retry_policy_for(RequestRejected("spec is wrong"))
     assert (reaction.level, reaction.at_least) == ("error", REJECTED_RETRY_SECONDS)
 
 
@@ -297,7 +297,7 @@ async def test_it_lists_again_after_gone(monkeypatch: pytest.MonkeyPatch) -> Non
 
 async def test_what_is_known_outlives_an_api_that_is_away(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script(
-        [Page([thing("a", 1)], "5")], [Missing("no such resource")], Missing("no such resource")
+        [Page([thing("a", 1)], "5")], [NotFound("no such resource")], NotFound("no such resource")
     )
     changes, informer = await told(script, monkeypatch)
     assert changes == ["+a"]
@@ -312,7 +312,9 @@ async def test_a_broken_connection_resumes(monkeypatch: pytest.MonkeyPatch) -> N
     assert (informer.not_ready_reason, informer.stale_reason) == (None, None)
 
 
-@pytest.mark.parametrize("watch", [[Silent("for 150 s")], []], ids=["silent", "ended at once"])
+@pytest.mark.parametrize(
+    "watch", [[WatchStalled("for 150 s")], []], ids=["silent", "ended at once"]
+)
 async def test_a_watch_that_tells_nothing_is_not_relied_on(
     monkeypatch: pytest.MonkeyPatch, watch: list[Any]
 ) -> None:
@@ -353,8 +355,8 @@ async def test_a_server_that_has_always_forgotten_is_not_asked_all_the_time(
 
 
 async def test_one_good_watch_makes_up_for_all(monkeypatch: pytest.MonkeyPatch) -> None:
-    bad: list[Any] = [[Page([], "5")], [Silent("")], [Page([], "5")], [Silent("")]]
-    good: list[Any] = [[Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), Silent("")]]
+    bad: list[Any] = [[Page([], "5")], [WatchStalled("")], [Page([], "5")], [WatchStalled("")]]
+    good: list[Any] = [[Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), WatchStalled("")]]
     assert await pauses(Script(*bad, *good), monkeypatch) == [0.5, 1, 0.5]
 
 

@@ -10,10 +10,10 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, Resource
-from cluster.store import entry_of
+from cluster.store import build_cache_entry
+from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
-from controller.eviction.view import InformerCaches, request_cache_entry
 from controller.gate.planning import (
     IDLE_TIMEOUT,
     NODE_CHECK_INTERVAL,
@@ -126,7 +126,7 @@ class Surroundings:
         """A request that the watch has told of."""
         document = called_document(silent, cordoned=cordoned)
         document["metadata"] |= {"name": name, "uid": objects.uid(2), "resourceVersion": "5"}
-        self.view.requests.put(entry_of(document, request_cache_entry(document)))
+        self.view.requests.put(build_cache_entry(document, request_cache_entry(document)))
         self.stored[EVICTION_REQUESTS.name] = document
         return WorkItem(GATE_REQUEST, Key(NAMESPACE, name), POD["metadata"]["uid"])
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from cluster import leader_election as lease_module
-from cluster.failures import ClusterFailure, Conflict, Missing, Unreachable
+from cluster.failures import ClusterFailure, Conflict, NotFound, Unreachable
 from cluster.key import Key
 from cluster.leader_election import (
     PAUSED,
@@ -105,7 +105,7 @@ class Leases:
     async def get(self, *_: Any) -> dict[str, Any]:
         self._fail()
         if self.stored is None:
-            raise Missing("no lease")
+            raise NotFound("no lease")
         return self.stored
 
     async def create(self, _: Any, __: str, document: dict[str, Any]) -> dict[str, Any]:

@@ -14,31 +14,31 @@ from cluster import clock
 from cluster.client import Page
 from cluster.event import Event, ObjectReference
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
+    Forbidden,
     Gone,
-    Missing,
-    Refused,
+    NotFound,
+    RequestRejected,
     ServerFailure,
+    TooManyRequests,
     Unreachable,
 )
 from cluster.key import Key
 from cluster.resources import PODS as PODS_RESOURCE
 from cluster.resources import Resource
 from cluster.server_time import ServerTime
-from cluster.store import entry_of
+from cluster.store import build_cache_entry
 from cluster.work_queue import WorkQueue
+from controller.eviction.caches import InformerCaches, read_eviction, read_pod, read_request
 from controller.eviction.loop import Handler, WorkerLoop
 from controller.eviction.plan import EVICTOR as EVICTOR_WORK
 from controller.eviction.plan import ReconcileKind
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from controller.eviction.reconciler import Reconciler
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.eviction.verification import AssumptionVerifier
-from controller.eviction.view import InformerCaches, read_eviction, read_pod, read_request
 from controller.eviction.writer import Writer
 from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
@@ -50,11 +50,11 @@ from tests.patience import PATIENCE
 
 FAILURES: Final[tuple[ClusterFailure, ...]] = (
     Conflict("changed"),
-    Missing("gone"),
+    NotFound("gone"),
     Gone("too old"),
-    Denied("no", "patch evictions"),
-    Busy("later", 0.001),
-    Refused("no"),
+    Forbidden("no", "patch evictions"),
+    TooManyRequests("later", 0.001),
+    RequestRejected("no"),
     ServerFailure("broken", 0.001),
     Unreachable("no answer"),
 )
@@ -106,7 +106,7 @@ class Model:
         await self._work()
         found = self.store.pods.get(pod.name)
         if found is None or found["metadata"]["uid"] != uid:
-            raise Missing("no such pod")
+            raise NotFound("no such pod")
         self.store.remove_pod(pod.name)
         self.evicted.append(pod.name)
         await self._work()
@@ -120,10 +120,10 @@ class Model:
         await self._work()
         if resource == PODS_RESOURCE:
             if key.name not in self.store.pods:
-                raise Missing("no such pod")
+                raise NotFound("no such pod")
             return self.store.pods[key.name]
         if key.name not in self.store.stored[resource.name]:
-            raise Missing("no such object")
+            raise NotFound("no such object")
         return self.document(resource.name, key.name)
 
     async def pages(self, resource: Resource, _: str = "") -> AsyncGenerator[Page, None]:
@@ -190,13 +190,15 @@ class Controller:
     def _learn_eviction(self, document: Mapping[str, Any]) -> None:
         self._notify(
             self._router.route_eviction,
-            self.view.evictions.cache_response(entry_of(document, read_eviction(document))),
+            self.view.evictions.cache_response(
+                build_cache_entry(document, read_eviction(document))
+            ),
         )
 
     def _learn_request(self, document: Mapping[str, Any]) -> None:
         self._notify(
             self._router.route_request,
-            self.view.requests.cache_response(entry_of(document, read_request(document))),
+            self.view.requests.cache_response(build_cache_entry(document, read_request(document))),
         )
 
     def _notify(self, route: Callable[[Any], Iterator[WorkItem]], changes: list[Any]) -> None:
@@ -210,7 +212,7 @@ class Controller:
         self._notify(
             self._router.route_pod,
             self.view.pods.replace(
-                [entry_of(pod, read_pod(pod)) for pod in store.pods.values()], version
+                [build_cache_entry(pod, read_pod(pod)) for pod in store.pods.values()], version
             ),
         )
         for resource, known, read, route in (
@@ -219,7 +221,7 @@ class Controller:
         ):
             documents = [self._model.document(resource, name) for name in store.stored[resource]]
             any_store: Any = known
-            entries = [entry_of(document, read(document)) for document in documents]
+            entries = [build_cache_entry(document, read(document)) for document in documents]
             self._notify(route, any_store.replace(entries, version))
 
 

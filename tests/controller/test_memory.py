@@ -10,15 +10,15 @@ from typing import Any, Final
 import msgspec
 import pytest
 
-from cluster.store import entry_of
-from controller.eviction.compression import Compressed, summary_of
-from controller.eviction.view import (
+from cluster.store import build_cache_entry
+from controller.eviction.caches import (
     InformerCaches,
     eviction_cache_entry,
     read_eviction,
     read_request,
     request_cache_entry,
 )
+from controller.eviction.compression import CompressedObject, metrics_summary
 from rules.api import EVICTOR
 from tests.controller.memory import eviction, request
 from tests.controller.objects import Document
@@ -36,8 +36,8 @@ def _on_the_wire(document: Document) -> Document:
 
 def _learn(view: InformerCaches, number: int) -> None:
     one, other = _on_the_wire(eviction(number)), _on_the_wire(request(number))
-    view.evictions.put(entry_of(one, eviction_cache_entry(one)))
-    view.requests.put(entry_of(other, request_cache_entry(other)))
+    view.evictions.put(build_cache_entry(one, eviction_cache_entry(one)))
+    view.requests.put(build_cache_entry(other, request_cache_entry(other)))
 
 
 @pytest.mark.slow
@@ -59,16 +59,16 @@ def test_an_ended_eviction_and_its_request_stay_small() -> None:
 def test_what_is_packed_is_what_anybody_looks_at() -> None:
     document = eviction(7)
     kept = eviction_cache_entry(document)
-    assert isinstance(kept, Compressed)
+    assert isinstance(kept, CompressedObject)
     whole, left = read_eviction(document), kept.unpack()
     assert left.metadata == whole.metadata
     assert left.spec == whole.spec
     assert left.status.conditions == whole.status.conditions
     assert left.status.observed_generation == whole.status.observed_generation
-    assert summary_of(kept) == summary_of(whole)
+    assert metrics_summary(kept) == metrics_summary(whole)
     assert kept.summary.states == ("Completed", "Completed", "Completed")
     asked = request_cache_entry(request(7))
-    assert isinstance(asked, Compressed)
+    assert isinstance(asked, CompressedObject)
     assert asked.unpack() == read_request(request(7))
     assert asked.summary.wants
 
@@ -79,17 +79,17 @@ def test_what_has_not_ended_is_not_packed(keep: Any) -> None:
     for condition in document["status"]["conditions"]:
         condition["status"] = "False"
     kept = keep(document)
-    assert not isinstance(kept, Compressed)
-    assert summary_of(kept).outcome == ""
+    assert not isinstance(kept, CompressedObject)
+    assert metrics_summary(kept).outcome == ""
 
 
 def test_a_change_that_counts_is_a_change() -> None:
     view = InformerCaches()
     document = eviction(7)
-    assert len(view.evictions.put(entry_of(document, eviction_cache_entry(document)))) == 1
+    assert len(view.evictions.put(build_cache_entry(document, eviction_cache_entry(document)))) == 1
     document["metadata"]["resourceVersion"] = str(10**9)
     document["metadata"]["labels"] = {EVICTOR: "responder"}
-    (change,) = view.evictions.put(entry_of(document, eviction_cache_entry(document)))
+    (change,) = view.evictions.put(build_cache_entry(document, eviction_cache_entry(document)))
     assert change.old is not None
     assert change.new is not None
     assert change.new.value.metadata.labels == {EVICTOR: "responder"}

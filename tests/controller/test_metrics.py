@@ -9,18 +9,18 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from cluster.client import NO_ANSWER
-from cluster.failures import Denied
+from cluster.failures import Forbidden
 from cluster.key import Key
-from cluster.store import entry_of
+from cluster.store import build_cache_entry
 from cluster.work_queue import WorkQueue
+from controller.eviction.caches import InformerCaches, eviction_cache_entry, read_pod
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning import conditions
 from controller.eviction.planning.admission import to_admission_request
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.measurements import REASONS, WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import WorkItem as RoutedItem
-from controller.eviction.view import InformerCaches, eviction_cache_entry, read_pod
 from controller.metrics import MAX_OLDEST, Metrics, StateCollector
 from rules.api import EVICTOR, Eviction
 from rules.times import format_time
@@ -161,7 +161,7 @@ def test_each_end_is_counted_once() -> None:
 
 def test_every_reason_of_an_end_is_foreseen() -> None:
     outcomes = [each for each in vars(conditions).values() if isinstance(each, conditions.Outcome)]
-    made = [conditions.invalid_outcome("…"), conditions.timeout_outcome(MINUTE)]
+    made = [conditions.invalid_target_outcome("…"), conditions.timeout_outcome(MINUTE)]
     found = {
         finding.reason
         for outcome in (*outcomes, *made)
@@ -220,7 +220,9 @@ def _collector(view: InformerCaches, *, leads: Callable[[], bool]) -> CollectorR
 
 def _view(*evictions: Document) -> InformerCaches:
     view = InformerCaches()
-    view.evictions.replace([entry_of(each, eviction_cache_entry(each)) for each in evictions], 1)
+    view.evictions.replace(
+        [build_cache_entry(each, eviction_cache_entry(each)) for each in evictions], 1
+    )
     return view
 
 
@@ -276,7 +278,7 @@ def test_a_thousand_namespaces_are_not_a_thousand_series() -> None:
 def test_what_is_stored() -> None:
     view = _view(_eviction(1, "shop", MINUTE))
     pod = objects.pod("p", 1)
-    view.pods.replace([entry_of(pod, read_pod(pod))], 1)
+    view.pods.replace([build_cache_entry(pod, read_pod(pod))], 1)
     registry = _collector(view, leads=lambda: True)
     name = "usher_controller_stored_objects"
     stored = {
@@ -298,7 +300,7 @@ async def test_what_ends_with_its_namespace_is_no_failure(
 
     async def fail(_: RoutedItem) -> None:
         done.set()
-        raise Denied("no", "create evictions", is_terminating=is_terminating)
+        raise Forbidden("no", "create evictions", is_terminating=is_terminating)
 
     queue.add(RoutedItem(ReconcileKind.REQUEST, Key("shop", "drain"), objects.uid(1)))
     task = asyncio.create_task(WorkerLoop(queue, {ReconcileKind.REQUEST: fail}, metrics).run(1))

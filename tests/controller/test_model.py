@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from controller.eviction.plan import ReconcileKind
-from controller.eviction.planning.extras import PlanningOptions
+from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.target import ResolvedTarget
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
 from rules.current_eviction import has_ended

@@ -155,7 +155,7 @@ def served(ready: str | None, *taints: object) -> Node:
         "spec": {"taints": list(taints)},
         "status": {"conditions": [condition] if ready else []},
     }
-    return Node.of(decode_model(NodeObject, document))
+    return Node.from_api_object(decode_model(NodeObject, document))
 
 
 # --- a part of a zone ---------------------------------------------------------------------------
@@ -331,7 +331,7 @@ def test_pods_leave_an_unreachable_node_unless_they_tolerate_that(
         "metadata": {"name": "p", "namespace": "d", "uid": "u"},
         "spec": {"nodeName": "a-000", "tolerations": tolerations},
     }
-    only = NodePod.of(decode_model(PodObject, document))
+    only = NodePod.from_pod(decode_model(PodObject, document))
     found = simulate(snapshot(nodes(A, 9, 1), [only]), [], START, HOUR)
     assert seconds(found) == ([] if wanted is None else [wanted])
 

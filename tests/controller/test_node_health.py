@@ -124,7 +124,7 @@ def read(spec: Any = (), metadata: Any = (), phase: str = "Running") -> NodePod:
         "spec": {"nodeName": "n", **dict(spec)},
         "status": {"phase": phase},
     }
-    return NodePod.of(decode_model(PodObject, document))
+    return NodePod.from_pod(decode_model(PodObject, document))
 
 
 def tolerating(*tolerations: dict[str, Any]) -> tuple[float | None, ...]:
@@ -249,7 +249,7 @@ def test_requests_as_the_api_serves_them(conditions: list[Any], wanted: dict[str
     target = {"pod": {"name": "p", "uid": objects.uid(1)}}
     document = objects.request("r", target, 2, "2026-07-01T12:00:00Z", REQUESTER, "Eviction")
     document["status"] = {"observedGeneration": 1, "conditions": conditions}
-    found = NodeHealthRequest.of(decode_model(EvictionRequest, document))
+    found = NodeHealthRequest.from_request(decode_model(EvictionRequest, document))
     assert found == NodeHealthRequest(
         Key("default", "r"), objects.uid(1), "p", created=START, **wanted
     )
@@ -263,7 +263,7 @@ def test_every_write_is_admitted_by_our_own_rules() -> None:
         "node-health-" + objects.uid(2), target, 3, "2026-07-01T12:00:00Z", "a.io/b", "Eviction"
     )
     known = decode_model(Snapshot, {"evictionRequests": [stored]})
-    own = NodeHealthRequest.of(known.eviction_requests[0])
+    own = NodeHealthRequest.from_request(known.eviction_requests[0])
     plan = plan_node_health(snapshot(nodes(A, 9, 1), [new, old], [own]), START)
     withdrawal, creation = writes(plan, "a.io/b")
     for write in (withdrawal, creation):

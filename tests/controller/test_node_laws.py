@@ -104,7 +104,7 @@ class World:
             name: Node(name, ZONES[number % 2], Health.READY, self.now)
             for number, name in enumerate(NAMES)
         }
-        self.pods = PodIndex.of(
+        self.pods = PodIndex.from_pods(
             pod(name, number, number * 7 * SECOND) for name in NAMES for number in range(3)
         )
 
@@ -249,7 +249,7 @@ def test_after_a_long_idle_time_one_node_and_then_the_rate(
         replace(node, health=Health.NOT_READY) if number < failing else node
         for number, node in enumerate(calm)
     ]
-    pods = PodIndex.of(pod(node.name) for node in calm)
+    pods = PodIndex.from_pods(pod(node.name) for node in calm)
     seen = NodeHealthSnapshot({node.name: node for node in calm}, pods)
     seen = replace(seen, budgets=plan_node_health(seen, START, limits).budgets)
     now = START + timedelta(seconds=idle)
@@ -275,7 +275,7 @@ def test_who_looks_when_the_plan_says_so_evicts_at_the_full_rate(
     budgets = {A: ZoneBucket(START, budget, limits.eviction_rate)}
     seen = NodeHealthSnapshot(
         {node.name: node for node in listed},
-        PodIndex.of(pod(node.name) for node in listed),
+        PodIndex.from_pods(pod(node.name) for node in listed),
         budgets=budgets,
     )
     rate = plan_node_health(seen, START, limits).status.zones[A].rate
@@ -394,7 +394,7 @@ def test_the_order_is_that_of_the_failures(order: list[int], late: int) -> None:
         for place, name in enumerate(order)
     }
     others = {node.name: node for node in nodes(B, 60)}
-    pods = PodIndex.of(pod(name) for name in listed)
+    pods = PodIndex.from_pods(pod(name) for name in listed)
     budgets: Any = {A: ZoneBucket(START, CAPACITY, 0.1)}
     requests: dict[str, NodeHealthRequest] = {}
     turns = []

@@ -11,13 +11,13 @@ from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
 from cluster.failures import (
-    Busy,
     ClusterFailure,
     Conflict,
-    Denied,
-    Missing,
-    Refused,
+    Forbidden,
+    NotFound,
+    RequestRejected,
     ServerFailure,
+    TooManyRequests,
     Unreachable,
 )
 from controller.eviction.routing import NODE_REQUEST, PLANNING
@@ -45,11 +45,11 @@ from tests.controller.objects import uid
 SETTINGS: Final = NodeHealthSettings()
 FAILURES: Final[tuple[ClusterFailure, ...]] = (
     Conflict("changed"),
-    Missing("gone"),
-    Denied("no", "patch evictionrequests"),
-    Denied("ending", "patch evictionrequests", is_terminating=True),
-    Busy("later", 1),
-    Refused("no"),
+    NotFound("gone"),
+    Forbidden("no", "patch evictionrequests"),
+    Forbidden("ending", "patch evictionrequests", is_terminating=True),
+    TooManyRequests("later", 1),
+    RequestRejected("no"),
     ServerFailure("broken"),
     Unreachable("no answer"),
 )
@@ -244,7 +244,7 @@ def test_no_turn_without_the_lease() -> None:
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
         leader = Leader(world, SETTINGS)
-        world.fate = lambda: Busy("later")
+        world.fate = lambda: TooManyRequests("later")
         asyncio.run(leader.run(9))
         world.fate = lambda: Unreachable("no answer")
         leader.lead.until += TAKEOVER * 10
@@ -256,7 +256,9 @@ def test_no_turn_without_the_lease() -> None:
 
 
 @pytest.mark.parametrize(
-    "failure", [each for each in FAILURES if isinstance(each, Refused | Denied)], ids=repr
+    "failure",
+    [each for each in FAILURES if isinstance(each, RequestRejected | Forbidden)],
+    ids=repr,
 )
 def test_a_refused_request_holds_up_nobody_and_is_left_alone(failure: ClusterFailure) -> None:
     world = World()
@@ -286,7 +288,7 @@ def test_a_refused_request_holds_up_nobody_and_is_left_alone(failure: ClusterFai
 def test_what_could_not_be_sent_is_tried_again_in_the_same_turn() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    fates = iter([None] * 2 + [Busy("later")] * 4)
+    fates = iter([None] * 2 + [TooManyRequests("later")] * 4)
     with virtual(world):
         leader = Leader(world, SETTINGS)
         asyncio.run(leader.run(9.5))
@@ -305,7 +307,7 @@ def test_what_is_left_over_of_a_turn_does_not_come_with_the_next_one() -> None:
 
         async def busy(resource: Any, key: Any, document: Any, **more: Any) -> Any:
             if document["spec"]["target"]["pod"]["name"] == "n0-pod-1" and world.steady() < 24:
-                raise Busy("later")
+                raise TooManyRequests("later")
             return await apply(resource, key, document, **more)
 
         leader.apply = busy  # type: ignore[method-assign]
@@ -472,7 +474,7 @@ class Course:
             self._replace(step["late"])
         else:
             if step["end"] == "released":
-                self.leader.reconciler.end()
+                self.leader.reconciler.stop()
                 world.budgets = self.leader.reconciler.serialize_rate_limits() or ""
                 self.leader = Leader(world, self._settings)
             elif step["end"] == "killed":

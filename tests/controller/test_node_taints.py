@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import pytest
 
-from cluster.failures import Busy
+from cluster.failures import TooManyRequests
 from cluster.key import Key
 from controller.node_health.planning.plan import NodeHealthPlan, plan_node_health
 from controller.node_health.planning.pods import CompactToleration, NodePod, PodObject
@@ -32,7 +32,7 @@ def served(*tolerations: dict[str, Any], **more: Any) -> NodePod:
         "metadata": {"name": "p", "namespace": "default", "uid": "u", **more},
         "spec": {"nodeName": "n", "tolerations": list(tolerations)},
     }
-    return NodePod.of(decode_model(PodObject, document))
+    return NodePod.from_pod(decode_model(PodObject, document))
 
 
 def plan(node: Node, only: NodePod, now: datetime = START, **more: Any) -> NodeHealthPlan:
@@ -206,7 +206,7 @@ def test_what_could_not_be_sent_is_told_once_and_tried_again() -> None:
             nonlocal left
             left -= 1
             if left >= 0:
-                raise Busy("later")
+                raise TooManyRequests("later")
             return await apply(*args, **more)
 
         leader.apply = busy  # type: ignore[method-assign]

@@ -7,14 +7,14 @@ from typing import Any, Final
 
 import pytest
 
-from cluster.failures import Denied, Unreachable
+from cluster.failures import Forbidden, Unreachable
 from controller.node_health.planning.plan import EvictionTiming, NodeHealthPlan, plan_node_health
 from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
 from controller.node_health.planning.zones import CustomTaint, Health, Node
 from controller.node_health.reconciler import NodeHealthSettings
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from tests.controller.node_world import PODS_OF_A_NODE, Leader, World, virtual
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, B, nodes, pod, request, snapshot
 
@@ -71,7 +71,7 @@ def test_the_lead_counts_for_other_taints() -> None:
             "evictionResponders": [{"name": "a.io/b", "priority": 1}],
         },
     }
-    only = NodePod.of(decode_model(PodObject, document))
+    only = NodePod.from_pod(decode_model(PodObject, document))
     first, *others = nodes(A, 9)
     listed = [replace(first, taints=(CustomTaint("a.io/b", "", START),)), *others]
     assert plan([only], 59 * SECOND, LEAD, listed=listed).tainted == ()
@@ -80,10 +80,10 @@ def test_the_lead_counts_for_other_taints() -> None:
 
 @pytest.mark.parametrize(
     ("mode", "field", "annotation"),
-    [(Mode.AUTO, True, True), (Mode.NATIVE, True, False), (Mode.CRD, False, True)],
+    [(ApiMode.AUTO, True, True), (ApiMode.NATIVE, True, False), (ApiMode.CRD, False, True)],
 )
 def test_responders_count_where_they_are_listed(
-    mode: Mode, *, field: bool, annotation: bool
+    mode: ApiMode, *, field: bool, annotation: bool
 ) -> None:
     responders = [{"name": "a.io/b", "priority": 1}]
     for spec, annotations, wanted in (
@@ -92,7 +92,7 @@ def test_responders_count_where_they_are_listed(
         ({"evictionResponders": []}, {RESPONDERS_ANNOTATION: "[]"}, False),
     ):
         document = {"metadata": {"annotations": annotations}, "spec": spec}
-        found = NodePod.of(decode_model(PodObject, document), mode)
+        found = NodePod.from_pod(decode_model(PodObject, document), mode)
         assert found.has_responders == wanted
 
 
@@ -221,7 +221,7 @@ def test_a_missing_right_holds_up_nothing_else() -> None:
 
         async def refusing(resource: Any, *more: Any) -> None:
             if resource.name == "pods":
-                raise Denied("no", "delete pods")
+                raise Forbidden("no", "delete pods")
             await delete(resource, *more)
 
         leader.delete = refusing  # type: ignore[method-assign]

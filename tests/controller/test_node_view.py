@@ -8,11 +8,11 @@ from prometheus_client import CollectorRegistry, generate_latest
 
 from cluster.key import Key
 from cluster.store import Change, Entry
-from controller.eviction.view import PodCacheEntry, read_request
+from controller.eviction.caches import PodCacheEntry, read_request
+from controller.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
 from controller.node_health.metrics import ZoneCollector
 from controller.node_health.planning.plan import REQUESTER, plan_node_health, request_name
 from controller.node_health.planning.zones import CustomTaint, Health, Node, Zone
-from controller.node_health.view import NodeHealthIndex, read_node, read_pod_on_node
 from tests.controller import objects
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, B, nodes, pod, snapshot
 from tests.controller.objects import NAMESPACE, Document, uid
@@ -53,7 +53,7 @@ def test_pods_are_found_by_their_nodes() -> None:
     assert (pods_on(view, "a-000"), pods_on(view, "a-001")) == ([], [POD.key.name])
     view.update_pod(Change(pod_entry(moved), None))
     assert pods_on(view, "a-001") == []
-    assert view.node_of(POD.uid) is None
+    assert view.node_of_pod(POD.uid) is None
 
 
 def test_only_what_concerns_failed_nodes_and_requests_calls_for_a_plan() -> None:

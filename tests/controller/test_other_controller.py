@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from cluster.failures import ClusterFailure, Denied, Missing, Unreachable
+from cluster.failures import ClusterFailure, Forbidden, NotFound, Unreachable
 from controller.upstream_controller import MANAGER, TRACE_AGE, UpstreamDetector
 from rules.times import format_time
 from tests.controller.store import START
@@ -48,7 +48,7 @@ async def test_the_role_is_a_reason_where_the_api_is_native() -> None:
     server.failure = Unreachable("no answer")
     await found.check_cluster_role()
     assert found.stand_down_reason() is not None  # nothing new is known
-    server.failure = Missing("no such role")
+    server.failure = NotFound("no such role")
     await found.wait_until_gone()
     assert found.stand_down_reason() is None
 
@@ -63,13 +63,13 @@ async def test_a_role_that_is_left_over_is_none() -> None:
 
 
 async def test_who_may_not_look_goes_on() -> None:
-    found, _ = other_controller(Denied("no", "get clusterroles"))
+    found, _ = other_controller(Forbidden("no", "get clusterroles"))
     await found.check_cluster_role()
     assert found.stand_down_reason() is None
 
 
 async def test_a_fresh_trace_is_a_reason_until_it_is_old() -> None:
-    found, server = other_controller(Missing("no such role"))
+    found, server = other_controller(NotFound("no such role"))
     found.check_eviction(eviction("kubectl"))
     found.check_eviction(eviction(MANAGER, conditions=[{"type": "Failed", "status": "True"}]))
     assert found.stand_down_reason() is None
@@ -82,14 +82,14 @@ async def test_a_fresh_trace_is_a_reason_until_it_is_old() -> None:
 
 @pytest.mark.parametrize("time", ["", "yesterday", None])
 def test_an_entry_without_a_time_says_nothing(time: str | None) -> None:
-    found, _ = other_controller(Missing("no such role"))
+    found, _ = other_controller(NotFound("no such role"))
     entry = {"manager": MANAGER, "time": time}
     found.check_eviction({"metadata": {"managedFields": [entry]}})
     assert found.stand_down_reason() is None
 
 
 def test_an_old_entry_stays_old_however_often_others_write() -> None:
-    found, server = other_controller(Missing("no such role"))
+    found, server = other_controller(NotFound("no such role"))
     for _ in range(480):  # a heartbeat every three minutes for a day
         found.check_eviction(eviction(MANAGER, ago=timedelta(days=31)))
         assert found.stand_down_reason() is None
@@ -97,7 +97,7 @@ def test_an_old_entry_stays_old_however_often_others_write() -> None:
 
 
 def test_write_time_in_the_future_is_ignored():
-    found, _ = other_controller(Missing("no such role"))
+    found, _ = other_controller(NotFound("no such role"))
     found.check_eviction(eviction(MANAGER, ago=-timedelta(days=365)))
     assert found.stand_down_reason() is None
 
@@ -107,7 +107,7 @@ def test_write_time_in_the_future_is_ignored():
     [(False, False, False), (False, True, True), (True, False, True)],
 )
 async def test_field_manager_counts_only_where_upstream_can_run(has_role, is_native, stands_down):
-    found, _ = other_controller(None if has_role else Missing("no such role"), is_native=is_native)
+    found, _ = other_controller(None if has_role else NotFound("no such role"), is_native=is_native)
     found.check_eviction(eviction(MANAGER))
     await found.check_cluster_role()
     found.check_eviction(eviction(MANAGER))

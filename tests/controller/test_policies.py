@@ -9,12 +9,12 @@ import structlog
 from structlog.testing import capture_logs
 
 from cluster.client import Page
-from cluster.failures import Denied, Missing
+from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
-from cluster.store import Store, entry_of
+from cluster.store import Store, build_cache_entry
 from controller import policies as policies_module
-from controller.eviction.view import read_pod
+from controller.eviction.caches import read_pod
 from controller.policies import PolicyReconciler
 from tests.controller import objects
 from tests.controller.virtual_time import patch_sleep
@@ -69,7 +69,7 @@ def add_pods(reconciler: PolicyReconciler, *namespaces: str, app: str = "db") ->
         number = len(reconciler._pods)
         document = objects.pod(f"pod-{number}", number)
         document["metadata"] |= {"namespace": namespace, "labels": {"app": app}}
-        reconciler._pods.put(entry_of(document, read_pod(document)))
+        reconciler._pods.put(build_cache_entry(document, read_pod(document)))
 
 
 def policy(name: str, namespace: str = "", **spec: Any) -> dict[str, Any]:
@@ -133,7 +133,7 @@ async def test_a_cluster_without_the_kinds_is_no_failure(
     cluster: FakeCluster, reconciler: PolicyReconciler
 ) -> None:
     for resource in (POLICIES, CLUSTER_POLICIES):
-        cluster.lists[resource] = Missing("not found")
+        cluster.lists[resource] = NotFound("not found")
     structlog.reset_defaults()
     with capture_logs() as lines:
         await reconciler.update_pod_counts()
@@ -147,7 +147,7 @@ async def test_one_failure_does_not_keep_others_from_their_count(
     without = {name: value for name, value in policy("none", "shop").items() if name != "spec"}
     cluster.lists = {
         POLICIES: [odd, policy("own", "shop"), without],
-        CLUSTER_POLICIES: Denied("forbidden", "list clusterresponderpolicies"),
+        CLUSTER_POLICIES: Forbidden("forbidden", "list clusterresponderpolicies"),
     }
     add_pods(reconciler, "shop")
     structlog.reset_defaults()

@@ -7,18 +7,18 @@ import pytest
 from prometheus_client import CollectorRegistry, Counter
 
 from cluster import recorder as recorder_module
-from cluster.event import Event, Level
-from cluster.failures import ClusterFailure, Denied, Unreachable
+from cluster.event import Event, EventVerbosity
+from cluster.failures import ClusterFailure, Forbidden, Unreachable
 from cluster.recorder import MAX_MESSAGE, MAX_WAITING, REPEAT_SECONDS, EventRecorder
 from cluster.resources import EVENTS, Resource
-from controller.eviction.planning.events import event_targets
+from controller.eviction.planning.events import involved_objects
 from rules.api import Eviction
 from rules.decode import decode_model
 from tests.controller import objects
 from tests.controller.objects import Document
 
 REFUSED = Event("EvictionRefused", "The disruption budget b needs 1", is_warning=True)
-QUIET = Event("EvictionSucceeded", "PodDeleted", Level.ALL)
+QUIET = Event("EvictionSucceeded", "PodDeleted", EventVerbosity.ALL)
 
 
 def eviction(number: int = 7) -> Eviction:
@@ -46,7 +46,7 @@ class Cluster:
 class Bench:
     """A recorder, its cluster, and a steady clock that stands still."""
 
-    def __init__(self, level: Level, failure: ClusterFailure | None = None) -> None:
+    def __init__(self, level: EventVerbosity, failure: ClusterFailure | None = None) -> None:
         self.cluster = Cluster(failure)
         self.counter = Counter("events", "", ("result",), registry=CollectorRegistry())
         cluster: Any = self.cluster
@@ -69,13 +69,13 @@ class Bench:
 
 @pytest.fixture
 def bench(monkeypatch: pytest.MonkeyPatch) -> Bench:
-    bench = Bench(Level.NOTABLE)
+    bench = Bench(EventVerbosity.NOTABLE)
     monkeypatch.setattr(recorder_module, "monotonic", lambda: bench.seconds)
     return bench
 
 
 async def test_an_event_is_recorded_for_the_eviction_and_its_pod(bench: Bench) -> None:
-    bench.recorder.record(REFUSED, event_targets(eviction()))
+    bench.recorder.record(REFUSED, involved_objects(eviction()))
     first, second = await bench.send()
     assert [e["involvedObject"]["kind"] for e in (first, second)] == ["Eviction", "Pod"]
     assert second["involvedObject"]["uid"] == objects.uid(1)
@@ -87,57 +87,58 @@ async def test_an_event_is_recorded_for_the_eviction_and_its_pod(bench: Bench) -
 
 async def test_what_is_repeated_is_counted_and_sent_later(bench: Bench) -> None:
     for _ in range(5):
-        bench.recorder.record(REFUSED, event_targets(eviction()))
+        bench.recorder.record(REFUSED, involved_objects(eviction()))
     assert len(await bench.send()) == 2
     bench.seconds += REPEAT_SECONDS
-    bench.recorder.record(REFUSED, event_targets(eviction()))
+    bench.recorder.record(REFUSED, involved_objects(eviction()))
     *_, last = await bench.send()
     assert last["count"] == 5
     bench.seconds += REPEAT_SECONDS
-    bench.recorder.record(REFUSED, event_targets(eviction()))
+    bench.recorder.record(REFUSED, involved_objects(eviction()))
     *_, last = await bench.send()
     assert last["count"] == 1
 
 
 async def test_another_eviction_of_the_pod_is_another_object(bench: Bench) -> None:
-    bench.recorder.record(REFUSED, event_targets(eviction(7)))
-    bench.recorder.record(REFUSED, event_targets(eviction(8)))
+    bench.recorder.record(REFUSED, involved_objects(eviction(7)))
+    bench.recorder.record(REFUSED, involved_objects(eviction(8)))
     kinds = [event["involvedObject"]["kind"] for event in await bench.send()]
     assert kinds == ["Eviction", "Pod", "Eviction"]
 
 
 @pytest.mark.parametrize(
-    ("level", "types"), [(Level.NONE, []), (Level.NOTABLE, ["Warning"]), (Level.ALL, None)]
+    ("level", "types"),
+    [(EventVerbosity.NONE, []), (EventVerbosity.NOTABLE, ["Warning"]), (EventVerbosity.ALL, None)],
 )
-async def test_levels(level: Level, types: list[str] | None) -> None:
+async def test_levels(level: EventVerbosity, types: list[str] | None) -> None:
     bench = Bench(level)
-    bench.recorder.record(QUIET, event_targets(eviction()))
-    bench.recorder.record(REFUSED, event_targets(eviction()))
+    bench.recorder.record(QUIET, involved_objects(eviction()))
+    bench.recorder.record(REFUSED, involved_objects(eviction()))
     wanted = ["Normal", "Warning"] if types is None else types
     assert [e["type"] for e in await bench.send()][::2] == wanted
 
 
 async def test_a_long_message_is_cut(bench: Bench) -> None:
-    bench.recorder.record(Event("EvictionRefused", "x" * 5000), event_targets(eviction()))
+    bench.recorder.record(Event("EvictionRefused", "x" * 5000), involved_objects(eviction()))
     assert [len(event["message"]) for event in await bench.send()] == [MAX_MESSAGE] * 2
 
 
 async def test_more_than_can_wait_are_dropped(bench: Bench) -> None:
     for number in range(MAX_WAITING // 2 + 5):
-        bench.recorder.record(Event("EvictionRefused", str(number)), event_targets(eviction()))
+        bench.recorder.record(Event("EvictionRefused", str(number)), involved_objects(eviction()))
     assert bench.count("dropped") == 10
 
 
-@pytest.mark.parametrize("failure", [Unreachable("no"), Denied("no", "create events")])
+@pytest.mark.parametrize("failure", [Unreachable("no"), Forbidden("no", "create events")])
 async def test_an_event_that_can_not_be_sent_is_lost(failure: ClusterFailure) -> None:
-    bench = Bench(Level.NOTABLE, failure)
-    bench.recorder.record(REFUSED, event_targets(eviction()))
+    bench = Bench(EventVerbosity.NOTABLE, failure)
+    bench.recorder.record(REFUSED, involved_objects(eviction()))
     assert await bench.send() == []
     assert bench.count("lost") == 2
 
 
 async def test_events_of_what_has_no_namespace_are_in_the_default_one() -> None:
-    bench = Bench(Level.NOTABLE)
+    bench = Bench(EventVerbosity.NOTABLE)
     node = {"apiVersion": "v1", "kind": "Node", "namespace": "", "name": "n", "uid": "u"}
     bench.recorder.record(REFUSED, [node])
     bench.recorder.record(QUIET, [node])

@@ -14,7 +14,7 @@ from controller.node_health.planning.simulation import (
     TimelineError,
     resolve_timeline,
     simulate,
-    with_full_buckets,
+    with_full_token_buckets,
 )
 from controller.node_health.planning.zones import DEFAULTS, Health, Node, ZoneState
 from rules.decode import DecodeError, decode_model
@@ -86,7 +86,7 @@ def test_a_failure_that_goes_on_does_not_begin_again() -> None:
 
 def test_the_end_of_time_is_an_end() -> None:
     late = START.max.replace(tzinfo=START.tzinfo) - 5 * SECOND
-    seen = with_full_buckets(snapshot(nodes(A, 9, 2, since=late)), late, DEFAULTS)
+    seen = with_full_token_buckets(snapshot(nodes(A, 9, 2, since=late)), late, DEFAULTS)
     assert len(simulate(seen, [], late, 5 * SECOND).departures) == 1
 
 
@@ -153,12 +153,12 @@ def large(unhealthy: int, *, requested: bool) -> NodeHealthSnapshot:
         for number in range(LARGE_NODES)
         for name in [f"node-{number:04}"]
     }
-    pods = PodIndex.of(
+    pods = PodIndex.from_pods(
         pod(name, number, grace) for name in listed for number in range(PODS_PER_NODE)
     )
     asked = pods.by_uid.values() if requested else ()
     requests = {item.uid: request(item) for item in asked if not listed[item.node].is_healthy}
-    return with_full_buckets(NodeHealthSnapshot(listed, pods, requests), START, DEFAULTS)
+    return with_full_token_buckets(NodeHealthSnapshot(listed, pods, requests), START, DEFAULTS)
 
 
 @pytest.mark.slow

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from cluster.key import Key
-from cluster.store import Change, Entry, Index, Store, entry_of, version_of
+from cluster.store import Change, Entry, Index, Store, build_cache_entry, parse_resource_version
 
 KEY = Key("n", "a")
 
@@ -70,7 +70,7 @@ def test_an_answer_that_comes_late_is_no_news() -> None:
 
 def test_versions_that_are_no_numbers_are_never_compared() -> None:
     known = store(entry(1))
-    assert version_of("v7") == -1
+    assert parse_resource_version("v7") == -1
     assert known.cache_response(entry(-1, "x")) == []
     assert known.put(entry(-1, "y")) == [Change(entry(1), entry(-1, "y"))]
 
@@ -127,4 +127,4 @@ def test_an_entry_is_made_from_metadata() -> None:
     document: Any = {
         "metadata": {"namespace": "n", "name": "a", "uid": "1", "resourceVersion": "5"}
     }
-    assert entry_of(document, "5") == entry(5)
+    assert build_cache_entry(document, "5") == entry(5)

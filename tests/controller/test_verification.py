@@ -6,13 +6,13 @@ from typing import Any, Final
 import pytest
 
 from cluster.client import Page
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, PODS
-from cluster.store import entry_of
+from cluster.store import build_cache_entry
+from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.assumptions import RequestIsInactive
-from controller.eviction.verification import AssumptionVerifier, LateViewError
-from controller.eviction.view import InformerCaches, request_cache_entry
+from controller.eviction.verification import AssumptionVerifier, StaleCacheError
 from rules.api import PodReference
 from tests.controller.objects import NAMESPACE, pod, request, target_of
 from tests.e2e.api import Object
@@ -34,7 +34,7 @@ class Server:
         try:
             return self.stored[key.name]
         except KeyError:
-            raise Missing("not found") from None
+            raise NotFound("not found") from None
 
     async def pages(self, resource: Any, namespace: str) -> AsyncIterator[Page]:
         assert (resource, namespace) == (EVICTION_REQUESTS, NAMESPACE)
@@ -63,15 +63,17 @@ class Scene:
         self._verifier = AssumptionVerifier(self.server, self.view, learn, lambda: None)
 
     def learn(self, document: Mapping[str, Any]) -> None:
-        self.view.requests.cache_response(entry_of(document, request_cache_entry(document)))
+        self.view.requests.cache_response(
+            build_cache_entry(document, request_cache_entry(document))
+        )
 
     def told(self, document: Object) -> None:
-        self.view.requests.put(entry_of(document, request_cache_entry(document)))
+        self.view.requests.put(build_cache_entry(document, request_cache_entry(document)))
 
     async def proves(self, claim: RequestIsInactive) -> bool:
         try:
             await self._verifier.verify(NAMESPACE, [claim])
-        except LateViewError:
+        except StaleCacheError:
             return False
         return True
 

@@ -8,22 +8,22 @@ import pytest
 from msgspec.structs import replace
 
 from cluster.key import Key
-from cluster.store import Change, Entry, entry_of
-from controller.eviction.plan import EVICTOR, ReconcileKind, plan
-from controller.eviction.planning.deferral import INTERIM_DELAY, defer_interim_status
-from controller.eviction.planning.snapshot import Snapshot, TargetPod
-from controller.eviction.routing import ChangeRouter, WorkItem
-from controller.eviction.view import (
+from cluster.store import Change, Entry, build_cache_entry
+from controller.eviction.caches import (
     InformerCaches,
     read_eviction,
     read_pod,
     read_request,
     unpack_pod,
 )
+from controller.eviction.plan import EVICTOR, ReconcileKind, plan
+from controller.eviction.planning.deferral import INTERIM_DELAY, defer_interim_status
+from controller.eviction.planning.snapshot import Snapshot, TargetPod
+from controller.eviction.routing import ChangeRouter, WorkItem
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
@@ -63,9 +63,9 @@ def request(intent: str = "Eviction", **metadata: Any) -> Document:
 
 def view(*, pods: Any = (), evictions: Any = (), requests: Any = ()) -> InformerCaches:
     made = InformerCaches()
-    made.pods.replace([entry_of(p, read_pod(p)) for p in pods], 1)
-    made.evictions.replace([entry_of(e, read_eviction(e)) for e in evictions], 1)
-    made.requests.replace([entry_of(r, read_request(r)) for r in requests], 1)
+    made.pods.replace([build_cache_entry(p, read_pod(p)) for p in pods], 1)
+    made.evictions.replace([build_cache_entry(e, read_eviction(e)) for e in evictions], 1)
+    made.requests.replace([build_cache_entry(r, read_request(r)) for r in requests], 1)
     return made
 
 
@@ -124,12 +124,14 @@ def test_a_pod_means_the_same_before_and_after_it_is_cut_down() -> None:
 @pytest.mark.parametrize(
     ("mode", "places"),
     [
-        (Mode.NATIVE, {"field"}),
-        (Mode.CRD, {"annotation"}),
-        (Mode.AUTO, {"field", "annotation"}),
+        (ApiMode.NATIVE, {"field"}),
+        (ApiMode.CRD, {"annotation"}),
+        (ApiMode.AUTO, {"field", "annotation"}),
     ],
 )
-def test_the_mode_says_which_declarations_of_responders_count(mode: Mode, places: set[str]) -> None:
+def test_the_mode_says_which_declarations_of_responders_count(
+    mode: ApiMode, places: set[str]
+) -> None:
     document = pod(evictionResponders=[{"name": "a.io/b", "priority": 5000}])
     document["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: "[]"}
     cut = unpack_pod(read_pod(document, mode).kept)
@@ -196,7 +198,7 @@ def test_long_names_are_found_after_the_cut() -> None:
 
 def change(old: Document | None, new: Document | None, read: Any) -> Change[Any]:
     def entry(document: Document | None) -> Entry[Any] | None:
-        return entry_of(document, read(document)) if document else None
+        return build_cache_entry(document, read(document)) if document else None
 
     return Change(entry(old), entry(new))
 

@@ -95,7 +95,7 @@ def test_the_next_leader_goes_on(budgets: ZoneRateLimiter, clocks: Clocks) -> No
     heir = inherited(budgets, clocks)
     found = heir.buckets_before_refill(clocks.now())[A]
     assert (found.tokens, found.time) == (pytest.approx(0.5), clocks.now() + CLOCK_ERROR)
-    assert heir.elapsed == timedelta.max
+    assert heir.time_since_update == timedelta.max
     assert heir.serialize() == budgets.serialize()  # until it has planned itself
 
 

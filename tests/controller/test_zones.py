@@ -90,7 +90,7 @@ def test_where_all_are_excluded_all_count() -> None:
 
 def node(status: str | None, labels: dict[str, str] | None = None, *taints: Any) -> Node:
     ready = {"type": "Ready", "status": status, "lastTransitionTime": format_time(START)}
-    return Node.of(
+    return Node.from_api_object(
         decode_model(
             NodeObject,
             {

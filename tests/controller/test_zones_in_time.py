@@ -21,12 +21,12 @@ def turns(*stages: tuple[int, Iterable[Node]]) -> list[tuple[int, str]]:
     A stage is the second from which on, and how the nodes are then; the last one only says when
     the others are over. Each node has one pod, and nothing has been saved up.
     """
-    seen = NodeHealthSnapshot({}, PodIndex.of(()))
+    seen = NodeHealthSnapshot({}, PodIndex.from_pods(()))
     found = []
     ends = [second for second, _ in stages[1:]] + [stages[-1][0]]
     for (begin, listed), end in zip(stages, ends, strict=True):
         known = {node.name: node for node in listed}
-        seen = replace(seen, nodes=known, pods=PodIndex.of(pod(name) for name in known))
+        seen = replace(seen, nodes=known, pods=PodIndex.from_pods(pod(name) for name in known))
         for second in range(begin, end):
             plan = plan_node_health(seen, START + second * SECOND)
             requests = {

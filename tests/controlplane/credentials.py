@@ -42,7 +42,7 @@ def issue_credentials(folder: Path) -> None:
     now = datetime.now(UTC)
     authority = issue_authority(now)
     serving = issue_serving(authority, _NAMES, now)
-    credentials.ca_certificate.write_bytes(authority.pair.certificate)
+    credentials.ca_certificate.write_bytes(authority.pem_key_pair.certificate)
     credentials.serving_certificate.write_bytes(serving.certificate)
     _write(credentials.serving_key, serving.key)
     _write(credentials.service_account_key, _signing_key())

@@ -11,7 +11,7 @@ from typing import Any, Final
 import pytest
 
 from rules.api import GROUP, VERSION
-from rules.decode import SHAPES, decode_object, load
+from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import evaluate
 from rules.request import Operation, Request
 from rules.times import parse_time
@@ -30,7 +30,7 @@ Cause = tuple[str, str]
 def _ours(case: Case) -> set[Cause]:
     case = load(json.dumps(case).encode())
     group, version = ("", "v1") if case["kind"] == "Pod" else (GROUP, VERSION)
-    shape = SHAPES[group, version, case["kind"]]
+    shape = KIND_SCHEMAS[group, version, case["kind"]]
     stored = case.get("oldObject")
     request = Request(
         operation=Operation(case["operation"]),

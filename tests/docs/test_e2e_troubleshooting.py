@@ -136,7 +136,7 @@ def test_nobody_answers(plane: ControlPlane) -> None:
 
 def test_another_ca(plane: ControlPlane, usher: Usher) -> None:
     expected = "x509: certificate signed by unknown authority"
-    other = issue_authority(now()).pair.certificate
+    other = issue_authority(now()).pem_key_pair.certificate
     url = f"https://{HOST}:{usher.port}/validate"
     _printed(plane, expected, url=url, caBundle=_trusting(other))
     _is_on_the_page(expected)
@@ -145,7 +145,7 @@ def test_another_ca(plane: ControlPlane, usher: Usher) -> None:
 def test_another_name(plane: ControlPlane, usher: Usher) -> None:
     expected = "x509: certificate is valid for "
     url = f"https://{OTHER_ADDRESS}:{usher.port}/validate"
-    bundle = _trusting(usher.authority.pair.certificate)
+    bundle = _trusting(usher.authority.pem_key_pair.certificate)
     printed = _printed(plane, expected, url=url, caBundle=bundle)
     assert f", not {OTHER_ADDRESS}" in printed
     _is_on_the_page(expected)
@@ -154,7 +154,7 @@ def test_another_name(plane: ControlPlane, usher: Usher) -> None:
 def test_guards_get_no_answer(plane: ControlPlane, usher: Usher) -> None:
     expected = "a required API server lookup failed; see the webhook's log"
     url = f"https://{HOST}:{usher.port}/validate"
-    bundle = _trusting(usher.authority.pair.certificate)
+    bundle = _trusting(usher.authority.pem_key_pair.certificate)
     # Of an administrator nobody asks what he may.
     grant = ("create", "clusterrolebinding", "all", "--clusterrole=cluster-admin", "--user=drainer")
     plane.kubectl(*grant, check=True)

@@ -18,7 +18,7 @@ def _outcomes() -> list[Outcome]:
     now = datetime.now(UTC)
     constants = [value for value in vars(conditions).values() if isinstance(value, Outcome)]
     made = [
-        conditions.invalid_outcome(""),
+        conditions.invalid_target_outcome(""),
         conditions.missed_deadline_outcome(now),
         conditions.timeout_outcome(timedelta(1)),
     ]

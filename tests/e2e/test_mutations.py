@@ -49,7 +49,7 @@ _CONFIGURATIONS: Final = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookc
 
 
 def configuration(usher: Usher) -> Object:
-    bundle = base64.b64encode(usher.authority.pair.certificate).decode()
+    bundle = base64.b64encode(usher.authority.pem_key_pair.certificate).decode()
     return {
         "apiVersion": "admissionregistration.k8s.io/v1",
         "kind": "MutatingWebhookConfiguration",

@@ -238,7 +238,7 @@ def registered(
 
 
 def _configuration(name: str, authority: Authority, port: int, failure_policy: str) -> Object:
-    bundle = base64.b64encode(authority.pair.certificate).decode()
+    bundle = base64.b64encode(authority.pem_key_pair.certificate).decode()
     webhook: dict[str, Any] = {
         "name": WEBHOOK,
         "admissionReviewVersions": ["v1"],

@@ -5,7 +5,7 @@ import json
 from datetime import timedelta
 from pathlib import Path
 
-from cluster.facts import CachingFinder
+from cluster.facts import CachingStateFinder
 from cluster.failures import Conflict
 from cluster.key import Key
 from cluster.lookups import LookupClient
@@ -146,7 +146,7 @@ class Replica:
 
     def __init__(self, world):
         self._link, metrics = GateLink(world, 0.0), WebhookMetrics()
-        self._finder = CachingFinder(LookupClient(self._link), metrics)
+        self._finder = CachingStateFinder(LookupClient(self._link), metrics)
         settings = WebhookSettings(
             certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,)
         )

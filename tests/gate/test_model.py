@@ -13,7 +13,7 @@ from functools import partial
 
 import pytest
 
-from cluster.event import Level
+from cluster.event import EventVerbosity
 from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
@@ -65,12 +65,14 @@ class Model:
                 f"c{number}",
                 LEASE,
                 workers=2,
-                events=Level.NONE,
+                events=EventVerbosity.NONE,
                 stand_down=False,
                 gate_patience=self.patience,
             )
             async with asyncio.TaskGroup() as group:
-                task = group.create_task(app.Controller(link, settings, Metrics()).work())
+                task = group.create_task(
+                    app.Controller(link, settings, Metrics()).watch_and_reconcile()
+                )
                 await asyncio.sleep(self.chance.uniform(30, 200))
                 link.cut_until = self.chance.choice([0, math.inf])
                 task.cancel()

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rules.decode import (
+    KIND_SCHEMAS,
     MAX_DEPTH,
-    SHAPES,
     DecodeError,
     decode_object,
     decode_responders,
@@ -69,9 +69,9 @@ def test_what_python_writes_is_read_back_without_its_nulls(value: Any) -> None:
         assert load(text) == swept(value)
 
 
-@given(st.sampled_from(sorted(SHAPES)), DOCUMENTS)
+@given(st.sampled_from(sorted(KIND_SCHEMAS)), DOCUMENTS)
 def test_any_document(kind: tuple[str, str, str], document: dict[str, Any]) -> None:
-    shape = SHAPES[kind]
+    shape = KIND_SCHEMAS[kind]
     with suppress(DecodeError):  # any other exception is a fault
         decode_object(shape, document)
     assert all(isinstance(path, str) for path in unknown_fields(shape.model, document))

@@ -11,19 +11,19 @@ from hypothesis import strategies as st
 
 from rules.callers import COLLECTORS, CONTROLLERS, EVICTORS, SUPERUSERS
 from rules.catalog import GUARDS
-from rules.decode import SHAPES, decode_object, load
+from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import Policy, Validation, Violation
 from rules.facts import (
-    EvictionAccess,
-    EvictionAccessLookup,
+    EvictPermissionLookup,
+    EvictPermissionResult,
     Facts,
     LivePod,
     Lookup,
     LookupResult,
     NamedPod,
     Permission,
+    PodsByNameAndUid,
     TargetLookup,
-    TargetPods,
 )
 from rules.request import Operation, Request, User, ValidatedObject
 from rules.rule import Enforcement
@@ -87,7 +87,7 @@ def _request(case: Case, chance: random.Random, user: User) -> Request:
 def _shape(case: Case, name: str) -> ValidatedObject | None:
     document = case.get(name)
     group, _, version = case["object"]["apiVersion"].rpartition("/")
-    return decode_object(SHAPES[group, version, case["kind"]], document) if document else None
+    return decode_object(KIND_SCHEMAS[group, version, case["kind"]], document) if document else None
 
 
 def answered(questions: Iterable[Lookup], chance: random.Random, pod: LivePod | None) -> Facts:
@@ -97,19 +97,19 @@ def answered(questions: Iterable[Lookup], chance: random.Random, pod: LivePod | 
 
 def _answer(question: Lookup, chance: random.Random, pod: LivePod | None) -> LookupResult:
     is_granted = chance.random() < 0.5
-    if isinstance(question, EvictionAccessLookup):
-        return EvictionAccess(question.target.name, is_granted)
+    if isinstance(question, EvictPermissionLookup):
+        return EvictPermissionResult(question.target.name, is_granted)
     if isinstance(question, TargetLookup):
         name = question.name if chance.random() < 0.5 else "another"
         has_uid = pod is not None and pod.uid == question.uid
-        return TargetPods(pod, NamedPod(name, pod) if pod is not None and has_uid else None)
+        return PodsByNameAndUid(pod, NamedPod(name, pod) if pod is not None and has_uid else None)
     return is_granted if isinstance(question, Permission) else pod
 
 
 def _granted(question: Lookup) -> LookupResult:
     """The answer to a question about a permission that grants it; None to any other question."""
-    if isinstance(question, EvictionAccessLookup):
-        return EvictionAccess(question.target.name, is_granted=True)
+    if isinstance(question, EvictPermissionLookup):
+        return EvictPermissionResult(question.target.name, is_granted=True)
     return True if isinstance(question, Permission) else None
 
 

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from cli.manifests.objects import Manifest, read_manifests
 from cli.validation.admission import ValidationSettings, validate_manifest
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from rules.request import Operation
 from rules.times import parse_time
 
@@ -71,7 +71,7 @@ _CONTENT: Final = st.fixed_dictionaries(
     },
 )
 _NAMES: Final = st.sampled_from(
-    [(f"{group}/{version}".removeprefix("/"), kind) for group, version, kind in SHAPES]
+    [(f"{group}/{version}".removeprefix("/"), kind) for group, version, kind in KIND_SCHEMAS]
     + [("argoproj.io/v1alpha1", "Rollout"), ("v1", "List"), ("v1", "Service"), ("x", "Eviction")]
 )
 _TERMS: Final = st.builds(

@@ -14,7 +14,7 @@ from rules.decode import DecodeError, decode_responders
 from rules.evaluate import evaluate
 from rules.facts import Facts, LivePod
 from rules.mutate import MUTATIONS, MutationPolicy
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.patch import render
 from rules.request import Request
 from tests.property.test_decode import DOCUMENTS
@@ -36,7 +36,7 @@ ENTRIES = st.lists(
 )
 LABELS = st.dictionaries(st.sampled_from(["app", "tier"]), st.sampled_from(["", "a", "b"]))
 SELECTORS = st.builds(lambda labels: {"matchLabels": labels}, LABELS)
-SETTINGS = st.builds(MutationPolicy, st.just(frozenset(MUTATIONS)), st.sampled_from(Mode))
+SETTINGS = st.builds(MutationPolicy, st.just(frozenset(MUTATIONS)), st.sampled_from(ApiMode))
 
 
 @st.composite
@@ -126,8 +126,8 @@ def test_nothing_but_one_list_changes_and_it_only_grows(
 
 @given(pods(), clusters())
 def test_both_carriers_get_the_same_list(pod: Json, known: Facts) -> None:
-    native = create(pod, known, MutationPolicy(mode=Mode.NATIVE))
-    crd = create(pod, known, MutationPolicy(mode=Mode.CRD))
+    native = create(pod, known, MutationPolicy(mode=ApiMode.NATIVE))
+    crd = create(pod, known, MutationPolicy(mode=ApiMode.CRD))
     if native != pod and not lists(pod)[0]:
         text = crd["metadata"]["annotations"][ANNOTATION]
         assert json.loads(text) == native["spec"]["evictionResponders"]

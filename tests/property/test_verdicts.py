@@ -11,7 +11,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from rules.api import GROUP, VERSION
-from rules.decode import SHAPES, decode_object, load
+from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import Verdict, evaluate
 from rules.request import Operation, Request
 from rules.states import TRANSITIONS
@@ -26,7 +26,7 @@ TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 def judge(case: Case, **changes: Any) -> Verdict:
     case = load(json.dumps(case | changes).encode())
     group, version = ("", "v1") if case["kind"] == "Pod" else (GROUP, VERSION)
-    shape = SHAPES[group, version, case["kind"]]
+    shape = KIND_SCHEMAS[group, version, case["kind"]]
     stored = case.get("oldObject")
     return evaluate(
         Request(

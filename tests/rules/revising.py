@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from rules.api import GROUP, VERSION
-from rules.decode import SHAPES, decode_object, load
+from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.facts import (
     CLUSTER_POLICIES,
     NATIVE_RESPONDERS,
@@ -14,12 +14,12 @@ from rules.facts import (
     LivePod,
     Lookup,
     LookupResult,
-    NamespaceLabels,
+    NamespaceLabelsLookup,
     PodLookup,
     PoliciesLookup,
 )
 from rules.mutate import MutationPolicy, MutationResult, MutationRun
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.patch import render
 from rules.policies import (
     POLICY_API_VERSION,
@@ -39,8 +39,8 @@ Json = dict[str, Any]
 NAMESPACE: Final = "default"
 UID: Final = "9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11"
 ANNOTATION: Final = "usher.dev/eviction-responders"
-NATIVE: Final = MutationPolicy(mode=Mode.NATIVE)
-CRD: Final = MutationPolicy(mode=Mode.CRD)
+NATIVE: Final = MutationPolicy(mode=ApiMode.NATIVE)
+CRD: Final = MutationPolicy(mode=ApiMode.CRD)
 _GROUPS: Final = {
     "Pod": ("", "v1"),
     "Deployment": ("apps", "v1"),
@@ -53,7 +53,7 @@ def request(
     kind: str, document: Json, old: Json | None = None, *, subresource: str = ""
 ) -> Request:
     """Return a CREATE, or an UPDATE where there is an ``old`` object."""
-    shape = SHAPES[(*_GROUPS.get(kind, (GROUP, VERSION)), kind)]
+    shape = KIND_SCHEMAS[(*_GROUPS.get(kind, (GROUP, VERSION)), kind)]
     return Request(
         operation=Operation.CREATE if old is None else Operation.UPDATE,
         now=parse_time(NOW),
@@ -98,7 +98,7 @@ def facts(
     answers: dict[Lookup, LookupResult] = {
         PoliciesLookup(NAMESPACE): read_policies(ResponderPolicy, own),
         CLUSTER_POLICIES: read_policies(ClusterResponderPolicy, wide),
-        NamespaceLabels(NAMESPACE): dict(labels),
+        NamespaceLabelsLookup(NAMESPACE): dict(labels),
         NATIVE_RESPONDERS: native,
         **{PodLookup(NAMESPACE, name): pod for name, pod in pods.items()},
     }

@@ -6,14 +6,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules.budgets import (
+from rules.decode import decode_model
+from rules.pdbs import (
     MOST_DISRUPTED,
     DisruptionBudget,
     PodForPdbCheck,
-    budgets_for_pod,
-    refusal_of,
+    pdbs_for_pod,
+    predict_pdb_denial,
 )
-from rules.decode import decode_model
 
 POD: Final = PodForPdbCheck("db", {"app": "db"}, "Running", is_ready=True)
 SPENT: Final = {
@@ -36,7 +36,7 @@ def budget(name: str = "db", policy: str = "", **status: Any) -> DisruptionBudge
 
 
 def reason(pod: PodForPdbCheck, *budgets: DisruptionBudget) -> str | None:
-    refusal = refusal_of(pod, budgets_for_pod(pod, budgets))
+    refusal = predict_pdb_denial(pod, pdbs_for_pod(pod, budgets))
     return refusal.reason if refusal else None
 
 
@@ -52,14 +52,14 @@ def reason(pod: PodForPdbCheck, *budgets: DisruptionBudget) -> str | None:
     ],
 )
 def test_pods_that_no_budget_guards(pod: PodForPdbCheck) -> None:
-    assert budgets_for_pod(pod, [budget()]) == ()
+    assert pdbs_for_pod(pod, [budget()]) == ()
 
 
 def test_a_budget_without_a_selector_guards_nobody_and_an_empty_one_everybody() -> None:
     metadata = {"name": "all", "namespace": "db"}
     nobody = decode_model(DisruptionBudget, {"metadata": metadata})
     everybody = decode_model(DisruptionBudget, {"metadata": metadata, "spec": {"selector": {}}})
-    assert budgets_for_pod(POD, [nobody, everybody]) == (everybody,)
+    assert pdbs_for_pod(POD, [nobody, everybody]) == (everybody,)
 
 
 @pytest.mark.parametrize(
@@ -120,7 +120,7 @@ def test_what_a_budget_says_to_a_pod_that_is_not_ready(
 
 def test_two_budgets_refuse_whatever_they_allow() -> None:
     generous = (budget("b", disruptionsAllowed=5), budget("a", "AlwaysAllow"))
-    refusal = refusal_of(POD, budgets_for_pod(POD, generous))
+    refusal = predict_pdb_denial(POD, pdbs_for_pod(POD, generous))
     assert refusal is not None
     assert [each.metadata.name for each in refusal.budgets] == ["a", "b"]
     assert refusal.reason == "a pod with more than one PDB cannot be evicted"

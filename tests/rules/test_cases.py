@@ -3,7 +3,7 @@
 import pytest
 
 from rules.catalog import RULES
-from rules.decode import SHAPES, decode_object
+from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import Validation
 from rules.facts import Facts
 from rules.field import Path
@@ -17,7 +17,7 @@ CASES = load_cases()
 def as_request(case: Case) -> Request:
     """The case as the rules see it."""
     group, _, version = case.object["apiVersion"].rpartition("/")
-    shape = SHAPES[group, version, case.object["kind"]]
+    shape = KIND_SCHEMAS[group, version, case.object["kind"]]
     return Request(
         operation=Operation(case.operation),
         subresource=case.subresource,

@@ -12,7 +12,7 @@ from rules import catalog
 from rules.constraints import CONSTRAINTS, Constraint, Format
 from rules.rule import Rule
 
-NOT_RULES = {"rules.pod.declaration", "rules.policy.reading"}
+NOT_RULES = {"rules.pod.responder_lists", "rules.policy.reading"}
 PACKAGES = ("eviction", "guards", "meta", "pod", "policy")
 ROOT = Path(rules.__file__).parent
 
@@ -37,7 +37,7 @@ def test_every_module_is_listed_under_its_own_name(name: str) -> None:
 
 def test_nothing_is_listed_twice() -> None:
     kinds = (catalog.EVICTION, catalog.EVICTION_REQUEST, catalog.POD, catalog.POLICY)
-    for listed in (catalog.DECLARED, *kinds):
+    for listed in (catalog.CONSTRAINT_RULES, *kinds):
         names = [rule.name for rule in listed]
         assert len(set(names)) == len(names)
     assert len(catalog.RULES) == len(modules()) + len(CONSTRAINTS)

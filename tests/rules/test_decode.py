@@ -7,7 +7,7 @@ from msgspec import Meta
 
 from rules.api import ApiType, Eviction, EvictionRequest, Pod
 from rules.decode import (
-    SHAPES,
+    KIND_SCHEMAS,
     DecodeError,
     decode,
     decode_model,
@@ -80,7 +80,7 @@ def test_wrong_types(model: Any, document: Any, path: str, detail: str) -> None:
 def test_a_template_is_found_in_its_workload() -> None:
     spec = {"evictionResponders": [{"name": "a.io/x", "priority": 1}]}
     job = {"spec": {"jobTemplate": {"spec": {"template": {"spec": spec}}}}}
-    shape = SHAPES["batch", "v1", "CronJob"]
+    shape = KIND_SCHEMAS["batch", "v1", "CronJob"]
     pod = decode_object(shape, job)
     assert isinstance(pod, Pod)
     assert pod.spec.eviction_responders[0].name == "a.io/x"
@@ -143,7 +143,7 @@ def test_bytes_that_are_refused(text: bytes, detail: str) -> None:
 
 def test_bytes_mean_what_the_document_means() -> None:
     text = b'{"metadata": {"name": "a", "labels": null}, "spec": {"target": null}}'
-    for shape in SHAPES.values():
+    for shape in KIND_SCHEMAS.values():
         assert read_object(shape, text) == decode_object(shape, load(text))
     assert decode(Eviction, text) == decode(Eviction, load(text))
 

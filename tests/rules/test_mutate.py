@@ -16,12 +16,12 @@ from rules.facts import (
     Facts,
     LivePod,
     Lookup,
-    NamespaceLabels,
+    NamespaceLabelsLookup,
     PodLookup,
     PoliciesLookup,
 )
 from rules.mutate import MUTATIONS, MutationPolicy, MutationRun
-from rules.mutation import Mode, Mutation
+from rules.mutation import ApiMode, Mutation
 from rules.patch import PatchOperation
 from tests.cases import change, load_cases
 from tests.rules.revising import (
@@ -371,7 +371,7 @@ def test_the_policies_are_named() -> None:
 ASKED: dict[Lookup, bool] = {
     PoliciesLookup(NAMESPACE): True,
     CLUSTER_POLICIES: True,
-    NamespaceLabels(NAMESPACE): True,
+    NamespaceLabelsLookup(NAMESPACE): True,
 }
 
 
@@ -399,7 +399,9 @@ def test_all_that_is_asked_must_be_had() -> None:
     ],
 )
 def test_only_new_pods_are_registered(kind: str, document: Json, old: Json | None) -> None:
-    draft = MutationRun(request(kind, document, old), read(document), MutationPolicy(mode=Mode.CRD))
+    draft = MutationRun(
+        request(kind, document, old), read(document), MutationPolicy(mode=ApiMode.CRD)
+    )
     assert draft.needed_lookups() == {}
     assert draft.build_patch(facts(policy("a", FAILOVER))).steps == ()
 

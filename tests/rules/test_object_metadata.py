@@ -4,13 +4,13 @@ from typing import Any
 
 import pytest
 
-from rules.decode import SHAPES, decode_object
+from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import evaluate
 from rules.request import Operation, Request
 from rules.times import parse_time
 from tests.cases import NOW, change, load_cases
 
-SHAPE = SHAPES["lifecycle.k8s.io", "v1alpha1", "EvictionRequest"]
+SHAPE = KIND_SCHEMAS["lifecycle.k8s.io", "v1alpha1", "EvictionRequest"]
 BASE = next(case for case in load_cases() if case.rule == "enum-values").object
 STORED = change(BASE, {"metadata.uid": "u-1", "metadata.finalizers": ["acme.io/cleanup"]})
 DELETED = change(STORED, {"metadata.deletionTimestamp": NOW, "metadata.labels": {"a b": "c"}})

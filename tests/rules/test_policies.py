@@ -7,7 +7,7 @@ from rules.policies import (
     LabelRequirement,
     LabelSelector,
     ResponderPolicy,
-    selects,
+    selector_matches,
 )
 from rules.policy.reading import read_policies
 from tests.rules.revising import policy
@@ -51,7 +51,7 @@ def requirement(key: str, operator: str, *values: str) -> LabelSelector:
 def test_selectors_select_as_in_kubernetes(
     selector: LabelSelector | None, *, selected: bool
 ) -> None:
-    assert selects(selector, LABELS) is selected
+    assert selector_matches(selector, LABELS) is selected
 
 
 def test_policies_come_by_name() -> None:

@@ -17,13 +17,13 @@ from rules.changes import PARTS, changed_fields
 from rules.decode import load
 from rules.evaluate import Validation
 from rules.facts import (
-    EvictionAccess,
-    EvictionAccessLookup,
+    EvictPermissionLookup,
+    EvictPermissionResult,
     Facts,
     Lookup,
     Permission,
+    PodsByNameAndUid,
     TargetLookup,
-    TargetPods,
 )
 from rules.field_validation import Field, fields_of
 from rules.request import Operation, Request, ValidatedObject
@@ -52,9 +52,9 @@ class Answers(dict[Lookup, Any]):
             case Permission():
                 return False
             case TargetLookup():
-                return TargetPods()
-            case EvictionAccessLookup(target):
-                return EvictionAccess(target.name, is_granted=False)
+                return PodsByNameAndUid()
+            case EvictPermissionLookup(target):
+                return EvictPermissionResult(target.name, is_granted=False)
         return None
 
 
@@ -109,7 +109,9 @@ def looking(rule: Rule[Any]) -> Iterator[Look]:
             yield look
 
 
-BEHAVIOURS: Final = [rule for rule in catalog.RULES.values() if rule not in catalog.DECLARED]
+BEHAVIOURS: Final = [
+    rule for rule in catalog.RULES.values() if rule not in catalog.CONSTRAINT_RULES
+]
 
 
 @pytest.mark.parametrize(

@@ -5,10 +5,10 @@ from rules.formats import is_dns_subdomain, is_label_value
 from rules.request_metadata import (
     CALL_TIME_ANNOTATION,
     DEADLINE_ANNOTATION,
-    call_time_of,
     deadline_of,
     drain_label,
     earliest_deadline,
+    last_eviction_call_time,
     wants_eviction,
 )
 from rules.times import parse_time
@@ -23,7 +23,7 @@ def _request(**annotations: str) -> EvictionRequest:
 
 def test_instants_are_read_from_annotations() -> None:
     request = _request(**{DEADLINE_ANNOTATION: TIME, CALL_TIME_ANNOTATION: TIME})
-    assert deadline_of(request) == call_time_of(request) == parse_time(TIME)
+    assert deadline_of(request) == last_eviction_call_time(request) == parse_time(TIME)
 
 
 def test_what_is_no_instant_counts_as_none() -> None:

@@ -3,11 +3,11 @@
 import pytest
 
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
-from rules.budgets import DisruptionBudget, PodForPdbCheck
 from rules.decode import decode_model
 from rules.delete_options import DeleteOptions, encode_options, requested_options
 from rules.disruption_slots import EvictionCandidate, find_blocker, workload_of
 from rules.node_drain import NodeDrainState, node_drain_state
+from rules.pdbs import DisruptionBudget, PodForPdbCheck
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.request_metadata import (
     GATE_REQUESTER,

@@ -3,7 +3,7 @@
 import itertools
 
 from rules.api import EVICTOR, TargetResponder
-from rules.states import processing_order
+from rules.states import sort_responders
 
 EXAMPLE = (
     "example.com/bar", "example.com/baz", "y.example.com/bar", "fooexample.com/bar",
@@ -13,7 +13,7 @@ EXAMPLE = (
 
 def test_ties_are_ordered_by_domain_from_the_top_label_down() -> None:
     for names in itertools.permutations(EXAMPLE):
-        ordered = processing_order(TargetResponder(name=name, priority=1000) for name in names)
+        ordered = sort_responders(TargetResponder(name=name, priority=1000) for name in names)
         assert tuple(responder.name for responder in ordered) == EXAMPLE
 
 
@@ -24,5 +24,5 @@ def test_priority_comes_first_and_unset_last() -> None:
         TargetResponder(name="a.io/negative", priority=-5),
         TargetResponder(name="z.io/high", priority=20_000),
     ]
-    ordered = [responder.name for responder in processing_order(responders)]
+    ordered = [responder.name for responder in sort_responders(responders)]
     assert ordered == ["z.io/high", EVICTOR, "a.io/negative", "a.io/none"]

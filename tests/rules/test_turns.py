@@ -6,7 +6,7 @@ from typing import Any
 from rules.api import EVICTOR, EvictionStatus
 from rules.decode import decode_model
 from rules.times import parse_time
-from rules.turns import has_responders, turn_of
+from rules.turns import find_active_responder, has_responders
 
 START = "2026-07-01T12:00:00Z"
 HEARTBEAT = "2026-07-01T12:05:00Z"
@@ -24,8 +24,8 @@ def _status(*states: str, **report: Any) -> EvictionStatus:
 
 
 def test_nobody_is_at_work_before_the_beginning_and_after_the_end() -> None:
-    assert turn_of(EvictionStatus()) is None
-    assert turn_of(_status("Completed", "Completed", "Completed")) is None
+    assert find_active_responder(EvictionStatus()) is None
+    assert find_active_responder(_status("Completed", "Completed", "Completed")) is None
 
 
 def test_the_evictor_is_no_responder_of_the_pod() -> None:
@@ -35,7 +35,7 @@ def test_the_evictor_is_no_responder_of_the_pod() -> None:
 
 
 def test_a_turn_tells_its_place_its_report_and_who_is_next() -> None:
-    turn = turn_of(
+    turn = find_active_responder(
         _status("Completed", "Active", "Inactive", startTime=START, heartbeatTime=HEARTBEAT)
     )
     assert turn is not None
@@ -46,19 +46,19 @@ def test_a_turn_tells_its_place_its_report_and_who_is_next() -> None:
 
 
 def test_a_responder_that_has_reported_nothing_has_a_turn_without_times() -> None:
-    turn = turn_of(_status("Active", "Inactive", "Inactive"))
+    turn = find_active_responder(_status("Active", "Inactive", "Inactive"))
     assert turn is not None
     assert (turn.place, turn.start_time, turn.silent_until) == (1, None, None)
 
 
 def test_the_evictor_comes_after_all_responders() -> None:
-    turn = turn_of(_status("Completed", "Interrupted", "Active"))
+    turn = find_active_responder(_status("Completed", "Interrupted", "Active"))
     assert turn is not None
     assert turn.is_evictor
     assert (turn.place, turn.total, turn.next_responder) == (3, 2, None)
 
 
 def test_a_report_without_any_time_has_no_end_of_silence() -> None:
-    turn = turn_of(_status("Completed", "Active", "Inactive", message="begins"))
+    turn = find_active_responder(_status("Completed", "Active", "Inactive", message="begins"))
     assert turn is not None
     assert (turn.message, turn.silent_until) == ("begins", None)

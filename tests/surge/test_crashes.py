@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from cluster.failures import Denied, Missing, Unreachable
+from cluster.failures import Forbidden, NotFound, Unreachable
 from controller.surge.model import FailureReason
 from tests.surge.world import CrashError, Leader, World
 
@@ -91,11 +91,11 @@ async def test_given_up_all_is_as_before_and_the_reason_is_told() -> None:
 @pytest.mark.parametrize(
     ("failure", "words"),
     [
-        (Denied("forbidden", "get pods"), "the permission to get pods is missing"),
+        (Forbidden("forbidden", "get pods"), "the permission to get pods is missing"),
         (Unreachable("connection refused"), "connection refused"),
     ],
 )
-async def test_who_waits_is_told_what_fails(failure: Denied | Unreachable, words: str) -> None:
+async def test_who_waits_is_told_what_fails(failure: Forbidden | Unreachable, words: str) -> None:
     world = World(web=1)
     leader = Leader(world)
     task = asyncio.create_task(leader.lead(["web-rs-1"]))
@@ -123,7 +123,7 @@ async def test_failure_to_load_the_stored_surges_is_logged(monkeypatch):
     world, log = World(web=1), Mock()
     monkeypatch.setattr("controller.surge.reconciler._log", log)
     monkeypatch.setattr(
-        world, "get", AsyncMock(side_effect=[Unreachable("refused"), Missing(""), Missing("")])
+        world, "get", AsyncMock(side_effect=[Unreachable("refused"), NotFound(""), NotFound("")])
     )
     await Leader(world).reconciler.run_responder()
     assert log.warning.call_args.kwargs == {"error": "refused"}

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from controller.surge.deployments import (
-    COST,
+    DELETION_COST,
     DeploymentObject,
     ReplicaPod,
     selector_query,
@@ -34,7 +34,7 @@ def deployment(status: dict[str, Any] | None = None, **spec: Any) -> DeploymentO
 
 
 def pod(*conditions: dict[str, Any], **status: Any) -> ReplicaPod:
-    metadata = {"name": "web-1", "uid": "1", "annotations": {COST: "7"}}
+    metadata = {"name": "web-1", "uid": "1", "annotations": {DELETION_COST: "7"}}
     metadata["creationTimestamp"] = CREATED.isoformat()
     return decode_model(
         ReplicaPod, {"metadata": metadata, "status": {"conditions": conditions} | status}

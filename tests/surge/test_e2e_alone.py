@@ -12,7 +12,7 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from cli.conformance.running import run_scenarios
-from cli.conformance.trial import Subject
+from cli.conformance.scenario_run import Subject
 from cluster import client
 from cluster.informer import Informer
 from cluster.key import Key

@@ -16,8 +16,8 @@ from controller.surge.model import (
     ReplacementPhase,
     ReplacementProblem,
     Replica,
-    SaveSurge,
-    Scale,
+    SaveSurgeState,
+    ScaleDeployment,
     SetDeletionCost,
     SetMinReplicas,
     Surge,
@@ -97,9 +97,9 @@ class World:
         """Plan, and carry the next write out."""
         planned = self.look()
         match planned.write:
-            case SaveSurge(surge):
+            case SaveSurgeState(surge):
                 self.surge = surge
-            case Scale(replicas):
+            case ScaleDeployment(replicas):
                 self.replicas = replicas
             case SetMinReplicas(replicas):
                 assert self.autoscaler is not None

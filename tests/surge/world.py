@@ -10,7 +10,7 @@ from typing import Any, Final
 from prometheus_client import CollectorRegistry
 
 from cluster.client import Document, Page
-from cluster.failures import ClusterFailure, Conflict, Missing
+from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.leader_election import Alone
 from cluster.resources import (
@@ -22,7 +22,7 @@ from cluster.resources import (
     Resource,
 )
 from controller.eviction.routing import WorkItem
-from controller.surge.deployments import COST
+from controller.surge.deployments import DELETION_COST
 from controller.surge.model import ReplacementProblem
 from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 
@@ -126,7 +126,7 @@ class World:
     async def get(self, resource: Resource, key: Key) -> Document:
         await self._answer()
         if (resource, key) not in self.stored:
-            raise Missing(f"{resource} {key.name}")
+            raise NotFound(f"{resource} {key.name}")
         return deepcopy(self.stored[resource, key])
 
     async def pages(
@@ -187,14 +187,14 @@ class World:
         marked = [
             each
             for (resource, _), each in self.stored.items()
-            if resource is PODS and each["metadata"]["annotations"].get(COST)
+            if resource is PODS and each["metadata"]["annotations"].get(DELETION_COST)
         ]
         return [*([memory] if memory else []), *marked]
 
 
 def _rank(pod: Document) -> tuple[bool, int]:
     """Who comes first is deleted first."""
-    cost = pod["metadata"]["annotations"].get(COST, 0)
+    cost = pod["metadata"]["annotations"].get(DELETION_COST, 0)
     return bool(pod["status"]["conditions"]), int(cost)
 
 

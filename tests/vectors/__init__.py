@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from rules.api import GROUP, VERSION
 from rules.catalog import GUARDS
-from rules.decode import SHAPES, decode_object, load
+from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import Policy, Verdict
 from rules.request import Operation, Request
 from rules.rule import Enforcement
@@ -28,7 +28,7 @@ def admission_vectors() -> Iterator[dict[str, Any]]:
 
 def as_request(vector: dict[str, Any]) -> Request:
     """The write of a vector as the rules see it."""
-    shape = SHAPES[GROUP, VERSION, vector["kind"]]
+    shape = KIND_SCHEMAS[GROUP, VERSION, vector["kind"]]
     stored = vector.get("oldObject")
     return Request(
         operation=Operation(vector["operation"]),

@@ -29,7 +29,7 @@ CONTAINERS = [{"name": "c", "image": "c"}]
 def cluster():
     with gated(Mode.CRD_1_30, VALUES, workloads=True) as (cluster, webhook):
         values = {**VALUES, "webhook": {"url": f"https://localhost:{webhook.usher.port}"}}
-        bundle = base64.b64encode(webhook.usher.authority.pair.certificate).decode()
+        bundle = base64.b64encode(webhook.usher.authority.pem_key_pair.certificate).decode()
         for configuration in render(values).all("MutatingWebhookConfiguration"):
             for hook in configuration["webhooks"]:
                 hook["clientConfig"]["caBundle"] = bundle

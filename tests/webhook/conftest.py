@@ -8,11 +8,11 @@ import pytest
 from aiohttp import web
 
 from cli import logs
-from cluster.facts import OfflineFinder
+from cluster.facts import OfflineStateFinder
 from rules.evaluate import Policy
 from tests.webhook.reviews import NOW, encoded
 from tests.webhook.running import JSON, Answer, Running, running
-from webhook.gate.endpoint import gate_for
+from webhook.gate.endpoint import create_gate
 from webhook.handler import ReviewHandlers
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
@@ -29,8 +29,8 @@ async def client(aiohttp_client):
         return await handler(request)
 
     settings = WebhookSettings(certificate=Path(), key=Path())
-    policy, metrics, finder = Policy(), WebhookMetrics(), OfflineFinder()
-    gate = gate_for(settings, policy, None, finder, metrics)
+    policy, metrics, finder = Policy(), WebhookMetrics(), OfflineStateFinder()
+    gate = create_gate(settings, policy, None, finder, metrics)
     reviews = ReviewHandlers(
         settings, policy, metrics, lambda: NOW, finder, ConnectionLimiter(settings), gate
     )

@@ -171,7 +171,7 @@ def swap(volume: Path, pair: PemKeyPair) -> None:
 
 
 def trusting(authority: Authority) -> ssl.SSLContext:
-    return ssl.create_default_context(cadata=authority.pair.certificate.decode())
+    return ssl.create_default_context(cadata=authority.pem_key_pair.certificate.decode())
 
 
 @contextmanager

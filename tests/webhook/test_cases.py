@@ -13,7 +13,7 @@ from rules.rule import DenialReason
 from tests.cases import Case, load_cases
 from tests.webhook.reviews import UID
 from tests.webhook.running import Running, Timely, running
-from webhook.review import plural
+from webhook.review import resource_plural
 
 
 def review(case: Case) -> dict[str, Any]:
@@ -27,7 +27,7 @@ def review(case: Case) -> dict[str, Any]:
         "request": {
             "uid": UID,
             "kind": {**named, "kind": kind},
-            "resource": {**named, "resource": plural(kind)},
+            "resource": {**named, "resource": resource_plural(kind)},
             "subResource": case.subresource,
             "operation": case.operation,
             "name": case.object["metadata"].get("name", ""),

@@ -8,21 +8,21 @@ from typing import Any
 import pytest
 
 from cluster.backoff import retry_delay
-from cluster.facts import MAX_CACHED, CachingFinder, ClusterLookupError
-from cluster.failures import Busy, ClusterFailure, Denied, ServerFailure, Unreachable
+from cluster.facts import MAX_CACHED, CachingStateFinder, ClusterLookupError
+from cluster.failures import ClusterFailure, Forbidden, ServerFailure, TooManyRequests, Unreachable
 from cluster.lookups import LookupClient
 from rules.facts import (
-    EvictionAccess,
-    EvictionAccessLookup,
+    EvictPermissionLookup,
+    EvictPermissionResult,
     LivePod,
     Lookup,
     LookupResult,
     NamedPod,
     Permission,
     PodLookup,
+    PodsByNameAndUid,
     PoliciesLookup,
     TargetLookup,
-    TargetPods,
     responder_permission,
 )
 from rules.request import User
@@ -68,8 +68,8 @@ class Cluster:
     find_labels = has_native_responders = list_policies  # type: ignore[assignment]
 
 
-def finder(cluster: Cluster) -> CachingFinder:
-    return CachingFinder(cluster, WebhookMetrics())  # type: ignore[arg-type]
+def finder(cluster: Cluster) -> CachingStateFinder:
+    return CachingStateFinder(cluster, WebhookMetrics())  # type: ignore[arg-type]
 
 
 async def found(cluster: Cluster, question: Lookup, seconds: float = 4.5) -> LookupResult:
@@ -81,7 +81,7 @@ async def found(cluster: Cluster, question: Lookup, seconds: float = 4.5) -> Loo
 
 async def test_a_pod_is_found_by_its_name_if_that_is_its_own() -> None:
     cluster = Cluster(ghost=POD_UID)
-    assert await found(cluster, GHOST) == TargetPods(
+    assert await found(cluster, GHOST) == PodsByNameAndUid(
         LivePod(POD_UID), NamedPod("ghost", LivePod(POD_UID))
     )
     assert cluster.asked == ["ghost"]
@@ -89,32 +89,32 @@ async def test_a_pod_is_found_by_its_name_if_that_is_its_own() -> None:
 
 async def test_a_pod_is_found_by_its_uid_under_any_name() -> None:
     cluster = Cluster(db_0=POD_UID)
-    assert await found(cluster, GHOST) == TargetPods(None, NamedPod("db-0", LivePod(POD_UID)))
+    assert await found(cluster, GHOST) == PodsByNameAndUid(None, NamedPod("db-0", LivePod(POD_UID)))
     assert cluster.asked == ["ghost", "list db", "db-0"]
 
 
 async def test_both_pods_are_found_where_there_are_two() -> None:
     cluster = Cluster(ghost="another", db_0=POD_UID)
-    pair = TargetPods(LivePod("another"), NamedPod("db-0", LivePod(POD_UID)))
+    pair = PodsByNameAndUid(LivePod("another"), NamedPod("db-0", LivePod(POD_UID)))
     assert await found(cluster, GHOST) == pair
 
 
 async def test_what_no_pod_can_have_is_not_looked_for() -> None:
     cluster = Cluster()
     for lookup in (TargetLookup("db", "..", "x"), TargetLookup("../..", "x", POD_UID)):
-        assert await found(cluster, lookup) == TargetPods()
+        assert await found(cluster, lookup) == PodsByNameAndUid()
     assert await found(cluster, PoliciesLookup("../..")) == ()
     assert cluster.asked == []
 
 
 async def test_the_right_is_asked_for_the_pod_that_has_the_uid() -> None:
     cluster = Cluster(db_0=POD_UID)
-    assert await found(cluster, EvictionAccessLookup(GHOST)) == EvictionAccess(
+    assert await found(cluster, EvictPermissionLookup(GHOST)) == EvictPermissionResult(
         "db-0", is_granted=True
     )
     assert cluster.asked[-1] == "db-0"
     gone = Cluster()
-    assert await found(gone, EvictionAccessLookup(GHOST)) == EvictionAccess(
+    assert await found(gone, EvictPermissionLookup(GHOST)) == EvictPermissionResult(
         "ghost", is_granted=True
     )
 
@@ -132,7 +132,7 @@ async def test_one_list_at_a_time_that_began_after_the_question() -> None:
     await first
     for each in rest:
         target = (await each).answers[GHOST]
-        assert target == TargetPods(None, NamedPod("db-0", LivePod(POD_UID)))
+        assert target == PodsByNameAndUid(None, NamedPod("db-0", LivePod(POD_UID)))
     assert cluster.asked.count("list db") == 2
 
 
@@ -145,7 +145,7 @@ async def _until(condition: Callable[[], bool]) -> None:
 # --- asked again --------------------------------------------------------------------------------
 
 TRANSIENT: list[ClusterFailure] = [
-    Busy("too many requests", retry_after=1),
+    TooManyRequests("too many requests", retry_after=1),
     Unreachable("connection reset by peer"),
     ServerFailure("etcd leader changed"),
 ]
@@ -172,7 +172,7 @@ async def test_what_was_throttled_or_cut_off_is_asked_again(
     assert await found(cluster, RESPOND) is True
     assert cluster.asked == ["db.acme.io/failover"] * 2
     (pause,) = pauses
-    told = failure.retry_after if isinstance(failure, Busy) else None
+    told = failure.retry_after if isinstance(failure, TooManyRequests) else None
     assert (told or 0) < pause <= (told or 0) + 0.1
 
 
@@ -184,13 +184,13 @@ async def test_waits_grow(pauses: list[float]) -> None:
 
 
 async def test_nobody_waits_longer_than_the_caller_does() -> None:
-    cluster = Cluster(Busy("too many requests", retry_after=5))
+    cluster = Cluster(TooManyRequests("too many requests", retry_after=5))
     with pytest.raises(ClusterLookupError, match="too many requests"):
         await found(cluster, RESPOND, seconds=4.5)
     assert len(cluster.asked) == 1
 
 
-@pytest.mark.parametrize("failure", [Denied("no", "get pods"), ConnectionError("ours")])
+@pytest.mark.parametrize("failure", [Forbidden("no", "get pods"), ConnectionError("ours")])
 async def test_what_would_fail_again_is_not_asked_again(
     failure: Exception, pauses: list[float]
 ) -> None:

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from rules.facts import LivePod, Permission, PodLookup
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.request import User
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, policy
@@ -243,7 +243,7 @@ def test_where_responders_go_is_asked(site: Running, cluster: FakeCluster, *, na
 
 def test_where_responders_go_can_be_said(tmp_path: Path, cluster: FakeCluster) -> None:
     cluster.policies[""] = [policy("a", ("db.acme.io/failover", 10000), namespaceSelector={})]
-    with running(tmp_path, cluster=cluster, mode=Mode.NATIVE) as site:
+    with running(tmp_path, cluster=cluster, mode=ApiMode.NATIVE) as site:
         assert changed(site, new_pod())["spec"]["evictionResponders"] == [ENTRY]
     assert "native" not in cluster.asked
 

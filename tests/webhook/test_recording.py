@@ -19,7 +19,7 @@ from tests.webhook.running import eventually, running
 from tests.webhook.test_cases import CaseCluster
 from tests.webhook.test_cases import review as review_of
 from webhook.metrics import WebhookMetrics
-from webhook.recording.entry import Exchange, encode_entry
+from webhook.recording.entry import RequestAndResponse, encode_entry
 from webhook.recording.recorder import Recorder, append
 
 WRITTEN = "usher_webhook_recorded_total"
@@ -96,7 +96,7 @@ def test_a_full_disk_is_counted_and_told_once(tmp_path: Path, log: Any) -> None:
 async def test_what_waits_is_bounded(tmp_path: Path) -> None:
     metrics, path = WebhookMetrics(), tmp_path / "recording.jsonl"
     recorder = Recorder(path, 2**30, metrics)
-    exchange = Exchange(encoded(creation()) + b" " * 2**20, NOW, NO_FACTS, ANSWER)
+    exchange = RequestAndResponse(encoded(creation()) + b" " * 2**20, NOW, NO_FACTS, ANSWER)
     for _ in range(20):
         recorder.enqueue(exchange)
     async with recorder.write_in_background(web.Application()):
@@ -126,7 +126,7 @@ async def test_review_that_cannot_be_encoded_counts_as_dropped(tmp_path, log):
     metrics = WebhookMetrics()
     recorder = Recorder(tmp_path / "recording.jsonl", 2**30, metrics)
     for body in (b"{", encoded(creation())):
-        recorder.enqueue(Exchange(body, NOW, NO_FACTS, ANSWER))
+        recorder.enqueue(RequestAndResponse(body, NOW, NO_FACTS, ANSWER))
     async with recorder.write_in_background(web.Application()):
         await asyncio.sleep(0)
     assert "cannot encode" in log.getvalue()

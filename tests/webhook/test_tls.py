@@ -232,7 +232,7 @@ def test_clients_must_show_a_certificate_of_the_client_ca(
     authority: Authority, tmp_path: Path
 ) -> None:
     old, new = issue_authority(today()), issue_authority(today())
-    (tmp_path / "client-ca.crt").write_bytes(old.pair.certificate)
+    (tmp_path / "client-ca.crt").write_bytes(old.pem_key_pair.certificate)
     with running(
         tmp_path, authority=authority, clock=today, client_ca=tmp_path / "client-ca.crt"
     ) as site:
@@ -244,7 +244,7 @@ def test_clients_must_show_a_certificate_of_the_client_ca(
         assert not accepted(site, unknown)
         assert not accepted(site, trusting(authority))
         # The CA is replaced while the server runs.
-        (tmp_path / "next").write_bytes(new.pair.certificate)
+        (tmp_path / "next").write_bytes(new.pem_key_pair.certificate)
         (tmp_path / "next").replace(tmp_path / "client-ca.crt")
         eventually(lambda: accepted(site, unknown))
         assert not accepted(site, known)

@@ -21,10 +21,10 @@ from typing import Any, Final, NamedTuple
 from rich.console import Console
 from rich.table import Table
 
-from cli.progress import track
+from cli.progress import with_progress_bar
 from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
 from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex, PodObject
-from controller.node_health.planning.simulation import with_full_buckets
+from controller.node_health.planning.simulation import with_full_token_buckets
 from controller.node_health.planning.zones import (
     DEFAULTS,
     READY,
@@ -79,12 +79,13 @@ def main() -> None:
     before = _megabytes()
     start = time.perf_counter()
     nodes = dict(_nodes(arguments.nodes))
-    pods = PodIndex.of(_pods(arguments.pods, list(nodes)))
+    pods = PodIndex.from_pods(_pods(arguments.pods, list(nodes)))
     reading = time.perf_counter() - start
     gc.collect()
     kept = _megabytes() - before
     runs = [
-        measure(scenario, nodes, pods, arguments.ticks) for scenario in track(SCENARIOS, "planning")
+        measure(scenario, nodes, pods, arguments.ticks)
+        for scenario in with_progress_bar(SCENARIOS, "planning")
     ]
     document = {
         "machine": {"cores": os.cpu_count(), "python": platform.python_version()},
@@ -116,7 +117,7 @@ def measure(scenario: Scenario, nodes: dict[str, Node], pods: PodIndex, ticks: i
         for pod in pods.by_node[name]
     ]
     requests: dict[str, NodeHealthRequest] = {own.pod_uid: own for own in asked}
-    seen = with_full_buckets(NodeHealthSnapshot(states, pods, requests), now, DEFAULTS)
+    seen = with_full_token_buckets(NodeHealthSnapshot(states, pods, requests), now, DEFAULTS)
     planning, processor, writes = [], [], 0
     for _ in range(ticks):
         start, busy = time.perf_counter(), time.process_time()
@@ -147,7 +148,7 @@ def _nodes(count: int) -> Iterator[tuple[str, Node]]:
         zone = "abc"[number * _ZONES // count]
         metadata = {"name": name, "labels": {REGION_LABEL: "eu-1", ZONE_LABEL: zone}}
         served = {"metadata": metadata, "spec": {}, "status": {"conditions": [condition]}}
-        yield name, Node.of(decode_model(NodeObject, served))
+        yield name, Node.from_api_object(decode_model(NodeObject, served))
 
 
 def _pods(count: int, nodes: list[str]) -> Iterator[NodePod]:
@@ -156,7 +157,7 @@ def _pods(count: int, nodes: list[str]) -> Iterator[NodePod]:
         | {"tolerationSeconds": 300}
         for key in ("not-ready", "unreachable")
     ]
-    for number in track(range(count), "cutting down pods"):
+    for number in with_progress_bar(range(count), "cutting down pods"):
         served = {
             "metadata": {
                 "name": f"web-{number:06}",
@@ -166,7 +167,7 @@ def _pods(count: int, nodes: list[str]) -> Iterator[NodePod]:
             "spec": {"nodeName": nodes[number % len(nodes)], "tolerations": tolerations},
             "status": {"phase": "Running"},
         }
-        yield NodePod.of(decode_model(PodObject, served))
+        yield NodePod.from_pod(decode_model(PodObject, served))
 
 
 def _megabytes() -> float:

@@ -52,7 +52,7 @@ def issue_certificates(folder: Path) -> Path:
     serving = issue_serving(authority, ("localhost", "127.0.0.1"), now)
     (folder / "tls.crt").write_bytes(serving.certificate)
     (folder / "tls.key").write_bytes(serving.key)
-    (folder / "ca.crt").write_bytes(authority.pair.certificate)
+    (folder / "ca.crt").write_bytes(authority.pem_key_pair.certificate)
     return folder / "ca.crt"
 
 

@@ -13,7 +13,7 @@ from prometheus_client.metrics import MetricWrapperBase
 from prometheus_client.registry import Collector
 
 from certs.metrics import Metrics as CertificateMetrics
-from controller.eviction.view import InformerCaches
+from controller.eviction.caches import InformerCaches
 from controller.gate.metrics import withdrawals_counter
 from controller.metrics import Metrics as ControllerMetrics
 from controller.node_health.metrics import NodeMetrics, ZoneCollector

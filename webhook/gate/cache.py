@@ -16,7 +16,12 @@ from rules.current_eviction import has_ended, relevant_eviction
 from rules.decode import Encoded, decode
 from rules.request_metadata import GATE_LABEL
 from webhook.gate.decision import EvictionState
-from webhook.gate.progress import GateEvictionRequest, GateProgress, progress_of, read_gate_request
+from webhook.gate.progress import (
+    GateEvictionRequest,
+    GateProgress,
+    eviction_progress,
+    read_gate_request,
+)
 
 Changed: TypeAlias = Callable[[str, PodReference], None]
 """Called with the namespace and the pod whose eviction has changed."""
@@ -82,7 +87,7 @@ class GateCache:
             if request.is_active_or_queued and uid in ("", request.pod.uid):
                 eviction = self._find_eviction(namespace, request.pod.uid)
                 if eviction is not None or request.blocker:
-                    return RequestWithProgress(request, progress_of(eviction, request))
+                    return RequestWithProgress(request, eviction_progress(eviction, request))
         return None
 
     def requests(self, namespace: str, name: str) -> list[GateEvictionRequest]:
@@ -94,7 +99,7 @@ class GateCache:
             return GateProgress(EvictionState.UNSERVED)
         named = self._requests.store.find("name", (namespace, pod.name))
         entry = next((each for each in named if each.value.pod.uid == pod.uid), None)
-        return progress_of(
+        return eviction_progress(
             self._find_eviction(namespace, pod.uid),
             entry.value if entry is not None else None,
             is_complete=entry is None or entry.version <= self._evictions.store.synced_version,

@@ -130,19 +130,21 @@ def should_record_call(call: HeldEvictionCall, own: GateEvictionRequest) -> bool
     if own.has_offer or (call.background is not None and not own.is_background):
         return True
     if own.blocker and own.call_time == own.queued_time:
-        return not _is_recent(_FIRST_RETRY, own.call_time_of(call.user), call.time)
+        return not _is_recent(_FIRST_RETRY, own.last_eviction_call_time(call.user), call.time)
     return not (has_recent_call(own, call.time) and has_recent_call(own, call.time, call.user))
 
 
 def has_recent_call(own: GateEvictionRequest, now: datetime, user: str | None = None) -> bool:
     """Whether the EvictionRequest has a recent eviction call by ``user`` (None: by anyone)."""
     fraction = crc32(own.pod.uid.encode()) / 2**32
-    return _is_recent(_RECORD_INTERVAL + fraction * _RECORD_JITTER, own.call_time_of(user), now)
+    return _is_recent(
+        _RECORD_INTERVAL + fraction * _RECORD_JITTER, own.last_eviction_call_time(user), now
+    )
 
 
 def can_skip_pod_lookup(own: GateEvictionRequest, now: datetime, user: str | None = None) -> bool:
     """Whether the last eviction call is recent enough to assume that the pod was not replaced."""
-    return _is_recent(_POD_CHECK_INTERVAL, own.call_time_of(user), now)
+    return _is_recent(_POD_CHECK_INTERVAL, own.last_eviction_call_time(user), now)
 
 
 def was_held_for_replaced_pod(
@@ -151,7 +153,7 @@ def was_held_for_replaced_pod(
     """Whether this user recently tried to evict a pod with the same name but another UID."""
     return any(
         own.pod.uid != current_uid
-        and _is_recent(RETRY_WINDOW, own.call_time_of(call.user), call.time)
+        and _is_recent(RETRY_WINDOW, own.last_eviction_call_time(call.user), call.time)
         for own in requests
     )
 

@@ -10,12 +10,12 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from rules.api import EvictionResponder
-from rules.callers import identify
+from rules.callers import classify_caller
 from rules.evaluate import Policy
-from rules.facts import Evictee
-from rules.mutation import Mode
+from rules.facts import PodToEvict
+from rules.mutation import ApiMode
 from rules.request import User
-from rules.responders import declaration_error, declaration_of, responders_of
+from rules.responders import pod_with_effective_responders, responder_list_error, responders_of
 
 
 class GateMode(StrEnum):
@@ -146,8 +146,8 @@ def decide(pod: PodState, eviction: EvictionState, caller: CallerKind, mode: Gat
     return Decision(answer, eviction if is_guarded else pod)
 
 
-def caller_of(user: User, policy: Policy) -> CallerKind:
-    if identify(user, policy.controllers).is_evictor:
+def classify_caller_kind(user: User, policy: Policy) -> CallerKind:
+    if classify_caller(user, policy.controllers).is_evictor:
         return CallerKind.EVICTOR
     is_exempt = not policy.break_glass.isdisjoint(user.groups)
     return CallerKind.BREAK_GLASS if is_exempt else CallerKind.ANYBODY
@@ -160,7 +160,9 @@ class ClassifiedPod(NamedTuple):
     """Why its responders are invalid, or why the gate cannot proceed."""
 
 
-def classify_pod(evictee: Evictee | None, uid: str, mode: Mode, now: datetime) -> ClassifiedPod:
+def classify_pod(
+    evictee: PodToEvict | None, uid: str, mode: ApiMode, now: datetime
+) -> ClassifiedPod:
     """Determine the state and the responders of the pod that is to be evicted.
 
     ``uid`` is the call's precondition, or "". ``mode`` says where pods declare their responders.
@@ -172,8 +174,8 @@ def classify_pod(evictee: Evictee | None, uid: str, mode: Mode, now: datetime) -
         return ClassifiedPod(PodState.MIRROR)
     if pod.is_terminal or evictee.is_terminating:
         return ClassifiedPod(PodState.TERMINAL if pod.is_terminal else PodState.TERMINATING)
-    declaration = declaration_of(evictee.declared, mode)
-    problem = declaration_error(declaration, now)
+    declaration = pod_with_effective_responders(evictee.declared, mode)
+    problem = responder_list_error(declaration, now)
     responders = responders_of(declaration)
     if responders and pod.is_grouped:
         problem = "it belongs to a PodGroup, whose pods cannot have responders"

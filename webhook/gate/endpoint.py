@@ -14,8 +14,8 @@ from typing import Final
 import structlog
 
 from cluster.client import Cluster
-from cluster.event import Event, Level, pod_reference
-from cluster.facts import ClusterLookupError, Finder
+from cluster.event import Event, EventVerbosity, pod_reference
+from cluster.facts import ClusterLookupError, ClusterStateFinder
 from cluster.failures import ClusterFailure
 from cluster.lookups import LookupClient
 from cluster.recorder import EventRecorder
@@ -23,7 +23,7 @@ from rules.api import ApiType, ObjectMeta, PodReference
 from rules.decode import read
 from rules.delete_options import DeleteOptions
 from rules.evaluate import Policy
-from rules.facts import NO_FACTS, CordonLookup, Evictee, EvicteeLookup, Facts
+from rules.facts import NO_FACTS, CordonLookup, Facts, PodToEvict, PodToEvictLookup
 from webhook.endpoints import PendingReview, Work, review_log_fields
 from webhook.gate import messages
 from webhook.gate.answer import encode
@@ -43,7 +43,7 @@ from webhook.gate.decision import (
     EvictionState,
     GateMode,
     PodState,
-    caller_of,
+    classify_caller_kind,
     classify_pod,
     decide,
 )
@@ -75,8 +75,6 @@ _DECISION_LABELS: Final = {
 
 
 class _PolicyV1Eviction(ApiType):
-    """``policy/v1 Eviction``."""
-
     metadata: ObjectMeta = ObjectMeta()
     delete_options: DeleteOptions = DeleteOptions()
 
@@ -114,7 +112,7 @@ class _EvictionCall:
     now: datetime
     caller: CallerKind
     body: _PolicyV1Eviction
-    evictee: Evictee | None = None
+    evictee: PodToEvict | None = None
     found: ClassifiedPod = _UNKNOWN
     progress: GateProgress = _UNASKED
 
@@ -124,8 +122,8 @@ class _EvictionCall:
         return self.body.delete_options.preconditions.uid
 
     @property
-    def pod_lookup(self) -> EvicteeLookup:
-        return EvicteeLookup(self.review.namespace, self.review.name)
+    def pod_lookup(self) -> PodToEvictLookup:
+        return PodToEvictLookup(self.review.namespace, self.review.name)
 
     @property
     def pod(self) -> PodReference:
@@ -141,7 +139,7 @@ class _EvictionCall:
         return _DESCHEDULER in self.body.metadata.annotations.items()
 
     @property
-    def held_call(self) -> HeldEvictionCall:
+    def to_held_call(self) -> HeldEvictionCall:
         is_background = self.is_from_descheduler and self.evictee and self.evictee.is_evict_only
         options = self.body.delete_options if is_background else None
         return HeldEvictionCall(self.review.user.name, self.now, options)
@@ -155,7 +153,7 @@ class Gate:
         settings: WebhookSettings,
         policy: Policy,
         cluster: Cluster,
-        finder: Finder,
+        finder: ClusterStateFinder,
         metrics: WebhookMetrics,
     ) -> None:
         self._settings = settings
@@ -166,15 +164,15 @@ class Gate:
         self._now = now = cluster.time.now
         self._gate_metrics = GateMetrics(metrics.registry)
         self._recorder = EventRecorder(
-            cluster, Level.NOTABLE, self._gate_metrics.events, _COMPONENT
+            cluster, EventVerbosity.NOTABLE, self._gate_metrics.events, _COMPONENT
         )
         self._current = UncachedReader(cluster, settings.leases)
         self._writes = BackgroundWrites()
-        self._view = GateCache(
+        self._cache = GateCache(
             cluster, self._gate_metrics.reading_failures, self._on_eviction_change
         )
         self._holds = HoldTracker(
-            self._view.progress, self._gate_metrics, self._recorder.record, now
+            self._cache.progress, self._gate_metrics, self._recorder.record, now
         )
 
     async def run(self) -> None:
@@ -182,37 +180,37 @@ class Gate:
         while True:
             try:
                 async with asyncio.TaskGroup() as group:
-                    group.create_task(self._view.run())
+                    group.create_task(self._cache.run())
                     group.create_task(self._recorder.run())
             except ExceptionGroup:  # a bug; without a restart the caches would go stale
                 _log.exception("the gate's informers failed; restarting them")
                 await asyncio.sleep(_RESTART_SECONDS)
 
     def not_ready_reason(self) -> str | None:
-        return self._view.not_ready_reason()
+        return self._cache.not_ready_reason()
 
     def _on_eviction_change(self, namespace: str, pod: PodReference) -> None:
         self._holds.update_hold(namespace, pod)
 
     def start_review(self, review: Review, began: float) -> PendingReview:
         """Start deciding an eviction call that arrived at the ``perf_counter`` time ``began``."""
-        caller = caller_of(review.user, self._policy)
+        caller = classify_caller_kind(review.user, self._policy)
         call = _EvictionCall(
             review, began, self._now(), caller, read(_PolicyV1Eviction, review.raw)
         )
         respond = partial(self._respond, call)
-        if caller is CallerKind.EVICTOR or self._try_hold_from_cache(call):
+        if caller is CallerKind.EVICTOR or self._hold_eviction_from_cache(call):
             return PendingReview({}, respond)
         prepare, hold = partial(self._prepare_decision, call), partial(self._hold_on_failure, call)
         return PendingReview({call.pod_lookup: True}, respond, prepare, answers_anyway=hold)
 
-    def _try_hold_from_cache(self, call: _EvictionCall) -> bool:
+    def _hold_eviction_from_cache(self, call: _EvictionCall) -> bool:
         """Try to answer a retried eviction with 429 from the caches; return whether it worked.
 
         This never admits: the name may belong to a successor by now.
         """
         review = call.review
-        cached = self._view.eviction_in_progress(
+        cached = self._cache.eviction_in_progress(
             review.namespace, review.name, call.precondition_uid
         )
         if cached is None or call.is_from_descheduler:
@@ -230,20 +228,20 @@ class Gate:
 
     def _prepare_decision(self, call: _EvictionCall, facts: Facts) -> Work | None:
         """Classify the pod, and return any API reads or writes to run before responding."""
-        self._classify_pod(call, facts.evictee(call.pod_lookup))
+        self._classify_pod(call, facts.pod_to_evict(call.pod_lookup))
         if call.found.state is PodState.UNREADABLE:
             self._emit_warning_event(call, "RespondersUnreadable", call.found.problem)
         if self._needs_uncached_read(call):
             return partial(self._recheck_pod_uncached, call)
         return partial(self._record_call, call) if self._must_record_call(call) else None
 
-    def _classify_pod(self, call: _EvictionCall, evictee: Evictee | None) -> None:
+    def _classify_pod(self, call: _EvictionCall, evictee: PodToEvict | None) -> None:
         call.evictee, call.progress = evictee, _UNASKED
         call.found = classify_pod(evictee, call.precondition_uid, self._settings.mode, call.now)
         if call.found.state is PodState.GUARDED:
-            if reason := self._view.not_ready_reason():
+            if reason := self._cache.not_ready_reason():
                 raise ClusterLookupError(reason)
-            call.progress = self._view.progress(call.review.namespace, call.pod)
+            call.progress = self._cache.progress(call.review.namespace, call.pod)
             # A watch bookmark can settle the progress without any change being reported.
             self._holds.update_hold(call.review.namespace, call.pod)
 
@@ -257,12 +255,12 @@ class Gate:
         if self._decide(call).answer is Answer.HOLD:
             return self._is_retry_for_replaced_pod(call)
         review = call.review
-        return bool(call.found.responders or self._view.requests(review.namespace, review.name))
+        return bool(call.found.responders or self._cache.requests(review.namespace, review.name))
 
     def _is_retry_for_replaced_pod(self, call: _EvictionCall) -> bool:
-        requests = self._view.requests(call.review.namespace, call.review.name)
+        requests = self._cache.requests(call.review.namespace, call.review.name)
         return not call.precondition_uid and was_held_for_replaced_pod(
-            call.held_call, requests, call.pod.uid
+            call.to_held_call, requests, call.pod.uid
         )
 
     async def _recheck_pod_uncached(self, call: _EvictionCall) -> None:
@@ -291,7 +289,7 @@ class Gate:
         own = call.progress.own
         if own is None or not own.is_active_or_queued:
             return self._decide(call).answer is Answer.HOLD
-        return should_record_call(call.held_call, own)
+        return should_record_call(call.to_held_call, own)
 
     async def _record_call(self, call: _EvictionCall) -> None:
         """Record the eviction call in the EvictionRequest; await the write only before a 429."""
@@ -306,7 +304,7 @@ class Gate:
         facts = await self._finder.find(
             call.review.user, {call.pod_lookup: True}, WRITE_RETRY_SECONDS
         )
-        call.evictee = facts.evictee(call.pod_lookup)
+        call.evictee = facts.pod_to_evict(call.pod_lookup)
         if call.pod == pod:
             await self._write_eviction_request(call)
 
@@ -320,14 +318,14 @@ class Gate:
         document, patch = build_request_and_patch(
             review.namespace,
             call.pod,
-            call.held_call,
+            call.to_held_call,
             own,
             cordoned_node=node if facts.answers.get(cordon) is True else "",
             use_slots=self._settings.gate_slots,
         )
         slots = self._writes.places
         await write(
-            self._cluster, document, self._view.cache_response, slots, patch, exists=bool(own)
+            self._cluster, document, self._cache.cache_response, slots, patch, exists=bool(own)
         )
         if is_first:
             names = [responder.name for responder in call.found.responders]
@@ -388,11 +386,11 @@ def _dedup_key(call: _EvictionCall, pod: PodReference) -> str:
     return f"{pod.uid}/{call.review.user.name}"
 
 
-def gate_for(
+def create_gate(
     settings: WebhookSettings,
     policy: Policy,
     facts: LookupClient | None,
-    finder: Finder,
+    finder: ClusterStateFinder,
     metrics: WebhookMetrics,
 ) -> Gate | DisabledGate:
     """Return the gate that ``settings`` ask for. Without a cluster it is disabled."""

@@ -13,9 +13,11 @@ from webhook.gate.decision import EvictionState
 from webhook.gate.metrics import GateMetrics
 from webhook.gate.progress import GateProgress
 
-Look: TypeAlias = Callable[[str, PodReference], GateProgress]
+GetProgress: TypeAlias = Callable[[str, PodReference], GateProgress]
 
-_HELD: Final = frozenset({EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING})
+_HELD_STATES: Final = frozenset(
+    {EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING}
+)
 
 
 @dataclass(slots=True)
@@ -29,7 +31,7 @@ class HoldTracker:
     """Tracks which pods' evictions are being delayed, by any webhook replica, and since when."""
 
     def __init__(
-        self, look: Look, metrics: GateMetrics, record: Record, now: Callable[[], datetime]
+        self, look: GetProgress, metrics: GateMetrics, record: Record, now: Callable[[], datetime]
     ) -> None:
         self._get_progress = look
         self._metrics = metrics
@@ -48,7 +50,7 @@ class HoldTracker:
     def update_hold(self, namespace: str, pod: PodReference) -> None:
         """Start or stop tracking ``pod``, depending on whether its eviction is still delayed."""
         progress = self._get_progress(namespace, pod)
-        if progress.is_requested and progress.state in _HELD:
+        if progress.is_requested and progress.state in _HELD_STATES:
             self._held.setdefault(pod.uid, _HeldEviction(self._now()))
             return
         hold = self._held.pop(pod.uid, None)

@@ -5,12 +5,12 @@ from collections.abc import Sequence
 import structlog
 
 from cluster.client import Cluster
-from cluster.controller_lease import pause_of
-from cluster.failures import Denied, Missing
+from cluster.controller_lease import read_pause_state
+from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.lookups import LookupClient
 from cluster.resources import LEASES, NODES
-from rules.facts import Evictee, EvicteeLookup
+from rules.facts import PodToEvict, PodToEvictLookup
 from rules.node_drain import NodeDrainState, node_drain_state
 
 _log = structlog.get_logger()
@@ -25,8 +25,8 @@ class UncachedReader:
         self._leases = leases
         self._has_warned = False
 
-    async def get_pod(self, lookup: EvicteeLookup) -> Evictee | None:
-        return await LookupClient(self._cluster).get_evictee(lookup, is_cache_enough=False)
+    async def get_pod(self, lookup: PodToEvictLookup) -> PodToEvict | None:
+        return await LookupClient(self._cluster).get_pod_to_evict(lookup, is_cache_enough=False)
 
     async def is_draining(self, node: str) -> bool:
         try:
@@ -34,7 +34,7 @@ class UncachedReader:
                 node_drain_state(await self._cluster.get(NODES, Key("", node)))
                 is not NodeDrainState.NONE
             )
-        except Missing:
+        except NotFound:
             return False
 
     async def pause_reason(self) -> str | None:
@@ -42,10 +42,10 @@ class UncachedReader:
         denials = []
         for key in self._leases:
             try:
-                pause = pause_of(await self._cluster.get(LEASES, key))
-            except Missing:
+                pause = read_pause_state(await self._cluster.get(LEASES, key))
+            except NotFound:
                 continue
-            except Denied as denial:
+            except Forbidden as denial:
                 denials.append(denial.explanation)
                 continue
             return pause.reason if pause is not None else None

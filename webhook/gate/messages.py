@@ -14,7 +14,7 @@ from rules.turns import ActiveResponder
 from webhook.gate.decision import ClassifiedPod, EvictionState
 from webhook.gate.progress import GateProgress
 
-OPENING: Final = "Eviction triggered evacuation"
+MESSAGE_PREFIX: Final = "Eviction triggered evacuation"
 """Do not reword: the descheduler matches this text and counts the pod as being evicted
 (``EvictionInBackgroundErrorText``, pkg/descheduler/evictions/evictions.go). A call that cannot
 start the responders must not get it."""
@@ -53,11 +53,11 @@ def waiting_message(
     if turn is not None:
         details = ", ".join(_describe_turn(turn, now))
         message = f": {truncate(printable(turn.message), _MAX_MESSAGE)}" if turn.message else ""
-        return f"{OPENING}: waiting for {details}{message}"
+        return f"{MESSAGE_PREFIX}: waiting for {details}{message}"
     if not responders:
-        return f"{OPENING}: waiting for the controller to call the pod's responders"
+        return f"{MESSAGE_PREFIX}: waiting for the controller to call the pod's responders"
     names = ", ".join(each.name for each in responders)
-    return f"{OPENING}: waiting for the pod's responders, which are being called: {names}"
+    return f"{MESSAGE_PREFIX}: waiting for the pod's responders, which are being called: {names}"
 
 
 def held_event_message(responders: Sequence[str]) -> str:

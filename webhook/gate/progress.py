@@ -13,9 +13,9 @@ from rules.request_metadata import (
     CALLER_PREFIX,
     OFFER_ANNOTATION,
     QUEUED_ANNOTATION,
-    call_time_of,
     is_descheduler_request,
     is_queued,
+    last_eviction_call_time,
     queued_reason,
     time_from_annotation,
     wants_eviction,
@@ -54,7 +54,7 @@ class GateEvictionRequest(NamedTuple):
     def is_active_or_queued(self) -> bool:
         return self.stands or self.queued_time is not None
 
-    def call_time_of(self, user: str | None) -> datetime | None:
+    def last_eviction_call_time(self, user: str | None) -> datetime | None:
         """Return the time of the last recorded eviction call by ``user`` (None: by anyone)."""
         return self.call_time if user is None else self.callers.get(call_time_annotation(user))
 
@@ -64,7 +64,7 @@ def read_gate_request(request: EvictionRequest) -> GateEvictionRequest:
     own = GateEvictionRequest(
         request.spec.target.pod or PodReference(),
         wants_eviction(request),
-        call_time_of(request),
+        last_eviction_call_time(request),
         is_background=is_descheduler_request(request),
         callers=_call_times_by_user(request),
     )
@@ -88,7 +88,11 @@ def _call_times_by_user(request: EvictionRequest) -> dict[str, datetime | None]:
     annotations = request.metadata.annotations
     names = (name for name in annotations if name.startswith(CALLER_PREFIX))
     # Requests from earlier releases record only the last caller.
-    last = {call_time_annotation(annotations.get(CALLER_ANNOTATION, "")): call_time_of(request)}
+    last = {
+        call_time_annotation(annotations.get(CALLER_ANNOTATION, "")): last_eviction_call_time(
+            request
+        )
+    }
     return {name: time_from_annotation(request, name) for name in names} | last
 
 
@@ -114,7 +118,7 @@ _RESTART_REASONS: Final = ("", CANCELED)
 """Reasons after which an active request gets a new Eviction."""
 
 
-def progress_of(
+def eviction_progress(
     eviction: Eviction | None, own: GateEvictionRequest | None, *, is_complete: bool = True
 ) -> GateProgress:
     """Derive a pod's eviction state from its unfinished Eviction and the gate's EvictionRequest.

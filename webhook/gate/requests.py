@@ -11,7 +11,7 @@ from typing import Any, Final
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.facts import ClusterLookupError
-from cluster.failures import ClusterFailure, Conflict, Denied
+from cluster.failures import ClusterFailure, Conflict, Forbidden
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from rules.decode import Encoded
@@ -61,7 +61,7 @@ async def write(
             if isinstance(failure, TRANSIENT) and monotonic() + seconds < deadline:
                 await asyncio.sleep(seconds)
                 continue
-            reason = failure.explanation if isinstance(failure, Denied) else str(failure)
+            reason = failure.explanation if isinstance(failure, Forbidden) else str(failure)
             raise WriteError(f"cannot write EvictionRequest {key.name}: {reason}") from failure
         return
 

@@ -13,21 +13,21 @@ from msgspec import Raw, Struct
 from msgspec.structs import replace
 
 from rules.api import UNREAD_METADATA, Pod
-from rules.decode import SHAPES, ValidatedPart, decode_model, read_object
+from rules.decode import KIND_SCHEMAS, KindSchema, decode_model, read_object
 from rules.facts import (
-    EvictionAccess,
-    EvictionAccessLookup,
+    EvictPermissionLookup,
+    EvictPermissionResult,
     Facts,
     Lookup,
     LookupResult,
     Permission,
+    PodsByNameAndUid,
     TargetLookup,
-    TargetPods,
 )
 from rules.request_metadata import ANNOTATION_PREFIX
 
 
-class Exchange(NamedTuple):
+class RequestAndResponse(NamedTuple):
     """A validated request, the cluster state used for it, and the response."""
 
     body: bytes
@@ -39,7 +39,6 @@ class Exchange(NamedTuple):
 
     @property
     def size(self) -> int:
-        """The size of the request and the response together, in bytes."""
         return len(self.body) + len(self.answer)
 
 
@@ -47,19 +46,19 @@ class _RecordedLookups(Struct, frozen=True):
     """The cluster state in a recorded review, with one JSON list per type of lookup."""
 
     permissions: tuple[tuple[Permission, bool], ...] = ()
-    targets: tuple[tuple[TargetLookup, TargetPods], ...] = ()
-    rights: tuple[tuple[EvictionAccessLookup, EvictionAccess], ...] = ()
+    targets: tuple[tuple[TargetLookup, PodsByNameAndUid], ...] = ()
+    rights: tuple[tuple[EvictPermissionLookup, EvictPermissionResult], ...] = ()
 
 
 class _ReviewResponse(Struct):
     response: Raw
 
 
-def encode_entry(exchange: Exchange) -> bytes:
+def encode_entry(exchange: RequestAndResponse) -> bytes:
     review: dict[str, Any] = msgspec.json.decode(exchange.body)
     request = review["request"]
     kind = request["kind"]
-    shape = SHAPES[kind.get("group") or "", kind["version"], kind["kind"]]
+    shape = KIND_SCHEMAS[kind.get("group") or "", kind["version"], kind["kind"]]
     for key in ("object", "oldObject"):
         if request.get(key) is not None:
             request[key] = _redact_object(shape, request[key])
@@ -70,7 +69,7 @@ def encode_entry(exchange: Exchange) -> bytes:
     return msgspec.json.encode(entry) + b"\n"
 
 
-def _redact_object(shape: ValidatedPart, document: dict[str, Any]) -> Any:
+def _redact_object(shape: KindSchema, document: dict[str, Any]) -> Any:
     """Remove the fields that no rule reads. In a pod they may hold secrets."""
     if shape.model is not Pod:
         for name in UNREAD_METADATA:
@@ -80,20 +79,20 @@ def _redact_object(shape: ValidatedPart, document: dict[str, Any]) -> Any:
     annotations = pod.metadata.annotations.items()
     ours = {name: value for name, value in annotations if name.startswith(ANNOTATION_PREFIX)}
     reduced: Any = replace(pod, metadata=replace(pod.metadata, annotations=ours))
-    for name in reversed(shape.root_segments):
+    for name in reversed(shape.pod_template_path):
         reduced = {name: reduced}
     return reduced
 
 
 def _group_lookups_by_type(facts: Facts) -> dict[str, list[tuple[Lookup, LookupResult]]]:
     answers = facts.answers.items()
-    types = {"permissions": Permission, "targets": TargetLookup, "rights": EvictionAccessLookup}
+    types = {"permissions": Permission, "targets": TargetLookup, "rights": EvictPermissionLookup}
     return {
         name: [pair for pair in answers if type(pair[0]) is type_] for name, type_ in types.items()
     }
 
 
-def read_facts(value: Any) -> Facts:
+def decode_recorded_lookups(value: Any) -> Facts:
     """Decode the cluster state that was recorded with a review. Raises DecodeError."""
     stored = decode_model(_RecordedLookups, value)
     return Facts(dict((*stored.permissions, *stored.targets, *stored.rights)))

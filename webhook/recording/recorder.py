@@ -12,7 +12,7 @@ import structlog
 from aiohttp import web
 
 from webhook.metrics import WebhookMetrics
-from webhook.recording.entry import Exchange, encode_entry
+from webhook.recording.entry import RequestAndResponse, encode_entry
 from webhook.settings import MIB
 
 _log = structlog.get_logger()
@@ -43,12 +43,12 @@ class Recorder:
         self._path = path
         self._max_bytes = most
         self._metrics = metrics
-        self._exchanges: deque[Exchange] = deque()
+        self._exchanges: deque[RequestAndResponse] = deque()
         self._queued_bytes = 0
         self._stopping = asyncio.Event()
         self._is_failing = False
 
-    def enqueue(self, exchange: Exchange) -> None:
+    def enqueue(self, exchange: RequestAndResponse) -> None:
         """Queue a review for writing, or drop it if it is too large or the queue is full."""
         is_too_large = exchange.size > self._max_bytes // 4  # its batch might not fit into a file
         if is_too_large or self._queued_bytes + exchange.size > _MAX_QUEUED_BYTES:

@@ -21,7 +21,7 @@ from cli.certs.running import run
 from cli.certs.storage import StorageOptions
 from cli.settings.model import Option, typed_command
 from cli.settings.values import HealthBind
-from cluster.health import serving
+from cluster.health import health_server
 
 _log = structlog.get_logger()
 
@@ -83,7 +83,7 @@ async def _run_with_health_server(agent: Agent, options: AgentOptions) -> None:
     if options.health_port is None:
         await agent.run()
         return
-    health = serving(
+    health = health_server(
         options.health_bind,
         options.health_port,
         not_live=agent.not_live,

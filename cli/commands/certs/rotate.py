@@ -81,7 +81,7 @@ def command(options: RotateOptions) -> None:
                 await replace(opened.store, lifetimes.wait)
             else:
                 step = RenewalStep.ISSUE_LEAF if options.leaf else RenewalStep.ADD_AUTHORITY
-                await agent.force_step(step)
+                await agent.force_renewal_step(step)
             if options.only_adds_ca:
                 click.echo(
                     f"{opened.store}: ca.crt now contains the old and the new CA. Give it to every "

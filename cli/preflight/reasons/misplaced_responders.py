@@ -10,29 +10,33 @@ Admitted: spec.evictionResponders in native mode
 Refused: only the annotation in native mode
 """
 
-from cli.preflight.check import CheckFinding, Effect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import RESPONDERS_ANNOTATION
-from rules.mutation import Mode
-from rules.responders import declaration_of, responders_of
+from rules.mutation import ApiMode
+from rules.responders import pod_with_effective_responders, responders_of
 
 _FIELD = "spec.evictionResponders"
 _PLACES = {
-    Mode.NATIVE: (_FIELD, f"the annotation {RESPONDERS_ANNOTATION}"),
-    Mode.CRD: (f"the annotation {RESPONDERS_ANNOTATION}", _FIELD),
+    ApiMode.NATIVE: (_FIELD, f"the annotation {RESPONDERS_ANNOTATION}"),
+    ApiMode.CRD: (f"the annotation {RESPONDERS_ANNOTATION}", _FIELD),
 }
 """The right and the wrong place for each API mode."""
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     mode = context.mode
-    if mode is Mode.AUTO or responders_of(declaration_of(pod, mode)) or not pod.responders:
+    if (
+        mode is ApiMode.AUTO
+        or responders_of(pod_with_effective_responders(pod, mode))
+        or not pod.responders
+    ):
         return None
     right, wrong = _PLACES[mode]
     return CheckFinding(
-        Effect.BLOCK,
+        EffectOnDrain.BLOCK,
         f"lists its responders in {wrong}, which this cluster may ignore; recreate it with {right}",
     )
 
 
-REASON = PreflightCheck("misplaced-responders", __doc__, (Effect.BLOCK,), _check)
+REASON = PreflightCheck("misplaced-responders", __doc__, (EffectOnDrain.BLOCK,), _check)

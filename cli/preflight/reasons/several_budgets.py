@@ -6,21 +6,21 @@ Admitted: one PDB for {app: db}
 Refused: one for {app: db} and one for {tier: data}, and a pod with both labels
 """
 
-from cli.preflight.check import CheckFinding, Effect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules.budgets import budgets_for_pod
+from rules.pdbs import pdbs_for_pod
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
-    budgets = budgets_for_pod(pod.pdb_check_input, context.budgets)
+    budgets = pdbs_for_pod(pod.pdb_check_input, context.budgets)
     if len(budgets) < 2:  # noqa: PLR2004 - "several"
         return None
     names = " and ".join(budget.metadata.name for budget in budgets)
     return CheckFinding(
-        Effect.BLOCK,
+        EffectOnDrain.BLOCK,
         f"has the PodDisruptionBudgets {names}: a pod with more than one cannot be evicted; "
         "delete one or change its selector",
     )
 
 
-REASON = PreflightCheck("several-budgets", __doc__, (Effect.BLOCK,), _check)
+REASON = PreflightCheck("several-budgets", __doc__, (EffectOnDrain.BLOCK,), _check)

@@ -10,24 +10,28 @@ Admitted: {disruptionsAllowed: 1}
 Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
 """
 
-from cli.preflight.check import CheckFinding, Effect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules.budgets import DisruptionBudget, budgets_for_pod, refusal_of
+from rules.pdbs import DisruptionBudget, pdbs_for_pod, predict_pdb_denial
 from rules.policies import SURGE_RESPONDER
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     guarded = pod.pdb_check_input
-    budgets = budgets_for_pod(guarded, context.budgets)
-    if len(budgets) != 1 or (refusal := refusal_of(guarded, budgets)) is None:
+    budgets = pdbs_for_pod(guarded, context.budgets)
+    if len(budgets) != 1 or (refusal := predict_pdb_denial(guarded, budgets)) is None:
         return None
     (budget,) = budgets
     problem = f"is held by the PodDisruptionBudget {budget.metadata.name}: {refusal.reason}"
     if _surge_can_unblock_pdb(pod, budget):
-        return CheckFinding(Effect.WARN, f"{problem}; surge will try to start a replacement first")
+        return CheckFinding(
+            EffectOnDrain.WARN, f"{problem}; surge will try to start a replacement first"
+        )
     if budget.never_allows_disruption:
-        return CheckFinding(Effect.BLOCK, f"{problem}; add a replica or change the PDB")
-    return CheckFinding(Effect.BLOCK, f"{problem}; the drain waits until it allows a disruption")
+        return CheckFinding(EffectOnDrain.BLOCK, f"{problem}; add a replica or change the PDB")
+    return CheckFinding(
+        EffectOnDrain.BLOCK, f"{problem}; the drain waits until it allows a disruption"
+    )
 
 
 def _surge_can_unblock_pdb(pod: DrainedPod, budget: DisruptionBudget) -> bool:
@@ -41,4 +45,4 @@ def _surge_can_unblock_pdb(pod: DrainedPod, budget: DisruptionBudget) -> bool:
     )
 
 
-REASON = PreflightCheck("spent-budget", __doc__, (Effect.WARN, Effect.BLOCK), _check)
+REASON = PreflightCheck("spent-budget", __doc__, (EffectOnDrain.WARN, EffectOnDrain.BLOCK), _check)

@@ -37,31 +37,33 @@ class NoActiveRequest:
     pod: PodReference
 
 
-Claim: TypeAlias = PodIsGone | RequestIsInactive | NoActiveRequest
+Assumption: TypeAlias = PodIsGone | RequestIsInactive | NoActiveRequest
 
 _POD_GONE_REASONS: Final = (conditions.POD_DELETED.target_evicted.reason, EVICTION_INVALID)
 _CANCELED_REASON: Final = conditions.CANCELED.failed.reason
 
 
-def assumptions_of(
+def assumptions_to_verify(
     write: Write, about: Eviction | EvictionRequest, snapshot: Snapshot
-) -> tuple[Claim, ...]:
+) -> tuple[Assumption, ...]:
     """Return the cached facts to verify before ``write`` ends an Eviction or request."""
     pod = about.spec.target.pod
-    reason = write.final_reason
+    reason = write.terminal_condition_reason
     if pod is None or reason is None:
         return ()
     target = ResolvedTarget.find(snapshot, write.key.namespace, pod)
     if reason in _POD_GONE_REASONS and target.pod is None and target.uid_mismatch is None:
         return (PodIsGone(pod),)
     if reason == _CANCELED_REASON and isinstance(about, Eviction):
-        return _cancel_assumptions(about, pod, snapshot.requests_of(write.key.namespace, pod))
+        return _assumptions_for_cancellation(
+            about, pod, snapshot.requests_of(write.key.namespace, pod)
+        )
     return ()
 
 
-def _cancel_assumptions(
+def _assumptions_for_cancellation(
     eviction: Eviction, pod: PodReference, requests: Sequence[EvictionRequest]
-) -> tuple[Claim, ...]:
+) -> tuple[Assumption, ...]:
     """Return the facts to verify before canceling an Eviction: its requests are all inactive."""
     names_by_uid = {request.metadata.uid: request.metadata.name for request in requests}
     names_by_uid |= {

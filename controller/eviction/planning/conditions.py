@@ -31,8 +31,7 @@ class Outcome(NamedTuple):
     failed: ConditionValue
 
 
-def awaiting_outcome(target_evicted: str = "", failed: str = "") -> Outcome:
-    """Return the conditions of an eviction in progress, with the given messages."""
+def in_progress_outcome(target_evicted: str = "", failed: str = "") -> Outcome:
     return Outcome(
         ConditionValue(ConditionStatus.FALSE, "AwaitingEviction", target_evicted),
         ConditionValue(ConditionStatus.FALSE, "AwaitingEviction", failed),
@@ -53,7 +52,7 @@ def _failure_outcome(reason: str, message: str) -> Outcome:
     )
 
 
-def invalid_outcome(message: str) -> Outcome:
+def invalid_target_outcome(message: str) -> Outcome:
     """Return the conditions for a target that is missing or cannot be evicted."""
     return _failure_outcome(states.EVICTION_INVALID, message)
 
@@ -90,13 +89,15 @@ CANCELED: Final = _failure_outcome(states.CANCELED, "No active requesters with e
 NO_FURTHER_RESPONDER: Final = _failure_outcome(
     "NoFurtherResponder", "All responders have completed without evicting the target."
 )
-AWAITING: Final = awaiting_outcome()
-AWAITING_REPORT: Final = awaiting_outcome(
+AWAITING: Final = in_progress_outcome()
+AWAITING_REPORT: Final = in_progress_outcome(
     "Target is evicted, but waiting for the last active responder update."
 )
 """The pod is gone or terminal, and the Active responder has a little time left to say so."""
-AWAITING_TARGET: Final = awaiting_outcome(*["Waiting for the target to appear."] * 2)
-AWAITING_EVICTION: Final = awaiting_outcome(*["waiting for an Eviction to report on progress"] * 2)
+AWAITING_TARGET: Final = in_progress_outcome(*["Waiting for the target to appear."] * 2)
+AWAITING_EVICTION: Final = in_progress_outcome(
+    *["waiting for an Eviction to report on progress"] * 2
+)
 
 
 def outcome_for_requests(conditions: Iterable[Condition]) -> Outcome:
@@ -138,7 +139,7 @@ def _build_condition(
     return Condition(type_, status, last_transition_time=time, reason=reason, message=message)
 
 
-def are_changed(planned: Iterable[Condition], stored: Iterable[Condition]) -> bool:
+def conditions_changed(planned: Iterable[Condition], stored: Iterable[Condition]) -> bool:
     """Whether the planned and stored conditions differ in status, reason or message."""
     stored = tuple(stored)
     return any(

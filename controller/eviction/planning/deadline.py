@@ -27,7 +27,7 @@ from rules.states import condition_of
 from rules.times import ZERO
 
 
-def with_deadline(
+def enforce_deadline(
     plan: Plan,
     key: Key,
     snapshot: Snapshot,
@@ -50,7 +50,7 @@ def with_deadline(
     if requested is None and not longest:
         return plan
     target = ResolvedTarget.find(snapshot, key.namespace, pod)
-    if target.is_evicted or any(write.is_final for write in plan.writes):
+    if target.is_evicted or any(write.sets_terminal_condition for write in plan.writes):
         return plan
     latest = (eviction.metadata.creation_timestamp or now) + longest if longest else None
     remaining = min(filter(None, (requested, latest))) - now
@@ -103,7 +103,7 @@ def has_request_expired(request: EvictionRequest, now: datetime) -> bool:
     )
 
 
-def without_retry_after_deadline(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
+def skip_retry_after_deadline(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
     """Remove the creation of an Eviction from ``plan`` if the last one passed its deadline.
 
     A new or renewed request, or a changed deadline, still gets one. So does a pod that has since
@@ -123,7 +123,7 @@ def without_retry_after_deadline(plan: Plan, key: Key, snapshot: Snapshot) -> Pl
     is_renewed = any(_is_request_renewed(other, overdue) for other in requests)
     if is_renewed or _is_deadline_extended(requests, failed):
         return plan
-    return plan.without_writes_to(EVICTIONS)
+    return plan.drop_writes_to_resource(EVICTIONS)
 
 
 def _is_deadline_extended(requests: Iterable[EvictionRequest], failed: Condition) -> bool:

@@ -57,9 +57,9 @@ def _defer_first_request_status(plan: Plan, key: Key, snapshot: Snapshot, now: d
     reports = [write for write in plan.writes if write.resource == EVICTION_REQUESTS]
     if request is None or not reports or request.status.observed_generation is not None:
         return plan
-    others = plan.without_writes_to(EVICTION_REQUESTS)
+    others = plan.drop_writes_to_resource(EVICTION_REQUESTS)
     remaining = INTERIM_DELAY if others.writes else _remaining_deferral(key, request, snapshot, now)
-    if remaining <= timedelta() or any(report.is_final for report in reports):
+    if remaining <= timedelta() or any(report.sets_terminal_condition for report in reports):
         return plan
     return others.cap_requeue_delay(remaining)
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from cluster.event import Event, Level, ObjectReference, pod_reference
+from cluster.event import Event, EventVerbosity, ObjectReference, pod_reference
 from cluster.key import Key
 from controller.eviction.planning.conditions import CANCELED
 from rules.api import (
@@ -23,7 +23,7 @@ def object_reference(api_version: str, kind: str, key: Key, uid: str) -> ObjectR
     return {"apiVersion": api_version, "kind": kind, **key._asdict(), "uid": uid}
 
 
-def event_targets(eviction: Eviction) -> Iterator[ObjectReference]:
+def involved_objects(eviction: Eviction) -> Iterator[ObjectReference]:
     """Yield the involved objects of an Event: the Eviction and its pod."""
     key = Key(eviction.metadata.namespace, eviction.metadata.name)
     yield object_reference(API_VERSION, "Eviction", key, eviction.metadata.uid)
@@ -31,13 +31,11 @@ def event_targets(eviction: Eviction) -> Iterator[ObjectReference]:
         yield pod_reference(key.namespace, pod)
 
 
-def refusal_event(refusal: str) -> Event:
-    """Return the Event for an eviction that the API server denied."""
+def eviction_denied_event(refusal: str) -> Event:
     return Event("EvictionRefused", refusal, is_warning=True)
 
 
 def status_change_events(before: EvictionStatus, after: EvictionStatus) -> Iterator[Event]:
-    """Yield the Events for changed responder states and for the end of the Eviction."""
     states = {responder.name: responder.state for responder in before.target_responders}
     has_ended = is_final(after.conditions, ())
     for responder in after.target_responders:
@@ -49,7 +47,7 @@ def status_change_events(before: EvictionStatus, after: EvictionStatus) -> Itera
 
 def _responder_events(responder: TargetResponder, *, has_ended: bool) -> Iterator[Event]:
     name = responder.name
-    level = Level.ALL if name == EVICTOR else Level.NOTABLE
+    level = EventVerbosity.ALL if name == EVICTOR else EventVerbosity.NOTABLE
     if responder.state == ResponderState.ACTIVE:
         yield Event("ResponderActive", f"Responder {name} is active.", level)
     elif responder.state == ResponderState.COMPLETED:
@@ -65,7 +63,7 @@ def _responder_events(responder: TargetResponder, *, has_ended: bool) -> Iterato
 
 def _outcome_events(after: EvictionStatus) -> Iterator[Event]:
     """Yield the Event for an Eviction that succeeded, was canceled or failed."""
-    level = Level.NOTABLE if has_responders(after) else Level.ALL
+    level = EventVerbosity.NOTABLE if has_responders(after) else EventVerbosity.ALL
     for condition in after.conditions:
         message = f"{condition.reason}: {condition.message}"
         if condition.status != ConditionStatus.TRUE:

@@ -31,7 +31,7 @@ from rules.api import (
 )
 from rules.current_eviction import has_ended, relevant_eviction
 from rules.request_metadata import wants_eviction
-from rules.states import processing_order
+from rules.states import sort_responders
 
 _DUPLICATE: Final = "Active Eviction already exists for the same target."
 
@@ -83,9 +83,9 @@ def _plan_invalid_status(key: Key, eviction: Eviction, message: str, now: dateti
     """Fail an invalid Eviction, keeping the rest of its status."""
     stored = eviction.status
     responders = end_active_turn(
-        processing_order(stored.target_responders), stored.responders, ResponderState.CANCELED
+        sort_responders(stored.target_responders), stored.responders, ResponderState.CANCELED
     )
-    outcome = conditions.invalid_outcome(message)
+    outcome = conditions.invalid_target_outcome(message)
     status = next_status(eviction, outcome, stored.requesters, responders, now)
     return Plan((eviction_status_write(key, status),))
 
@@ -102,7 +102,7 @@ def _plan_next_status(
     requests = snapshot.requests_of(key.namespace, target.reference)
     stored = eviction.status
     situation = _classify_target(target, requests)
-    terminal_time = _pod_stop_time(target, snapshot.terminal_time(eviction), now)
+    terminal_time = _pod_stop_time(target, snapshot.pod_stop_time(eviction), now)
     progression = next_responder_states(
         ordered_responders(eviction, target),
         {report.name: report for report in stored.responders},
@@ -137,8 +137,8 @@ def _pod_stop_time(
     If it has stopped and that time is unknown or in the future, the first observation counts.
     """
     if not target.is_evicted:
-        return target.terminal_time or previous
-    for time in (target.terminal_time, previous):
+        return target.pod_stop_time or previous
+    for time in (target.pod_stop_time, previous):
         if time is not None and time <= now:
             return time
     return now
@@ -150,7 +150,7 @@ def ordered_responders(eviction: Eviction, target: ResolvedTarget) -> Sequence[T
         TargetResponder(name=each.name, priority=each.priority, state=ResponderState.INACTIVE)
         for each in target.responders
     ]
-    return processing_order(responders)
+    return sort_responders(responders)
 
 
 def next_status(
@@ -209,7 +209,7 @@ def _is_status_changed(planned: EvictionStatus, stored: EvictionStatus) -> bool:
     starts = {report.name: report.start_time for report in stored.responders}
     return (
         planned.observed_generation != stored.observed_generation
-        or conditions.are_changed(planned.conditions, stored.conditions)
+        or conditions.conditions_changed(planned.conditions, stored.conditions)
         or any((r.name, r.intent) not in intents for r in planned.requesters)
         or any(states.get(r.name) != r.state for r in planned.target_responders)
         or any((r.name, r.start_time) not in starts.items() for r in planned.responders)

@@ -18,14 +18,14 @@ MAX_OWNERS: Final = MAX_REQUESTERS
 """The same as the limit on an Eviction's ``status.requesters`` (v1alpha1/types.go)."""
 
 
-def with_bounded_owners(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
+def cap_owner_references_in_plan(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
     """Cap the Eviction's owner references in each write, and drop writes that become no-ops."""
     eviction = snapshot.eviction(key)
-    bounded = (bounded_owners(write, snapshot) for write in plan.writes)
+    bounded = (cap_owner_references(write, snapshot) for write in plan.writes)
     return replace(plan, writes=tuple(w for w in bounded if not _is_no_op_write(w, eviction)))
 
 
-def bounded_owners(write: Write, snapshot: Snapshot) -> Write:
+def cap_owner_references(write: Write, snapshot: Snapshot) -> Write:
     """Cap an Eviction write at MAX_OWNERS owner references, preferring active requests."""
     if write.resource != EVICTIONS or write.subresource:
         return write

@@ -67,8 +67,8 @@ def next_responder_states(
     if not responders or responders[-1].state in PROCESSED:
         return NextResponderStates(responders, is_exhausted=True)
     if situation == TargetState.OPEN:
-        return _continue_or_hand_over(responders, reports, now, counts_silence=counts_silence)
-    active = _first_responder_in(responders, ResponderState.ACTIVE)
+        return _keep_or_advance_responder(responders, reports, now, counts_silence=counts_silence)
+    active = _first_responder_in_state(responders, ResponderState.ACTIVE)
     if active is None:
         return NextResponderStates(responders)  # inactive responders are no longer needed
     if situation == TargetState.CANCELED:
@@ -84,7 +84,7 @@ def next_responder_states(
     )
 
 
-def _continue_or_hand_over(
+def _keep_or_advance_responder(
     responders: tuple[TargetResponder, ...],
     reports: Mapping[str, ResponderStatus],
     now: datetime,
@@ -92,9 +92,9 @@ def _continue_or_hand_over(
     counts_silence: bool,
 ) -> NextResponderStates:
     """Keep the current responder Active, or hand over to the next."""
-    index = _first_responder_in(responders, ResponderState.ACTIVE)
+    index = _first_responder_in_state(responders, ResponderState.ACTIVE)
     if index is None:
-        index = _first_responder_in(responders, ResponderState.INACTIVE)
+        index = _first_responder_in_state(responders, ResponderState.INACTIVE)
     if index is None:
         return NextResponderStates(responders)  # an invalid list: any update would be rejected
     report = reports.get(responders[index].name)
@@ -123,7 +123,7 @@ def end_active_turn(
 ) -> tuple[TargetResponder, ...]:
     """End the active responder's turn with ``state``, or Completed if it has reported that."""
     responders = tuple(ordered)
-    active = _first_responder_in(responders, ResponderState.ACTIVE)
+    active = _first_responder_in_state(responders, ResponderState.ACTIVE)
     if active is None:
         return responders
     name = responders[active].name
@@ -132,7 +132,7 @@ def end_active_turn(
     return _with_responder_state(responders, active, state)
 
 
-def evictor_turn(eviction: Eviction | None) -> ResponderStatus | None:
+def active_evictor_status(eviction: Eviction | None) -> ResponderStatus | None:
     """Return the evictor's status entry if it is Active and has not completed."""
     if eviction is None or has_ended(eviction) or eviction.status.observed_generation is None:
         return None
@@ -144,7 +144,9 @@ def evictor_turn(eviction: Eviction | None) -> ResponderStatus | None:
     return stored if stored and stored.completion_time is None and stored.start_time else None
 
 
-def _first_responder_in(responders: Sequence[TargetResponder], state: ResponderState) -> int | None:
+def _first_responder_in_state(
+    responders: Sequence[TargetResponder], state: ResponderState
+) -> int | None:
     for position, responder in enumerate(responders):
         if responder.state == state:
             return position

@@ -43,7 +43,7 @@ def plan_request(key: Key, snapshot: Snapshot, now: datetime) -> Plan:
         return Plan()
     pod = request.spec.target.pod
     if pod is None:
-        return _plan_status(key, request, conditions.invalid_outcome(UNSUPPORTED), now)
+        return _plan_status(key, request, conditions.invalid_target_outcome(UNSUPPORTED), now)
     target = ResolvedTarget.find(snapshot, key.namespace, pod)
     evictions = snapshot.evictions_of(key.namespace, pod)
     wait = _remaining_wait_for_pod(request, target, evictions, now)
@@ -51,7 +51,7 @@ def plan_request(key: Key, snapshot: Snapshot, now: datetime) -> Plan:
         return _plan_status(key, request, conditions.AWAITING_TARGET, now).cap_requeue_delay(wait)
     message = _invalid_target_reason(target, evictions, now)
     if message is not None:
-        return _plan_status(key, request, conditions.invalid_outcome(message), now)
+        return _plan_status(key, request, conditions.invalid_target_outcome(message), now)
     if is_queued(request) and not target.is_evicted:
         return _plan_queued_status(key, request, now)
     return _sync_with_eviction(key, request, pod, snapshot, now)
@@ -61,7 +61,7 @@ def _plan_queued_status(key: Key, request: EvictionRequest, now: datetime) -> Pl
     """Plan a status update that says why a queued gate request has to wait."""
     if not (blocker := queued_reason(request)):
         return Plan()  # a write now would race with the patch that grants the slot
-    return _plan_status(key, request, conditions.awaiting_outcome(f"Queued: {blocker}."), now)
+    return _plan_status(key, request, conditions.in_progress_outcome(f"Queued: {blocker}."), now)
 
 
 def _sync_with_eviction(
@@ -123,7 +123,7 @@ def _plan_status(key: Key, request: EvictionRequest, outcome: Outcome, now: date
     stored, generation = request.status, request.metadata.generation
     planned = conditions.build_conditions(outcome, stored.conditions, now)
     is_current = stored.observed_generation == generation
-    if is_current and not conditions.are_changed(planned, stored.conditions):
+    if is_current and not conditions.conditions_changed(planned, stored.conditions):
         return Plan()
     return Plan((request_status_write(key, planned, generation),))
 

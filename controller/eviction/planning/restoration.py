@@ -14,7 +14,14 @@ from rules.api import API_VERSION, Eviction, EvictionRequest, Intent, ResponderS
 from rules.current_eviction import has_ended
 from rules.decode import DecodeError, decode_model
 
-_KEPT: Final = ("name", "namespace", "labels", "annotations", "ownerReferences", "finalizers")
+_RESTORED_METADATA: Final = (
+    "name",
+    "namespace",
+    "labels",
+    "annotations",
+    "ownerReferences",
+    "finalizers",
+)
 """The metadata that clients own. The API server sets the rest."""
 _MODELS: Final[Mapping[str, type[EvictionRequest] | type[Eviction]]] = {
     "EvictionRequest": EvictionRequest,
@@ -23,7 +30,7 @@ _MODELS: Final[Mapping[str, type[EvictionRequest] | type[Eviction]]] = {
 _Target = tuple[str, str]
 
 
-class Restoration(NamedTuple):
+class RestoreDecision(NamedTuple):
     """Whether ``usher restore`` recreates one exported object, or why it skips it."""
 
     kind: str
@@ -46,7 +53,7 @@ def read_exported(document: Any) -> EvictionRequest | Eviction:
     return decoded
 
 
-def plan_restoration(documents: Sequence[Mapping[str, Any]]) -> Iterator[Restoration]:
+def plan_restoration(documents: Sequence[Mapping[str, Any]]) -> Iterator[RestoreDecision]:
     """Decide for each exported object, in order, whether to recreate it. Raises DecodeError."""
     objects = [read_exported(document) for document in documents]
     wanted = {
@@ -60,11 +67,11 @@ def plan_restoration(documents: Sequence[Mapping[str, Any]]) -> Iterator[Restora
     for document, each in zip(documents, objects, strict=True):
         key = Key(each.metadata.namespace, each.metadata.name)
         if isinstance(each, Eviction):
-            yield Restoration("Eviction", key, None, _eviction_skip_reason(each, wanted))
+            yield RestoreDecision("Eviction", key, None, _eviction_skip_reason(each, wanted))
         elif reason := _request_skip_reason(each):
-            yield Restoration("EvictionRequest", key, None, reason)
+            yield RestoreDecision("EvictionRequest", key, None, reason)
         else:
-            yield Restoration("EvictionRequest", key, _new_request(document), "")
+            yield RestoreDecision("EvictionRequest", key, _new_request(document), "")
 
 
 def _request_skip_reason(request: EvictionRequest) -> str:
@@ -94,7 +101,9 @@ def _target_pod_key(each: EvictionRequest | Eviction) -> _Target | None:
 
 
 def _new_request(document: Mapping[str, Any]) -> dict[str, Any]:
-    metadata = {name: value for name, value in document["metadata"].items() if name in _KEPT}
+    metadata = {
+        name: value for name, value in document["metadata"].items() if name in _RESTORED_METADATA
+    }
     return {
         "apiVersion": API_VERSION,
         "kind": "EvictionRequest",

@@ -36,12 +36,12 @@ class TargetPodSpec(ApiType):
     init_containers: tuple[InitContainer, ...] = ()
 
 
-class Terminated(ApiType):
+class ContainerStateTerminated(ApiType):
     finished_at: Time | None = None
 
 
 class ContainerState(ApiType):
-    terminated: Terminated | None = None
+    terminated: ContainerStateTerminated | None = None
 
 
 class ContainerStatus(ApiType):
@@ -119,7 +119,7 @@ class Snapshot(ApiType):
             e.metadata.name for e in self.evictions if e.metadata.namespace == namespace
         )
 
-    def terminal_time(self, eviction: Eviction) -> datetime | None:
+    def pod_stop_time(self, eviction: Eviction) -> datetime | None:
         return self.terminal_times.get(eviction.metadata.uid)
 
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from controller.eviction.planning.snapshot import ContainerStatus, Snapshot, TargetPod
 from rules import api
 from rules.api import EVICTOR, EVICTOR_PRIORITY, TERMINAL_PHASES, EvictionResponder, PodReference
-from rules.responders import declaration_error, declaration_of, responders_of
+from rules.responders import pod_with_effective_responders, responder_list_error, responders_of
 from rules.times import ZERO
 
 UNSUPPORTED: Final = "Unsupported target type."
@@ -63,7 +63,7 @@ class ResolvedTarget(NamedTuple):
         return self.pod is not None and self.pod.spec.scheduling_group is not None
 
     @property
-    def terminal_time(self) -> datetime | None:
+    def pod_stop_time(self) -> datetime | None:
         """When the pod stopped or is due to stop, or None if the pod does not show it.
 
         This is the last container's finish time or, if later, the end of the deletion grace period.
@@ -83,7 +83,7 @@ class ResolvedTarget(NamedTuple):
 
     def responders_error(self, now: datetime) -> str | None:
         """Return why the pod's declared responders are invalid, or None."""
-        problem = declaration_error(_responder_declaration(self.pod), now)
+        problem = responder_list_error(_responder_declaration(self.pod), now)
         if problem is None:
             return None
         return f"Target pod declares eviction responders that are not valid: {problem}"
@@ -95,7 +95,7 @@ def _responder_declaration(pod: TargetPod | None) -> api.Pod:
         return api.Pod()
     metadata = api.ObjectMeta(annotations=pod.metadata.annotations)
     spec = api.PodSpec(eviction_responders=pod.spec.eviction_responders)
-    return declaration_of(api.Pod(metadata=metadata, spec=spec))
+    return pod_with_effective_responders(api.Pod(metadata=metadata, spec=spec))
 
 
 def _pod_finish_time(pod: TargetPod) -> datetime | None:

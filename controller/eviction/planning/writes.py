@@ -42,15 +42,15 @@ class Write:
     """``status``, or "" for the object itself, which is created if it does not exist."""
 
     @property
-    def final_reason(self) -> str | None:
+    def terminal_condition_reason(self) -> str | None:
         """The reason of the condition that this write sets to True, if any."""
         conditions = self.apply.get("status", {}).get("conditions", ())
         return next((c["reason"] for c in conditions if c["status"] == ConditionStatus.TRUE), None)
 
     @property
-    def is_final(self) -> bool:
+    def sets_terminal_condition(self) -> bool:
         """Whether this write sets the TargetEvicted or Failed condition to True."""
-        return self.final_reason is not None
+        return self.terminal_condition_reason is not None
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +66,7 @@ class Plan:
     lost, the last responder gets its completion grace again.
     """
 
-    def without_writes_to(self, resource: str) -> "Plan":
+    def drop_writes_to_resource(self, resource: str) -> "Plan":
         return replace(self, writes=tuple(w for w in self.writes if w.resource != resource))
 
     def cap_requeue_delay(self, delay: timedelta) -> "Plan":

@@ -5,7 +5,7 @@ from controller.node_health.planning.zones import Node, Zone, ZoneState, ZoneSta
 from rules.texts import pluralize
 
 
-def eviction_requested(node: Node, pods: int) -> Event:
+def eviction_requested_event(node: Node, pods: int) -> Event:
     message = f"The node is {node.health}: requesting eviction of {pluralize(pods, 'pod')}."
     return Event("EvictingPods", message, is_warning=True)
 
@@ -24,7 +24,7 @@ def overdue_deletion_event(node: Node) -> Event:
     return Event("DeletedOverdue", message, is_warning=True)
 
 
-def eviction_withdrawn(pods: int, *, is_down: bool) -> Event:
+def eviction_withdrawn_event(pods: int, *, is_down: bool) -> Event:
     why = "No node of the cluster is healthy" if is_down else "The node has recovered"
     return Event("EvictionsWithdrawn", f"{why}: withdrawing eviction of {pluralize(pods, 'pod')}.")
 

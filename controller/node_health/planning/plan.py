@@ -16,7 +16,7 @@ from controller.node_health.planning.pods import (
     NodeHealthRequest,
     NodePod,
     PodIndex,
-    has_to_leave,
+    needs_eviction,
     taint_eviction_time,
 )
 from controller.node_health.planning.token_bucket import WaitingNode, ZoneBucket
@@ -109,7 +109,7 @@ def plan_node_health(
     status = assess_zones(snapshot.nodes.values(), limits)
     outage = update_outage(snapshot.outage, now, is_down=status.is_down)
     snapshot = replace(snapshot, outage=outage)
-    tainted, next_tainted = _tainted_node_batches(snapshot, status, now, timing.lead)
+    tainted, next_tainted = _pods_to_evict_for_taints(snapshot, status, now, timing.lead)
     requested = {
         pod.uid: NodeHealthRequest(request_key(pod), pod.uid, "") for t in tainted for pod in t.pods
     }
@@ -209,7 +209,7 @@ def _pods_to_evict(
     )
 
 
-def _tainted_node_batches(
+def _pods_to_evict_for_taints(
     snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead: timedelta
 ) -> tuple[tuple[PodBatch, ...], timedelta | None]:
     """Return by node the pods to evict for custom NoExecute taints, and when more are due.
@@ -249,7 +249,7 @@ def _obsolete_requests(
         elif not request.wants_eviction:
             if request.is_seen:
                 deletions.append(request.key)
-        elif is_down or (pod.node in nodes and not has_to_leave(pod, nodes[pod.node])):
+        elif is_down or (pod.node in nodes and not needs_eviction(pod, nodes[pod.node])):
             # A failed request was kept until now, or it would have been recreated endlessly.
             if request.is_done:
                 deletions.append(request.key)

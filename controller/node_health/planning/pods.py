@@ -25,7 +25,7 @@ from rules.api import (
     Intent,
     OwnerReference,
 )
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithPhase
 from rules.states import is_condition_true
 
@@ -102,7 +102,7 @@ class NodePod:
     has_responders: bool = False
 
     @classmethod
-    def of(cls, pod: PodObject, mode: Mode = Mode.AUTO) -> "NodePod":
+    def from_pod(cls, pod: PodObject, mode: ApiMode = ApiMode.AUTO) -> "NodePod":
         """Extract a pod's node and tolerations. ``mode`` says where its responders are listed."""
         is_exempt = _is_exempt_from_eviction(pod)
         tolerations = _compact_tolerations(pod.spec.tolerations)
@@ -126,7 +126,7 @@ class PodIndex:
     by_node: Mapping[str, Iterable[NodePod]]
 
     @classmethod
-    def of(cls, pods: Iterable[NodePod]) -> "PodIndex":
+    def from_pods(cls, pods: Iterable[NodePod]) -> "PodIndex":
         by_node = defaultdict(list)
         by_uid = {}
         for pod in pods:
@@ -154,7 +154,7 @@ class NodeHealthRequest:
     created: datetime | None = None
 
     @classmethod
-    def of(cls, request: EvictionRequest) -> "NodeHealthRequest":
+    def from_request(cls, request: EvictionRequest) -> "NodeHealthRequest":
         metadata, status, pod = request.metadata, request.status, request.spec.target.pod
         is_over = is_done(request)
         return cls(
@@ -208,7 +208,7 @@ def taint_eviction_time(pod: NodePod, node: Node, lead: timedelta = _NO_DELAY) -
     return min(times, default=None)
 
 
-def has_to_leave(pod: NodePod, node: Node) -> bool:
+def needs_eviction(pod: NodePod, node: Node) -> bool:
     """Whether the node has a failure or taint that the pod does not tolerate forever.
 
     This stays true for a terminating pod, so that its request is not withdrawn.
@@ -220,10 +220,10 @@ def has_to_leave(pod: NodePod, node: Node) -> bool:
     )
 
 
-def _has_responders(pod: PodObject, mode: Mode) -> bool:
+def _has_responders(pod: PodObject, mode: ApiMode) -> bool:
     annotation = pod.metadata.annotations.get(RESPONDERS_ANNOTATION, "")
-    in_field = bool(pod.spec.eviction_responders) and mode is not Mode.CRD
-    return in_field or (annotation not in ("", "[]") and mode is not Mode.NATIVE)
+    in_field = bool(pod.spec.eviction_responders) and mode is not ApiMode.CRD
+    return in_field or (annotation not in ("", "[]") and mode is not ApiMode.NATIVE)
 
 
 def _compact_tolerations(tolerations: Iterable[Toleration]) -> list[CompactToleration]:

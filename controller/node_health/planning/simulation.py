@@ -109,10 +109,9 @@ def resolve_timeline(
     return sorted(resolved, key=lambda change: change.time)
 
 
-def with_full_buckets(
+def with_full_token_buckets(
     snapshot: NodeHealthSnapshot, now: datetime, limits: ZoneRateLimits
 ) -> NodeHealthSnapshot:
-    """Return ``snapshot`` with a full token bucket in every zone."""
     full = ZoneBucket(now, CAPACITY, limits.eviction_rate)
     return replace(snapshot, budgets={node.zone: full for node in snapshot.nodes.values()})
 
@@ -159,7 +158,7 @@ class _Simulation:
         self._nodes = dict(snapshot.nodes)
         self._pods = snapshot.pods
         self._requests = dict(snapshot.requests)
-        self._budgets = snapshot.budgets
+        self._buckets = snapshot.budgets
         self._outage = snapshot.outage
         self._zone_statuses: dict[Zone, ZoneStatus] = {}
 
@@ -174,10 +173,10 @@ class _Simulation:
     def tick(self, now: datetime) -> timedelta | None:
         """Simulate one reconciliation at ``now``, and return the delay until the next one."""
         snapshot = NodeHealthSnapshot(
-            self._nodes, self._pods, self._requests, self._budgets, outage=self._outage
+            self._nodes, self._pods, self._requests, self._buckets, outage=self._outage
         )
         plan = plan_node_health(snapshot, now, self._limits, self._timing)
-        self._budgets, self._outage = plan.budgets, plan.outage
+        self._buckets, self._outage = plan.budgets, plan.outage
         self._record_zones(plan, now)
         for node, pods in plan.turns + plan.tainted:
             for pod in pods:

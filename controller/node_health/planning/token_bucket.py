@@ -44,8 +44,6 @@ class WaitingNode(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ZoneBucket:
-    """One zone's token bucket."""
-
     time: datetime
     """When :attr:`tokens` was last updated."""
     tokens: float = 0.0

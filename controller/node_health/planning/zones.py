@@ -118,7 +118,7 @@ class Node:
     taints: tuple[CustomTaint, ...] = ()
 
     @classmethod
-    def of(cls, node: NodeObject) -> "Node":
+    def from_api_object(cls, node: NodeObject) -> "Node":
         labels = node.metadata.labels
         zone = Zone(labels.get(REGION_LABEL, ""), labels.get(ZONE_LABEL, ""))
         ready = condition_of(node.status.conditions, READY)

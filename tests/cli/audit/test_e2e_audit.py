@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from rules.api import RESPONDERS_ANNOTATION
-from rules.decode import SHAPES
+from rules.decode import KIND_SCHEMAS
 from tests.cli.audit.definitions import KINDS, report_definitions
 from tests.cli.conftest import Run, Usher
 from tests.cli.drain.terminal import Terminal
@@ -127,7 +127,7 @@ def test_the_rights_of_the_page_are_enough_and_all_needed(
     assert called(usher, cluster, "--report", identity=stranger).exit_code == 0
 
 
-SERVED: Final = {group for group, _, _ in SHAPES}
+SERVED: Final = {group for group, _, _ in KIND_SCHEMAS}
 
 
 # --- reports ------------------------------------------------------------------------------------

@@ -16,8 +16,8 @@ import pytest
 import yaml
 
 from cli.conformance.requirements import Sentence
+from cli.conformance.scenario_run import NOTHING_TO_STOP
 from cli.conformance.simulated_controller import FIRST
-from cli.conformance.trial import NOTHING_TO_STOP
 from tests.cli.conformance.wrong import WATCHING
 from tests.cli.conftest import Run
 from tests.controller.program import prepared, running

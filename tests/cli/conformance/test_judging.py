@@ -7,7 +7,7 @@ from typing import Any, Final
 import pytest
 
 from cli.conformance.requirements import Sentence
-from cli.conformance.validation import EvictionRevision, find_protocol_faults
+from cli.conformance.validation import EvictionRevision, find_protocol_violations
 
 NAME, OTHER = "db.acme.io/failover", "mesh.example.com/drain"
 _OURS: Final = "usher-controller"
@@ -43,7 +43,7 @@ def judged(change: Callable[[dict[str, Any]], object]) -> set[Sentence]:
     written["metadata"]["managedFields"].append(manager)
     change(written)
     versions = EvictionRevision.read(_STORED), EvictionRevision.read(written)
-    return {fault.sentence for fault in find_protocol_faults(NAME, *versions, _OURS)}
+    return {fault.sentence for fault in find_protocol_violations(NAME, *versions, _OURS)}
 
 
 def _report(**changes: str) -> Callable[[dict[str, Any]], object]:

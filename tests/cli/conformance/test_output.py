@@ -5,12 +5,12 @@ from typing import Final
 import xmlschema
 
 from cli.conformance.output import as_junit
-from cli.conformance.requirements import ProtocolFault, Sentence
+from cli.conformance.requirements import ProtocolViolation, Sentence
 from cli.conformance.running import Result
 from tests.cli.test_output import SCHEMAS
 
 _RESULTS: Final = (
-    Result("turn", "It waits", (ProtocolFault(Sentence.LIFE, 'no heartbeat in "pod-1-db-0"'),)),
+    Result("turn", "It waits", (ProtocolViolation(Sentence.LIFE, 'no heartbeat in "pod-1-db-0"'),)),
     Result("canceled", "It stops", skipped="silent & gone"),
     Result("several", "Two at once", seconds=1.25),
 )

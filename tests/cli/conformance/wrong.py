@@ -14,8 +14,8 @@ from usher_responder.protocol import (
     Progress,
     State,
     completion_entry,
-    entry_of,
     progress_entry,
+    responder_status,
     state_of,
 )
 
@@ -31,7 +31,7 @@ async def helpful(evictions: ClusterEvictions) -> None:
     async for eviction in _seen(evictions):
         for target in (eviction.get("status") or {}).get("targetResponders", ()):
             if target["state"] == "Active":
-                entry = entry_of(eviction, target["name"])
+                entry = responder_status(eviction, target["name"])
                 with suppress(ClusterError):
                     report = completion_entry(entry, Progress("done"), evictions.now())
                     await evictions.report(eviction, report)
@@ -41,14 +41,16 @@ async def tenacious(evictions: ClusterEvictions) -> None:
     """Ends what it has begun, whatever becomes of the eviction."""
     durations = chain(_WORK_SECONDS, repeat(_WORK_SECONDS[-1]))
     async for eviction in _seen(evictions):
-        entry = entry_of(eviction, NAME)
+        entry = responder_status(eviction, NAME)
         if state_of(eviction, NAME) is State.ACTIVE and "heartbeatTime" not in entry:
             report = progress_entry(entry, Progress("begun"), evictions.now())
             await evictions.report(eviction, report)
             await asyncio.sleep(next(durations))
             metadata = eviction["metadata"]
             found = await evictions.get(metadata["namespace"], metadata["name"])
-            report = completion_entry(entry_of(found, NAME), Progress("done"), evictions.now())
+            report = completion_entry(
+                responder_status(found, NAME), Progress("done"), evictions.now()
+            )
             await evictions.report(found, report)
 
 

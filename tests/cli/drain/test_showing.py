@@ -8,8 +8,8 @@ import pytest
 from rich.console import Console
 
 from cli.drain import preflight_text, progress_text
-from cli.drain.planning import DrainProgress, DrainState, RemainingPod, progress_of
-from cli.drain.screen import DrainPrinter
+from cli.drain.planning import DrainProgress, DrainState, RemainingPod, drain_progress
+from cli.drain.printer import DrainPrinter
 from cli.preflight.check import PreflightContext
 from cli.preflight.results import check_pod
 from cluster.key import Key
@@ -26,7 +26,7 @@ BARE: Final = RemainingPod(Key("shop", "bare"), "u", "node-1", "has no controlle
 
 
 def progress(*left: RemainingPod, gone: int = 30) -> DrainProgress:
-    return progress_of(scene.overview(), DrainState((pod("due"),), GOING, left, gone))
+    return drain_progress(scene.overview(), DrainState((pod("due"),), GOING, left, gone))
 
 
 def lines(progress: DrainProgress, columns: int, rows: int = ROWS) -> list[str]:
@@ -45,7 +45,7 @@ def test_each_pod_has_one_line_that_fits(columns: int) -> None:
     assert pods[0] == "shop/bare"
     assert pods[-1] == "shop/due"
     assert len(pods) == len(GOING) + 2
-    spans = [eviction.since for eviction in progress().overview.evictions[:-1]]
+    spans = [eviction.waiting_since for eviction in progress().overview.evictions[:-1]]
     assert spans == sorted(spans), "the slow ones come first"
 
 
@@ -62,10 +62,10 @@ def test_the_sum_and_the_estimate() -> None:
 
 
 def test_nobody_leads_or_the_controller_is_paused() -> None:
-    silent = scene.leadership_of(scene.LEASE, scene.lease(silent=60), scene.NOW)
+    silent = scene.read_leader_status(scene.LEASE, scene.lease(silent=60), scene.NOW)
     (warning,) = progress_text.warnings(scene.overview(leadership=silent))
     assert "no leader" in warning
-    paused = scene.leadership_of(
+    paused = scene.read_leader_status(
         scene.LEASE, scene.lease(**{"usher.dev/paused": "storage"}), scene.NOW
     )
     (warning,) = progress_text.warnings(scene.overview(leadership=paused))
@@ -78,7 +78,7 @@ def test_nobody_leads_or_the_controller_is_paused() -> None:
 
 def test_a_pipe_gets_a_line_for_each_change(capsys: pytest.CaptureFixture[str]) -> None:
     first = progress()
-    last = progress_of(scene.overview(evictions=[]), DrainState((), (), (), 37))
+    last = drain_progress(scene.overview(evictions=[]), DrainState((), (), (), 37))
     with DrainPrinter(as_json=False).progress() as show:
         for each in (first, first, last):
             show(each)

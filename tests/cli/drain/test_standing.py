@@ -13,9 +13,9 @@ from cli.drain.planning import (
     DrainHistory,
     DrainState,
     TimeEstimate,
+    drain_progress,
     estimate_time_left,
     plan_drain,
-    progress_of,
     remaining_pods,
 )
 from cli.drain.spec import DrainSpec
@@ -244,7 +244,7 @@ def test_what_remains_when_nobody_waits_any_longer() -> None:
         asked, at_work("Active", "Inactive", "Inactive", startTime=START)
     ).values()
     standing = DrainState((due,), (asked, going), (), 0)
-    left = remaining_pods(progress_of(Overview(NOW, None, tuple(evictions)), standing))
+    left = remaining_pods(drain_progress(Overview(NOW, None, tuple(evictions)), standing))
     assert {each.pod.name: each.reason for each in left} == {
         "asked": f"is still waiting for {PROXY} (1 of 2)",
         "going": "is still terminating",
@@ -275,7 +275,7 @@ def test_first_replacement_on_the_cordoned_node_is_not_evicted() -> None:
 def test_evicted_pod_is_awaited_until_it_is_deleted() -> None:
     stopped = pod(phase="Succeeded", deletionTimestamp=DELETED, finalizers=["acme.io/backup"])
     state = stands(stopped, memory=DrainHistory(NOW, seen={WEB.metadata.uid: WEB}))
-    (left,) = remaining_pods(progress_of(Overview(DEADLINE, None, ()), state))
+    (left,) = remaining_pods(drain_progress(Overview(DEADLINE, None, ()), state))
     assert left.reason == "is still stuck terminating: waiting for finalizers acme.io/backup"
 
 

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 from cli.preflight.pods import DrainedPod
 from rules.api import RESPONDERS_ANNOTATION
-from rules.budgets import DisruptionBudget
 from rules.decode import decode_model
+from rules.pdbs import DisruptionBudget
 
 NOW: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 FAILOVER: Final = "db.acme.io/failover"

@@ -12,12 +12,12 @@ from hypothesis import strategies as st
 
 from cli.preflight import reasons
 from cli.preflight.catalog import REASONS
-from cli.preflight.check import AcceptedRisks, Effect, PreflightContext
+from cli.preflight.check import AcceptedRisks, EffectOnDrain, PreflightContext
 from cli.preflight.pods import DrainedPod
-from cli.preflight.results import PreflightResult, check_pod, responders_seen_alive
+from cli.preflight.results import PreflightResult, check_pod, responders_that_reported
 from rules.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
 from rules.decode import decode_model
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.cli.preflight.objects import (
     FAILOVER,
@@ -105,21 +105,21 @@ def test_what_the_flags_permit(one: DrainedPod, strict: Any, lenient: Any) -> No
 @pytest.mark.parametrize(
     ("one", "mode", "is_misplaced"),
     [
-        (pod(annotations=annotated(FAILOVER)), Mode.CRD, False),
-        (pod(annotations=annotated(FAILOVER)), Mode.NATIVE, True),
-        (pod(annotations=annotated(FAILOVER)), Mode.AUTO, False),
-        (pod(evictionResponders=declared(FAILOVER)), Mode.CRD, True),
-        (pod(evictionResponders=declared(FAILOVER)), Mode.NATIVE, False),
+        (pod(annotations=annotated(FAILOVER)), ApiMode.CRD, False),
+        (pod(annotations=annotated(FAILOVER)), ApiMode.NATIVE, True),
+        (pod(annotations=annotated(FAILOVER)), ApiMode.AUTO, False),
+        (pod(evictionResponders=declared(FAILOVER)), ApiMode.CRD, True),
+        (pod(evictionResponders=declared(FAILOVER)), ApiMode.NATIVE, False),
         (
             pod(evictionResponders=declared(FAILOVER), annotations=annotated(FAILOVER)),
-            Mode.NATIVE,
+            ApiMode.NATIVE,
             False,
         ),
-        (pod(), Mode.NATIVE, False),
-        (pod(annotations=annotated()), Mode.NATIVE, False),
+        (pod(), ApiMode.NATIVE, False),
+        (pod(annotations=annotated()), ApiMode.NATIVE, False),
     ],
 )
-def test_where_responders_stand(one: DrainedPod, mode: Mode, is_misplaced: bool) -> None:  # noqa: FBT001
+def test_where_responders_stand(one: DrainedPod, mode: ApiMode, is_misplaced: bool) -> None:  # noqa: FBT001
     found = remarks(check_pod(one, replace(STRICT, mode=mode)))
     assert found == ([("misplaced-responders", "block")] if is_misplaced else [])
 
@@ -130,7 +130,7 @@ def test_budgets() -> None:
 
     assert remarks(looked(budget(allowed=1))) == []
     (spent,) = looked(budget()).remarks
-    assert (spent.reason, spent.effect) == ("spent-budget", Effect.BLOCK)
+    assert (spent.reason, spent.effect) == ("spent-budget", EffectOnDrain.BLOCK)
     assert spent.text == (
         "is held by the PodDisruptionBudget web: it needs 1 healthy pods and has 1; the drain "
         "waits until it allows a disruption"
@@ -148,7 +148,7 @@ def test_responders_that_nobody_has_heard_from() -> None:
     assert remarks(check_pod(one, STRICT)) == []
     known = replace(STRICT, heard=frozenset({PROXY}))
     (remark,) = check_pod(one, known).remarks
-    assert (remark.reason, remark.effect) == ("unheard-responders", Effect.WARN)
+    assert (remark.reason, remark.effect) == ("unheard-responders", EffectOnDrain.WARN)
     assert remark.text == (
         f"has responders with no earlier report in this cluster ({FAILOVER}); "
         "it waits 20m if they are not running"
@@ -180,7 +180,7 @@ def test_a_started_turn_is_no_sign_of_life() -> None:
         {"name": "a.io/swift", "startTime": instant, "completionTime": instant},
     ]
     eviction = decode_model(Eviction, {"status": {"responders": reports}})
-    assert responders_seen_alive([eviction]) == {"a.io/alive", "a.io/swift"}
+    assert responders_that_reported([eviction]) == {"a.io/alive", "a.io/swift"}
 
 
 def test_the_outlook_of_a_pod_with_responders() -> None:
@@ -210,11 +210,11 @@ def test_flags_only_ever_permit_more(
     one: DrainedPod, permits: AcceptedRisks, budgets: list[Any]
 ) -> None:
     """And a pod that stays is never one of those for whose sake anything else happens."""
-    surroundings = PreflightContext(NOW, permits, tuple(budgets), Mode.NATIVE, frozenset())
+    surroundings = PreflightContext(NOW, permits, tuple(budgets), ApiMode.NATIVE, frozenset())
     outlook = check_pod(one, surroundings)
     lenient = check_pod(one, replace(surroundings, permits=LENIENT.permits))
-    assert {r.reason for r in lenient.remarks if r.effect is Effect.REFUSE} <= {
-        r.reason for r in outlook.remarks if r.effect is Effect.REFUSE
+    assert {r.reason for r in lenient.remarks if r.effect is EffectOnDrain.REFUSE} <= {
+        r.reason for r in outlook.remarks if r.effect is EffectOnDrain.REFUSE
     }
     if outlook.is_skipped:
         assert len(outlook.remarks) == 1

@@ -1,7 +1,12 @@
 import math
 from itertools import accumulate
 
-from cli.supervision.restarts import SILENCE, consecutive_crashes, kill_reason, restart_delay
+from cli.supervision.restarts import (
+    SILENCE,
+    consecutive_crashes,
+    kill_reason,
+    restart_delay,
+)
 
 _MEBI = 1024**2
 

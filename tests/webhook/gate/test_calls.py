@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from cluster.facts import PREFETCH_THRESHOLD
-from cluster.failures import Busy, Denied, Unreachable
+from cluster.failures import Forbidden, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
 from rules.api import EVICTOR, EvictionRequest, PodReference
@@ -30,7 +30,7 @@ from tests.webhook.reviews import NOW, POD_UID, Json, metadata, review
 from tests.webhook.running import Answer, Running, eventually
 from webhook.gate.calls import request_document
 from webhook.gate.decision import GateMode
-from webhook.gate.messages import OPENING
+from webhook.gate.messages import MESSAGE_PREFIX
 from webhook.gate.requests import MAX_CONCURRENT_WRITES
 
 OTHER_UID = "11111111-7064-51e5-0c98-57dd86b50043"
@@ -58,7 +58,7 @@ def told(answer: Answer) -> str:
     assert (status["code"], status["reason"]) == (429, "TooManyRequests")
     # With that client-go would call again by itself, and show nobody why it waits.
     assert "retryAfterSeconds" not in status["details"]
-    assert OPENING in status["message"]
+    assert MESSAGE_PREFIX in status["message"]
     return str(status["message"])
 
 
@@ -66,7 +66,7 @@ def denial(answer: Answer, code: int = 429) -> str:
     """The message of a denial that the descheduler must not count as an eviction in progress."""
     status = answer.response["status"]
     assert (answer.response["allowed"], status["code"]) == (False, code)
-    assert OPENING not in status["message"]
+    assert MESSAGE_PREFIX not in status["message"]
     return str(status["message"])
 
 
@@ -374,7 +374,7 @@ def test_a_gate_that_is_off_looks_at_nothing(world: World, tmp_path: Path) -> No
 
 def test_failed_write_holds_the_pod(world: World, site: Running, log: Any) -> None:
     world.put_pod(FAILOVER)
-    world.failure = Denied("no", "patch evictionrequests")
+    world.failure = Forbidden("no", "patch evictionrequests")
     assert "patch evictionrequests" in denial(call(site))
     assert calls(site, "hold", "write-failed") == 1
     eventually(lambda: world.writes() == ["create events EvictionGateError"])
@@ -389,7 +389,7 @@ def test_nobody_passes_because_the_cluster_is_too_busy(world: World, site: Runni
     assert (status["code"], status["reason"]) == (429, "TooManyRequests")
     assert "too busy" in status["message"]
     # The descheduler would take that for an evacuation, and not call again.
-    assert OPENING not in status["message"]
+    assert MESSAGE_PREFIX not in status["message"]
     world.is_stuck = False
     eventually(lambda: FAILOVER in call(site).response["status"]["message"])
 
@@ -399,7 +399,7 @@ def test_who_is_throttled_for_long_waits(
 ) -> None:
     monkeypatch.setattr("webhook.gate.requests.WRITE_RETRY_SECONDS", 0.1)
     world.put_pod(FAILOVER)
-    world.failure = Busy("too many requests")
+    world.failure = TooManyRequests("too many requests")
     eventually(lambda: "too many requests" in call(site).response["status"]["message"])
     assert "too many requests" in log.getvalue()
 
@@ -491,7 +491,7 @@ def test_blocked_call_names_the_cause_and_a_retry_claims_the_offer(world, site) 
     eventually(lambda: call(site).response["auditAnnotations"]["reason"] == "queued")
     assert denial(call(site)) == "the eviction is queued: pod web-1 is first"
     world.patch_request({OFFER_ANNOTATION: "2026-07-01T12:00:00Z"})
-    eventually(lambda: OPENING in call(site).response["status"]["message"])
+    eventually(lambda: MESSAGE_PREFIX in call(site).response["status"]["message"])
     assert annotations(world).keys().isdisjoint({BLOCKER_ANNOTATION, OFFER_ANNOTATION})
     assert world.requests()[0]["spec"]["intent"] == "Withdrawn"
 

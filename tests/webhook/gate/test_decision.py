@@ -7,8 +7,8 @@ import pytest
 
 from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
 from rules.evaluate import Policy
-from rules.facts import Evictee, LivePod
-from rules.mutation import Mode
+from rules.facts import LivePod, PodToEvict
+from rules.mutation import ApiMode
 from rules.request import User
 from tests.webhook.reviews import NOW, POD_UID
 from webhook.gate.decision import (
@@ -17,7 +17,7 @@ from webhook.gate.decision import (
     EvictionState,
     GateMode,
     PodState,
-    caller_of,
+    classify_caller_kind,
     classify_pod,
     decide,
 )
@@ -77,48 +77,48 @@ def annotated(text: str) -> Pod:
     ("evictee", "uid", "state"),
     [
         (None, "", PodState.GONE),
-        (Evictee(LIVE, DECLARED), "another", PodState.GONE),
-        (Evictee(LIVE, DECLARED), POD_UID, PodState.GUARDED),
-        (Evictee(LIVE, DECLARED), "", PodState.GUARDED),
-        (Evictee(LIVE, Pod()), "", PodState.PLAIN),
-        (Evictee(LIVE, annotated("[]")), "", PodState.PLAIN),
-        (Evictee(LIVE._replace(is_terminal=True), DECLARED), "", PodState.TERMINAL),
-        (Evictee(LIVE._replace(is_mirror=True), DECLARED), "", PodState.MIRROR),
-        (Evictee(LIVE, DECLARED, is_terminating=True), "", PodState.TERMINATING),
-        (Evictee(LIVE._replace(is_grouped=True), DECLARED), "", PodState.UNREADABLE),
-        (Evictee(LIVE._replace(is_grouped=True), Pod()), "", PodState.PLAIN),
-        (Evictee(LIVE, annotated("{")), "", PodState.UNREADABLE),
-        (Evictee(LIVE, annotated('[{"name": "a"}]')), "", PodState.UNREADABLE),
+        (PodToEvict(LIVE, DECLARED), "another", PodState.GONE),
+        (PodToEvict(LIVE, DECLARED), POD_UID, PodState.GUARDED),
+        (PodToEvict(LIVE, DECLARED), "", PodState.GUARDED),
+        (PodToEvict(LIVE, Pod()), "", PodState.PLAIN),
+        (PodToEvict(LIVE, annotated("[]")), "", PodState.PLAIN),
+        (PodToEvict(LIVE._replace(is_terminal=True), DECLARED), "", PodState.TERMINAL),
+        (PodToEvict(LIVE._replace(is_mirror=True), DECLARED), "", PodState.MIRROR),
+        (PodToEvict(LIVE, DECLARED, is_terminating=True), "", PodState.TERMINATING),
+        (PodToEvict(LIVE._replace(is_grouped=True), DECLARED), "", PodState.UNREADABLE),
+        (PodToEvict(LIVE._replace(is_grouped=True), Pod()), "", PodState.PLAIN),
+        (PodToEvict(LIVE, annotated("{")), "", PodState.UNREADABLE),
+        (PodToEvict(LIVE, annotated('[{"name": "a"}]')), "", PodState.UNREADABLE),
     ],
 )
-def test_what_a_pod_is(evictee: Evictee | None, uid: str, state: PodState) -> None:
-    found = classify_pod(evictee, uid, Mode.AUTO, NOW)
+def test_what_a_pod_is(evictee: PodToEvict | None, uid: str, state: PodState) -> None:
+    found = classify_pod(evictee, uid, ApiMode.AUTO, NOW)
     assert found.state is state
     assert bool(found.problem) == (state is PodState.UNREADABLE)
     assert bool(found.responders) == (state is PodState.GUARDED)
-    assert classify_pod(evictee, uid, Mode.AUTO, NOW + timedelta(days=999)) == found
+    assert classify_pod(evictee, uid, ApiMode.AUTO, NOW + timedelta(days=999)) == found
 
 
 @pytest.mark.parametrize(
     ("declared", "mode", "state"),
     [
-        (DECLARED, Mode.CRD, PodState.PLAIN),
-        (DECLARED, Mode.NATIVE, PodState.GUARDED),
-        (annotated('[{"name": "a.io/b", "priority": 5000}]'), Mode.CRD, PodState.GUARDED),
-        (annotated('[{"name": "a.io/b", "priority": 5000}]'), Mode.NATIVE, PodState.PLAIN),
+        (DECLARED, ApiMode.CRD, PodState.PLAIN),
+        (DECLARED, ApiMode.NATIVE, PodState.GUARDED),
+        (annotated('[{"name": "a.io/b", "priority": 5000}]'), ApiMode.CRD, PodState.GUARDED),
+        (annotated('[{"name": "a.io/b", "priority": 5000}]'), ApiMode.NATIVE, PodState.PLAIN),
     ],
 )
 def test_responders_count_where_pods_may_list_them(
-    declared: Pod, mode: Mode, state: PodState
+    declared: Pod, mode: ApiMode, state: PodState
 ) -> None:
-    assert classify_pod(Evictee(LIVE, declared), "", mode, NOW).state is state
+    assert classify_pod(PodToEvict(LIVE, declared), "", mode, NOW).state is state
 
 
 def test_callers() -> None:
     policy = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
     evictor = "system:serviceaccount:kube-system:imperative-eviction-responder-controller"
-    assert caller_of(User("usher"), policy) is CallerKind.EVICTOR
-    assert caller_of(User(evictor), policy) is CallerKind.EVICTOR
-    assert caller_of(User("jane", ("devs", "on-call")), policy) is CallerKind.BREAK_GLASS
+    assert classify_caller_kind(User("usher"), policy) is CallerKind.EVICTOR
+    assert classify_caller_kind(User(evictor), policy) is CallerKind.EVICTOR
+    assert classify_caller_kind(User("jane", ("devs", "on-call")), policy) is CallerKind.BREAK_GLASS
     # Who may do everything still waits: most drains are run by administrators.
-    assert caller_of(User("admin", ("system:masters",)), policy) is CallerKind.ANYBODY
+    assert classify_caller_kind(User("admin", ("system:masters",)), policy) is CallerKind.ANYBODY

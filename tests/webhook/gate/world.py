@@ -12,7 +12,7 @@ from typing import Any, Final
 from msgspec import Raw
 
 from cluster.client import Page, WatchEvent
-from cluster.failures import ClusterFailure, Conflict, Denied, Missing, Unreachable
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Unreachable
 from cluster.key import Key
 from cluster.lookups import LookupClient
 from cluster.resources import EVICTION_REQUESTS, PODS, Resource
@@ -132,12 +132,12 @@ class World:
         while self.is_stuck:  # noqa: ASYNC110 - another thread sets it
             await asyncio.sleep(0.01)
         if is_cache_enough and self.is_behind:
-            raise Missing("not in the cache")
+            raise NotFound("not in the cache")
         self.asked.append(f"get {resource.name}/{key.name}")
         try:
             return self._objects[resource.name, key]
         except KeyError:
-            raise Missing("not found") from None
+            raise NotFound("not found") from None
 
     async def merge(self, resource: Resource, key: Key, patch: Mapping[str, Any]) -> Json:
         await self._before_write()
@@ -171,9 +171,9 @@ class World:
             self.asked.append("list pods")
             assert options == {"fields": "spec.nodeName=node-0", "is_cache_enough": True}
             if not self.lists_pods:
-                raise Denied("forbidden", "list pods")
+                raise Forbidden("forbidden", "list pods")
         elif not self.served:
-            raise Missing("the server could not find the requested resource")
+            raise NotFound("the server could not find the requested resource")
         assert namespace == ""
         assert selector == (GATE_LABEL if resource is EVICTION_REQUESTS else "")
         version = str(len(self._events))

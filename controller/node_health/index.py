@@ -10,8 +10,8 @@ from datetime import datetime, timedelta
 from cluster.event import ObjectReference
 from cluster.key import Key
 from cluster.store import Change, Entry, Store
+from controller.eviction.caches import PodCacheEntry, read_pod
 from controller.eviction.planning.events import object_reference
-from controller.eviction.view import PodCacheEntry, read_pod
 from controller.node_health.planning.outage import Outage
 from controller.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller.node_health.planning.pods import (
@@ -19,13 +19,13 @@ from controller.node_health.planning.pods import (
     NodePod,
     PodIndex,
     PodObject,
-    has_to_leave,
+    needs_eviction,
 )
 from controller.node_health.planning.token_bucket import ZoneBucket
 from controller.node_health.planning.zones import Node, NodeObject, Zone
 from rules.api import EvictionRequest
 from rules.decode import Encoded, decode
-from rules.mutation import Mode
+from rules.mutation import ApiMode
 
 
 class NodeHealthIndex:
@@ -83,17 +83,17 @@ class NodeHealthIndex:
         entry = self.store.get(Key("", name))
         return object_reference("v1", "Node", entry.key, entry.uid) if entry else None
 
-    def node_of(self, uid: str) -> Node | None:
+    def node_of_pod(self, uid: str) -> Node | None:
         pod = self._pods.get(uid)
         return self.nodes.get(pod.node) if pod is not None else None
 
-    def pod_of(self, uid: str) -> NodePod | None:
+    def pod_by_uid(self, uid: str) -> NodePod | None:
         return self._pods.get(uid)
 
-    def has_to_leave(self, uid: str) -> bool:
+    def pod_needs_eviction(self, uid: str) -> bool:
         """Whether the pod's node has a failure or taint that the pod does not tolerate forever."""
-        pod, node = self.pod_of(uid), self.node_of(uid)
-        return pod is not None and node is not None and has_to_leave(pod, node)
+        pod, node = self.pod_by_uid(uid), self.node_of_pod(uid)
+        return pod is not None and node is not None and needs_eviction(pod, node)
 
     def requests(self) -> dict[str, NodeHealthRequest]:
         """Return node health's requests by pod UID.
@@ -135,19 +135,25 @@ def as_node_health_request(
     pod = entry.value.spec.target.pod
     if pod is None or entry.value.spec.requester != requester:
         return None
-    return NodeHealthRequest.of(entry.value) if entry.key.name == request_name(pod.uid) else None
+    return (
+        NodeHealthRequest.from_request(entry.value)
+        if entry.key.name == request_name(pod.uid)
+        else None
+    )
 
 
-def read_pod_on_node(document: Encoded, mode: Mode = Mode.AUTO) -> PodCacheEntry:
+def read_pod_on_node(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:
     """Decode a pod's cache entry, including its node and tolerations. Raises DecodeError."""
     return with_node_and_tolerations(read_pod(document, mode), document, mode)
 
 
-def with_node_and_tolerations(pod: PodCacheEntry, document: Encoded, mode: Mode) -> PodCacheEntry:
+def with_node_and_tolerations(
+    pod: PodCacheEntry, document: Encoded, mode: ApiMode
+) -> PodCacheEntry:
     """Add the pod's node and tolerations to its cache entry. Raises DecodeError."""
-    return pod._replace(place=NodePod.of(decode(PodObject, document), mode))
+    return pod._replace(place=NodePod.from_pod(decode(PodObject, document), mode))
 
 
 def read_node(document: Encoded) -> Node:
     """Decode a node's cache entry. Raises DecodeError."""
-    return Node.of(decode(NodeObject, document))
+    return Node.from_api_object(decode(NodeObject, document))

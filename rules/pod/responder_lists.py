@@ -14,7 +14,7 @@ _NATIVE = "spec.evictionResponders"
 
 
 @dataclass(frozen=True, slots=True)
-class Declaration:
+class DeclaredResponders:
     """A pod's list of responders, with its field path."""
 
     path: Path
@@ -27,14 +27,14 @@ def annotation_path(root: Path) -> Path:
     return root.child("metadata").child("annotations").key(RESPONDERS_ANNOTATION)
 
 
-def declarations(pod: Pod | None, root: Path) -> tuple[Declaration, Declaration]:
+def responder_lists(pod: Pod | None, root: Path) -> tuple[DeclaredResponders, DeclaredResponders]:
     """Return the pod's responders from its spec field and from its annotation."""
-    native = Declaration(root.child(_NATIVE), pod.spec.eviction_responders if pod else ())
+    native = DeclaredResponders(root.child(_NATIVE), pod.spec.eviction_responders if pod else ())
     path = annotation_path(root)
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION) if pod else None
     if text is None:
-        return native, Declaration(path, ())
+        return native, DeclaredResponders(path, ())
     try:
-        return native, Declaration(path, decode_responders(text))
+        return native, DeclaredResponders(path, decode_responders(text))
     except DecodeError as error:
-        return native, Declaration(path, (), str(error))
+        return native, DeclaredResponders(path, (), str(error))

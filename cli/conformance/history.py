@@ -9,13 +9,13 @@ from functools import partial
 from itertools import pairwise
 from typing import Final
 
-from cli.conformance.requirements import ProtocolFault
-from cli.conformance.validation import EvictionRevision, find_protocol_faults
+from cli.conformance.requirements import ProtocolViolation
+from cli.conformance.validation import EvictionRevision, find_protocol_violations
 from cluster.client import Cluster
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTIONS
-from cluster.store import Store, metadata_of
+from cluster.store import Store, decode_metadata
 from controller.eviction.ownership import MANAGER
 from controller.metrics import Metrics
 from rules.api import Eviction, ResponderStatus
@@ -26,8 +26,6 @@ _POLL_SECONDS: Final = 0.05
 
 
 class EvictionHistory:
-    """The write history of each Eviction."""
-
     def __init__(self, cluster: Cluster, namespace: str, responder: str) -> None:
         self._responder = responder
         self._versions: defaultdict[Key, dict[int, EvictionRevision]] = defaultdict(dict)
@@ -47,7 +45,7 @@ class EvictionHistory:
         )
 
     @asynccontextmanager
-    async def watching(self) -> AsyncIterator[None]:
+    async def watch_evictions(self) -> AsyncIterator[None]:
         """Watch Evictions for the duration of the block. Raises ClusterFailure."""
         await self._informer.list_once()
         self._raise_if_watch_failed()
@@ -69,13 +67,13 @@ class EvictionHistory:
             self._watch_task.result()  # do not blame the responder for a crashed watch
 
     def record_own_write(self, document: Encoded) -> None:
-        _, _, version = metadata_of(document).identity
+        _, _, version = decode_metadata(document).identity
         self._own_versions.add(version)
         self._informer.cache_response(document)
         self._record_revision(document)
 
     def _record_revision(self, document: Encoded) -> None:
-        key, _, version = metadata_of(document).identity
+        key, _, version = decode_metadata(document).identity
         self._versions[key][version] = EvictionRevision.read(document)
         self._changed.set()
 
@@ -100,11 +98,11 @@ class EvictionHistory:
         self._raise_if_watch_failed()
         return False
 
-    def faults(self, eviction: Key) -> Iterator[ProtocolFault]:
+    def protocol_violations(self, eviction: Key) -> Iterator[ProtocolViolation]:
         """Yield the protocol violations in an Eviction's updates, excluding the test's own."""
         versions = self._versions[eviction]
         for before, after in pairwise(sorted(versions)):
             if after not in self._own_versions:
-                yield from find_protocol_faults(
+                yield from find_protocol_violations(
                     self._responder, versions[before], versions[after], MANAGER
                 )

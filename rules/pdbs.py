@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from rules.api import TERMINAL_PHASES, ApiType, Condition, ConditionStatus, Int64
-from rules.policies import LabelSelector, selects
+from rules.policies import LabelSelector, selector_matches
 from rules.states import condition_of
 
 READY: Final = "Ready"
@@ -65,7 +65,7 @@ class PodForPdbCheck(NamedTuple):
     is_deleted: bool = False
 
 
-class BudgetRefusal(NamedTuple):
+class PdbDenial(NamedTuple):
     """Why a PDB would block a pod's eviction."""
 
     budgets: tuple[DisruptionBudget, ...]
@@ -73,7 +73,7 @@ class BudgetRefusal(NamedTuple):
     reason: str
 
 
-def budgets_for_pod(
+def pdbs_for_pod(
     pod: PodForPdbCheck, budgets: Iterable[DisruptionBudget]
 ) -> tuple[DisruptionBudget, ...]:
     """Return the PDBs that the API server checks for this pod, sorted by name."""
@@ -83,25 +83,26 @@ def budgets_for_pod(
     return tuple(sorted(found, key=lambda budget: budget.metadata.name))
 
 
-def refusal_of(pod: PodForPdbCheck, guards: tuple[DisruptionBudget, ...]) -> BudgetRefusal | None:
-    """Return why the pod's PDBs (:func:`budgets_for_pod`) would deny its eviction now, or None.
+def predict_pdb_denial(
+    pod: PodForPdbCheck, guards: tuple[DisruptionBudget, ...]
+) -> PdbDenial | None:
+    """Return why the pod's PDBs (:func:`pdbs_for_pod`) would deny its eviction now, or None.
 
     The API server answers 500 for a pod with more than one PDB.
     """
     if len(guards) > 1:
-        return BudgetRefusal(guards, "a pod with more than one PDB cannot be evicted")
+        return PdbDenial(guards, "a pod with more than one PDB cannot be evicted")
     for budget in guards:
         if pod.is_ready or not allows_unhealthy_eviction(budget):
             reason = _pdb_denial_reason(budget)
-            return BudgetRefusal(guards, reason) if reason is not None else None
+            return PdbDenial(guards, reason) if reason is not None else None
     return None
 
 
 def pdb_selects_pod(budget: DisruptionBudget, pod: PodForPdbCheck) -> bool:
-    """Whether the PDB selects the pod."""
     selector = budget.spec.selector
     same_namespace = budget.metadata.namespace == pod.namespace
-    return same_namespace and selector is not None and selects(selector, pod.labels)
+    return same_namespace and selector is not None and selector_matches(selector, pod.labels)
 
 
 def allows_unhealthy_eviction(budget: DisruptionBudget) -> bool:

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final
 
-from cli.conformance.journal import EvictionHistory
-from cli.conformance.requirements import ProtocolFault, ProtocolRequirement
+from cli.conformance.history import EvictionHistory
+from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
 from cli.conformance.simulated_controller import SimulatedController
 from cli.exits import InputError
 from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster
-from cluster.failures import Missing
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from rules.api import Eviction, PodReference
@@ -41,7 +41,7 @@ class Skipped(Exception):  # noqa: N818 - nothing is wrong
     """A scenario cannot run. The message says what it needs."""
 
 
-class NoHeartbeat(ProtocolFault):
+class NoHeartbeat(ProtocolViolation):
     """The responder sent no heartbeat, so the remaining scenarios are skipped."""
 
 
@@ -56,14 +56,14 @@ class ScenarioRun:
         stand_in: SimulatedController,
     ) -> None:
         self._cluster = cluster
-        self._subject = subject
-        self._journal = journal
+        self._responder = subject
+        self._history = journal
         self.controller = stand_in
         self._evictions: list[Key] = []
 
     async def pick_pods(self, count: int) -> list[PodReference]:
         """Pick ``count`` matching pods that are not being evicted. Raises Skipped."""
-        namespace, selector = self._subject.namespace, self._subject.selector
+        namespace, selector = self._responder.namespace, self._responder.selector
         pages = self._cluster.pages(EVICTIONS, namespace)
         evictions = [decode_model(Eviction, item) async for page in pages for item in page.items]
         taken = {each.spec.target.pod for each in evictions if not has_ended(each)}
@@ -84,7 +84,7 @@ class ScenarioRun:
 
     async def start_eviction(self, pod: PodReference, *, waits: bool = False) -> Key:
         """Create an Eviction for ``pod``. With ``waits``, another responder goes first."""
-        eviction = await self.controller.start_eviction(pod, self._subject.namespace, waits=waits)
+        eviction = await self.controller.start_eviction(pod, self._responder.namespace, waits=waits)
         self._evictions.append(eviction)
         return eviction
 
@@ -92,53 +92,55 @@ class ScenarioRun:
         """Wait for a heartbeat or completion, and return whether one arrived in time."""
 
         def has_reported() -> bool:
-            report = self._journal.responder_status(eviction)
+            report = self._history.responder_status(eviction)
             return bool(report.heartbeat_time or report.completion_time)
 
-        return await self._journal.wait_until(has_reported, self._subject.life)
+        return await self._history.wait_until(has_reported, self._responder.life)
 
     async def wait_for_responder(self, eviction: Key) -> None:
         """Wait for a heartbeat or completion. Raises NoHeartbeat on timeout."""
         if not await self.responds_in_time(eviction):
-            timeout = format_duration(self._subject.life)
+            timeout = format_duration(self._responder.life)
             found = f"no heartbeat within {timeout} of its turn in {eviction.name}"
             raise NoHeartbeat(ProtocolRequirement.LIFE, found)
 
-    async def wait_for_end(
+    async def wait_for_completion(
         self, eviction: Key, sentence: ProtocolRequirement = ProtocolRequirement.END
     ) -> None:
         """Wait for the responder to complete. On timeout, fail the requirement ``sentence``."""
-        if not await self._journal.wait_until(
-            lambda: self.has_completed(eviction), self._subject.turn
+        if not await self._history.wait_until(
+            lambda: self.has_completed(eviction), self._responder.turn
         ):
-            timeout = format_duration(self._subject.turn)
-            raise ProtocolFault(sentence, f"no completionTime within {timeout} in {eviction.name}")
+            timeout = format_duration(self._responder.turn)
+            raise ProtocolViolation(
+                sentence, f"no completionTime within {timeout} in {eviction.name}"
+            )
 
     def has_completed(self, eviction: Key) -> bool:
-        return self._journal.responder_status(eviction).completion_time is not None
+        return self._history.responder_status(eviction).completion_time is not None
 
     async def wait_quiet_period(self) -> None:
         """Sleep for the period in which the responder under test should write nothing."""
-        await asyncio.sleep(self._subject.settle.total_seconds())
+        await asyncio.sleep(self._responder.settle.total_seconds())
 
     async def pod_exists(self, pod: PodReference) -> bool:
         """Return whether the pod exists and is not terminating."""
         try:
-            found = await self._cluster.get(PODS, Key(self._subject.namespace, pod.name))
-        except Missing:
+            found = await self._cluster.get(PODS, Key(self._responder.namespace, pod.name))
+        except NotFound:
             return False
         known = decode_model(DrainedPod, found)
         return known.metadata.uid == pod.uid and not known.is_terminating
 
     def require_restart_command(self) -> None:
         """Skip the scenario unless ``--restart`` gives a command to restart the responder."""
-        if not self._subject.restart:
+        if not self._responder.restart:
             raise Skipped("needs --restart")
 
     async def restart_responder(self) -> None:
         """Restart the responder. Raises InputError if the command fails."""
         process = await asyncio.create_subprocess_shell(
-            self._subject.restart, stdin=asyncio.subprocess.DEVNULL, stdout=sys.stderr
+            self._responder.restart, stdin=asyncio.subprocess.DEVNULL, stdout=sys.stderr
         )
         if status := await process.wait():
             raise InputError(f"--restart: the command exited with status {status}")
@@ -154,9 +156,13 @@ class ScenarioRun:
         if is_canceled:
             await self.wait_quiet_period()
 
-    def faults(self) -> list[ProtocolFault]:
+    def protocol_violations(self) -> list[ProtocolViolation]:
         """Return the responder's protocol violations in this scenario, one per requirement."""
-        found = (fault for eviction in self._evictions for fault in self._journal.faults(eviction))
+        found = (
+            fault
+            for eviction in self._evictions
+            for fault in self._history.protocol_violations(eviction)
+        )
         return list({fault.sentence: fault for fault in found}.values())
 
 

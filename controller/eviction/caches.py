@@ -16,9 +16,9 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from cluster.store import Entry, Index, Store
-from controller.eviction.compression import Compressed, pack_eviction, pack_request
-from controller.eviction.ownership import ManagedFields, without_foreign_requesters
-from controller.eviction.planning.progression import evictor_turn
+from controller.eviction.compression import CompressedObject, pack_eviction, pack_request
+from controller.eviction.ownership import ManagedFields, drop_unowned_requester_labels
+from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.snapshot import (
     Snapshot,
     TargetPod,
@@ -36,10 +36,10 @@ from rules.api import (
     ObjectMeta,
     OwnerReference,
 )
-from rules.budgets import READY, DisruptionBudget
 from rules.decode import Encoded, decode, read
 from rules.disruption_slots import workload_of
-from rules.mutation import Mode
+from rules.mutation import ApiMode
+from rules.pdbs import READY, DisruptionBudget
 from rules.pod_parts import BasePodMeta
 from rules.request_metadata import CACHED_ANNOTATIONS, wants_eviction
 from rules.times import ZERO
@@ -148,14 +148,14 @@ def _target_pod_key(entry: Entry[Eviction] | Entry[EvictionRequest]) -> tuple[st
 def _request_sort_key(entry: Entry[EvictionRequest]) -> tuple[int, datetime, Key]:
     """Order requests: active, then finished, then withdrawn."""
     kept = entry.kept
-    if isinstance(kept, Compressed):
+    if isinstance(kept, CompressedObject):
         return 1 if kept.summary.wants else 2, ZERO, entry.key
     created = kept.metadata.creation_timestamp or ZERO
     return 0 if wants_eviction(kept) else 2, created, entry.key
 
 
 def _namespace_if_evictor_active(entry: Entry[Eviction]) -> str | None:
-    is_evicting = isinstance(entry.kept, Eviction) and evictor_turn(entry.kept) is not None
+    is_evicting = isinstance(entry.kept, Eviction) and active_evictor_status(entry.kept) is not None
     return entry.key.namespace if is_evicting else None
 
 
@@ -176,18 +176,20 @@ def read_eviction(document: Encoded) -> Eviction:
     """Decode an Eviction without its annotations and managed fields. Raises DecodeError."""
     watched = decode(_WatchedEviction, document)
     metadata, status = watched.metadata, watched.status
-    labels = without_foreign_requesters(metadata.labels, metadata.managed_fields)
+    labels = drop_unowned_requester_labels(metadata.labels, metadata.managed_fields)
     return Eviction(
-        api_version=_intern(watched.api_version),
-        kind=_intern(watched.kind),
-        metadata=_slim_metadata(metadata, labels={k: _intern(v) for k, v in labels.items()}),
+        api_version=_share_equal_value(watched.api_version),
+        kind=_share_equal_value(watched.kind),
+        metadata=_slim_metadata(
+            metadata, labels={k: _share_equal_value(v) for k, v in labels.items()}
+        ),
         spec=watched.spec,
         status=replace(
             status,
-            conditions=_intern(status.conditions),
-            requesters=_intern(status.requesters),
-            target_responders=_intern(status.target_responders),
-            responders=tuple(map(_intern, status.responders)),
+            conditions=_share_equal_value(status.conditions),
+            requesters=_share_equal_value(status.requesters),
+            target_responders=_share_equal_value(status.target_responders),
+            responders=tuple(map(_share_equal_value, status.responders)),
         ),
     )
 
@@ -198,25 +200,25 @@ def read_request(document: Encoded) -> EvictionRequest:
     annotations = request.metadata.annotations
     relevant = {name: annotations[name] for name in CACHED_ANNOTATIONS if name in annotations}
     return EvictionRequest(
-        api_version=_intern(request.api_version),
-        kind=_intern(request.kind),
+        api_version=_share_equal_value(request.api_version),
+        kind=_share_equal_value(request.kind),
         metadata=_slim_metadata(request.metadata, annotations=relevant),
         spec=request.spec,
-        status=_intern(request.status),
+        status=_share_equal_value(request.status),
     )
 
 
 @lru_cache(maxsize=256)
-def _intern(value: Hashable) -> Any:
+def _share_equal_value(value: Hashable) -> Any:
     """Deduplicate equal values to save memory: one drain's objects share most of their status."""
     return value
 
 
-def eviction_cache_entry(document: Encoded) -> Eviction | Compressed[Eviction]:
+def eviction_cache_entry(document: Encoded) -> Eviction | CompressedObject[Eviction]:
     return pack_eviction(read_eviction(document))
 
 
-def request_cache_entry(document: Encoded) -> EvictionRequest | Compressed[EvictionRequest]:
+def request_cache_entry(document: Encoded) -> EvictionRequest | CompressedObject[EvictionRequest]:
     return pack_request(read_request(document))
 
 
@@ -255,7 +257,7 @@ class _WatchedPod(TargetPod):
     status: _WatchedPodStatus = _WatchedPodStatus()
 
 
-def read_pod(document: Encoded, mode: Mode = Mode.AUTO) -> PodCacheEntry:
+def read_pod(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:
     """Reduce a pod to its cache entry. Raises DecodeError."""
     pod = decode(_WatchedPod, document)
     metadata = pod.metadata
@@ -276,13 +278,13 @@ def _intern_labels(labels: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str]
     return labels
 
 
-def pack_pod(pod: TargetPod, mode: Mode) -> bytes:
+def pack_pod(pod: TargetPod, mode: ApiMode) -> bytes:
     """Encode the fields that planners read as compact JSON. Most pods are never decoded again.
 
     Changes to other fields give the same bytes. Responders are dropped where ``mode`` ignores them.
     """
     metadata, spec, status = pod.metadata, pod.spec, pod.status
-    annotations = {} if mode is Mode.NATIVE else metadata.annotations
+    annotations = {} if mode is ApiMode.NATIVE else metadata.annotations
     responders = annotations.get(RESPONDERS_ANNOTATION)
     kept = TargetPod(
         metadata=BasePodMeta(
@@ -293,7 +295,7 @@ def pack_pod(pod: TargetPod, mode: Mode) -> bytes:
             annotations={} if responders is None else {RESPONDERS_ANNOTATION: responders},
         ),
         spec=TargetPodSpec(
-            eviction_responders=() if mode is Mode.CRD else spec.eviction_responders,
+            eviction_responders=() if mode is ApiMode.CRD else spec.eviction_responders,
             scheduling_group=spec.scheduling_group,
             init_containers=tuple(each for each in spec.init_containers if each.is_restartable),
         ),

@@ -11,7 +11,7 @@ from typing import Final
 from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
-from controller.eviction.planning.deadline import with_deadline, without_retry_after_deadline
+from controller.eviction.planning.deadline import enforce_deadline, skip_retry_after_deadline
 from controller.eviction.planning.request import is_done
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
@@ -52,7 +52,7 @@ class TtlExpiry:
     after: timedelta | None = None
 
 
-def with_deadline_and_retry_delay(
+def apply_deadline_and_retry_delay(
     sync: ReconcileKind,
     plan: Plan,
     key: Key,
@@ -63,15 +63,15 @@ def with_deadline_and_retry_delay(
     """Adjust ``plan`` for eviction deadlines and the delay before retrying a failed Eviction."""
     if sync == ReconcileKind.EVICTION:
         trusts = extras.trusts_clock
-        return with_deadline(plan, key, snapshot, now, extras.deadline, trusts_clock=trusts)
+        return enforce_deadline(plan, key, snapshot, now, extras.deadline, trusts_clock=trusts)
     if sync == ReconcileKind.REQUEST:
-        plan = without_retry_after_deadline(plan, key, snapshot)
+        plan = skip_retry_after_deadline(plan, key, snapshot)
     if sync == ReconcileKind.REQUEST and extras.damping > _OFF:
-        plan = with_retry_delay(plan, key, snapshot, now, extras.damping)
+        plan = apply_retry_delay(plan, key, snapshot, now, extras.damping)
     return plan
 
 
-def with_retry_delay(
+def apply_retry_delay(
     plan: Plan, key: Key, snapshot: Snapshot, now: datetime, damping: timedelta
 ) -> Plan:
     """Delay the creation of an Eviction after the last one failed with NoFurtherResponder."""
@@ -83,8 +83,8 @@ def with_retry_delay(
     failed = condition_of(relevant.status.conditions, ConditionType.FAILED) if relevant else None
     if failed is None or failed.reason != NO_FURTHER_RESPONDER.failed.reason:
         return plan
-    left = _time_left_after_transition(failed, damping, now)
-    return plan.without_writes_to(EVICTIONS).cap_requeue_delay(left) if left > _OFF else plan
+    left = _time_left_since_condition(failed, damping, now)
+    return plan.drop_writes_to_resource(EVICTIONS).cap_requeue_delay(left) if left > _OFF else plan
 
 
 def check_ttl(
@@ -140,11 +140,11 @@ def _expiry_from_conditions(
     end = next((c for c in final if c and c.status == ConditionStatus.TRUE), None)
     if end is None or end.last_transition_time is None:
         return TtlExpiry()
-    left = _time_left_after_transition(end, ttl, now)
+    left = _time_left_since_condition(end, ttl, now)
     return TtlExpiry(is_due=True) if left <= _OFF else TtlExpiry(after=left)
 
 
-def _time_left_after_transition(
+def _time_left_since_condition(
     condition: Condition, duration: timedelta, now: datetime
 ) -> timedelta:
     return duration - (now - (condition.last_transition_time or now))

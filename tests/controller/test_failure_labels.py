@@ -1,0 +1,51 @@
+"""The ``kind`` labels of failures are released values, whatever the exceptions are called."""
+
+import asyncio
+
+import pytest
+
+from certs.agent import failure_label
+from cluster import failures
+from cluster.key import Key
+from cluster.work_queue import WorkQueue
+from controller.eviction.loop import WorkerLoop
+from controller.eviction.routing import WorkItem
+from controller.eviction.verification import StaleCacheError
+from controller.metrics import Metrics
+
+
+@pytest.mark.parametrize(
+    ("failure", "label"),
+    [
+        (failures.Conflict(""), "Conflict"),
+        (failures.NotFound(""), "Missing"),
+        (failures.Gone(""), "Gone"),
+        (failures.Forbidden("", "get pods"), "Denied"),
+        (failures.Unauthenticated("", "get pods"), "Unauthenticated"),
+        (failures.TooManyRequests(""), "Busy"),
+        (failures.RequestRejected(""), "Refused"),
+        (failures.ServerFailure(""), "ServerFailure"),
+        (failures.Unreachable(""), "Unreachable"),
+        (failures.UntrustedCertificate(""), "Untrusted"),
+        (failures.WatchStalled(""), "Silent"),
+    ],
+)
+def test_api_failure_has_its_released_label(failure, label):
+    assert failure.metric_label == failure_label(failure) == label
+
+
+async def test_stale_cache_has_its_released_label():
+    metrics, queue, failed = Metrics(), WorkQueue(), asyncio.Event()
+
+    async def fail(_item):
+        failed.set()
+        raise StaleCacheError
+
+    queue.add(WorkItem("eviction", Key("shop", "web-0"), "1"))
+    async with asyncio.TaskGroup() as tasks:
+        loop = tasks.create_task(WorkerLoop(queue, {"eviction": fail}, metrics).run(1))
+        await failed.wait()
+        loop.cancel()
+
+    labels = {"work": "eviction", "kind": "LateViewError"}
+    assert metrics.registry.get_sample_value("usher_controller_failures_total", labels) == 1
