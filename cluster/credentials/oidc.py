@@ -92,6 +92,12 @@ def _save_tokens(file: Path, old: Settings, new: Settings) -> None:
             content = re.sub(field.encode(), rb"\1" + quoted.encode(), content)
     if content != original:
         try:
-            file.write_bytes(content)
+            # Grow the file first, so that a full disk fails before anything is overwritten.
+            # Renaming a new file over it would change its owner, and fail for a bind mount.
+            with file.open("ab") as stream:
+                stream.write(b"\n" * (len(content) - len(original)))
+            with file.open("r+b") as stream:
+                stream.write(content)
+                stream.truncate()
         except OSError as error:
             _log.warning("cannot save the refreshed OIDC tokens", error=str(error))
