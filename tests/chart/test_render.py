@@ -961,10 +961,10 @@ def test_the_dashboard_arrives_as_it_is() -> None:
 
 
 @cache
-def _notes(case: str, program: str = "helm") -> str:
+def _notes(case: str, program: str = "helm", flags: tuple[str, ...] = ()) -> str:
     command = [helm_path(program), "install", RELEASE, str(CHART), "--namespace", NAMESPACE]
     done = subprocess.run(
-        [*command, "--dry-run=client", "--values", "-"],
+        [*command, "--dry-run=client", "--values", "-", *flags],
         input=json.dumps(complete(MATRIX[case])),
         capture_output=True,
         text=True,
@@ -992,3 +992,12 @@ def test_notes_name_the_way_from_audit_to_deny() -> None:
 def test_notes_ask_for_the_bundle_of_a_secret_of_ones_own() -> None:
     assert "Put the CA of the Secret acme-tls into the caBundle" in _notes("secret")
     assert "caBundle" not in _notes("defaults")
+
+
+@pytest.mark.parametrize("key", ["webhookFrom", "metricsFrom"])
+def test_notes_warn_of_peers_in_a_disabled_network_policy(key):
+    warning = "no effect until you set networkPolicy.enabled"
+    peer = f"--set=networkPolicy.{key}[0].ipBlock.cidr=192.0.2.0/24"
+    assert warning in _notes("defaults", flags=(peer,))
+    assert warning not in _notes("defaults", flags=(peer, "--set=networkPolicy.enabled=true"))
+    assert warning not in _notes("defaults")
