@@ -85,7 +85,14 @@ class Cluster:
 
     def stop_kubelet(self) -> None:
         """The node is gone, and with it all processes of its pods."""
+        # Containers die with the kubelet, but the processes that they supervise do not.
+        containers = []
+        for children in Path(f"/proc/{self._kubelet.pid}/task").glob("*/children"):
+            with suppress(FileNotFoundError, ProcessLookupError):  # the thread has exited
+                containers += children.read_text().split()
         self._kubelet.stop(patience=0)
+        for pid in containers:
+            kill_group(int(pid))
         self._relay.stop(patience=0)
 
     @contextmanager
