@@ -37,14 +37,10 @@ allowed, and one namespace may use half of their pool.
 _PRIORITIES: Final = {
     PLANNING: -1,
     NODE_REQUEST: -1,
-    NODE_DEADLINE: 0,
-    SURGE: 0,
-    ReconcileKind.EVICTION: 0,
-    EVICTOR: 0,
-    GATE_REQUEST: 0,
     ReconcileKind.METADATA: 1,
     ReconcileKind.REQUEST: 2,
 }
+"""All other work, including Evictions and the evictor, has priority 0."""
 
 ValueT = TypeVar("ValueT", Eviction, EvictionRequest)
 

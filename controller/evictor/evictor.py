@@ -4,7 +4,6 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Final
 
 import msgspec
 import structlog
@@ -198,18 +197,12 @@ class Evictor:
 
 
 def _classify_failure(failure: ClusterFailure) -> AttemptResult:
-    if isinstance(failure, TooManyRequests):
-        return _RESULT_BY_BUSY_SOURCE[failure.source]
-    return (
-        AttemptResult.NONE if isinstance(failure, (Conflict, NotFound)) else AttemptResult.REFUSED
-    )
-
-
-_RESULT_BY_BUSY_SOURCE: Final = {
-    TooManyRequestsCause.BUDGET: AttemptResult.REFUSED,
-    TooManyRequestsCause.ADMISSION: AttemptResult.NOT_YET,
-    TooManyRequestsCause.SERVER: AttemptResult.NONE,
-}
+    match failure:
+        case TooManyRequests(source=TooManyRequestsCause.ADMISSION):
+            return AttemptResult.NOT_YET
+        case TooManyRequests(source=TooManyRequestsCause.SERVER) | Conflict() | NotFound():
+            return AttemptResult.NONE
+    return AttemptResult.REFUSED
 
 
 def _error_message(failure: ClusterFailure) -> str:

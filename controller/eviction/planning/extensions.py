@@ -66,8 +66,8 @@ def apply_deadline_and_retry_delay(
         return enforce_deadline(plan, key, snapshot, now, extras.deadline, trusts_clock=trusts)
     if sync == ReconcileKind.REQUEST:
         plan = skip_retry_after_deadline(plan, key, snapshot)
-    if sync == ReconcileKind.REQUEST and extras.damping > _OFF:
-        plan = apply_retry_delay(plan, key, snapshot, now, extras.damping)
+        if extras.damping > _OFF:
+            plan = apply_retry_delay(plan, key, snapshot, now, extras.damping)
     return plan
 
 
@@ -83,7 +83,7 @@ def apply_retry_delay(
     failed = condition_of(relevant.status.conditions, ConditionType.FAILED) if relevant else None
     if failed is None or failed.reason != NO_FURTHER_RESPONDER.failed.reason:
         return plan
-    left = _time_left_since_condition(failed, damping, now)
+    left = damping - (now - (failed.last_transition_time or now))
     return plan.drop_writes_to_resource(EVICTIONS).cap_requeue_delay(left) if left > _OFF else plan
 
 
@@ -140,11 +140,5 @@ def _expiry_from_conditions(
     end = next((c for c in final if c and c.status == ConditionStatus.TRUE), None)
     if end is None or end.last_transition_time is None:
         return TtlExpiry()
-    left = _time_left_since_condition(end, ttl, now)
+    left = ttl - (now - end.last_transition_time)
     return TtlExpiry(is_due=True) if left <= _OFF else TtlExpiry(after=left)
-
-
-def _time_left_since_condition(
-    condition: Condition, duration: timedelta, now: datetime
-) -> timedelta:
-    return duration - (now - (condition.last_transition_time or now))

@@ -56,9 +56,9 @@ class FinishedTurn(NamedTuple):
     took: timedelta | None
 
 
-_SUCCESSES: Final = (conditions.POD_DELETED, conditions.POD_TERMINAL)
 REASONS: Final = (
-    *(success.target_evicted.reason for success in _SUCCESSES),
+    conditions.POD_DELETED.target_evicted.reason,
+    conditions.POD_TERMINAL.target_evicted.reason,
     conditions.CANCELED.failed.reason,
     conditions.NO_FURTHER_RESPONDER.failed.reason,
     EVICTION_INVALID,
