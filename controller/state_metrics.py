@@ -19,6 +19,7 @@ from controller.eviction.compression import CompressedObject, metrics_summary
 from controller.eviction.planning.measurements import WaitReasonLabel, wait_reason_label
 from controller.metrics import PREFIX
 from rules.api import ConditionType, Eviction, Intent, ResponderState
+from rules.turns import find_active_responder
 
 MAX_OLDEST: Final = 100
 """The limit on eviction age series, for clusters with thousands of namespaces."""
@@ -117,7 +118,8 @@ class StateCollector(Collector):
             oldest.add_metric((namespace, reason), age.total_seconds())
         yield oldest
         now = self._now()
-        starts = filter(None, (_active_turn_start(eviction) for _, eviction in active))
+        turns = (find_active_responder(eviction.status) for _, eviction in active)
+        starts = (turn.start_time for turn in turns if turn and turn.start_time)
         yield _unlabeled_gauge(
             "oldest_active_responder_seconds",
             "Age of the longest-running responder turn; from the leader.",
@@ -147,16 +149,6 @@ class StateCollector(Collector):
         return _gauge_by_label(
             name, "EvictionRequests by intent; from the leader.", "intent", intents
         )
-
-
-def _active_turn_start(eviction: Eviction) -> datetime | None:
-    states = {r.name: r.state for r in eviction.status.target_responders}
-    starts = (
-        report.start_time
-        for report in eviction.status.responders
-        if states.get(report.name) == ResponderState.ACTIVE
-    )
-    return next(starts, None)
 
 
 _OUTCOMES: Final = {

@@ -119,22 +119,20 @@ def plan_queue_updates(
     A request leaves the queue after ``patience`` without a call; zero means never. The slot limits
     hold even if only some updates are applied.
     """
-    active = [each for each in state.held if wants_eviction(each.request)]
-    queue = _EvictionSlotAllocator(state, active, now)
+    queue = _EvictionSlotAllocator(state, now)
     updates: dict[str, GateRequestUpdate] = {}
     for held in sorted(state.held, key=queue.sort_key):
-        planned: Sequence[GateRequestUpdate] = ()
+        planned: list[GateRequestUpdate] = []
         if not is_queued(held.request):
             # A webhook replica with a stale cache may queue a request that is already active.
-            planned = (
-                [dequeue_request(held.request)] if held.has_annotation(QUEUED_ANNOTATION) else ()
-            )
+            if held.has_annotation(QUEUED_ANNOTATION):
+                planned.append(dequeue_request(held.request))
         elif _is_request_abandoned(held, now, patience):
-            planned = [dequeue_request(held.request)]
+            planned.append(dequeue_request(held.request))
         else:
-            planned = list(queue.plan_updates(held))
+            planned.extend(queue.plan_updates(held))
         if changes := _drain_annotations(held):
-            planned = [*planned, GateRequestUpdate(QueueAction.RECORD_DRAIN, held.request, changes)]
+            planned.append(GateRequestUpdate(QueueAction.RECORD_DRAIN, held.request, changes))
         for update in planned:
             updates.setdefault(update.request.metadata.name, update)
     yield from updates.values()
@@ -143,7 +141,8 @@ def plan_queue_updates(
 class _EvictionSlotAllocator:
     """Decides for each queued pod of a namespace, in order, whether its eviction may start."""
 
-    def __init__(self, state: QueueSnapshot, active: Sequence[GatedPod], now: datetime) -> None:
+    def __init__(self, state: QueueSnapshot, now: datetime) -> None:
+        active = [each for each in state.held if wants_eviction(each.request)]
         self._pdbs = state.budgets
         self._now = now
         self._started = {**state.requested, **{each.pod.name: each.pod for each in active}}

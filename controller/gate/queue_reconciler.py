@@ -16,7 +16,7 @@ from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
 from controller.add_on import AddOnContext
 from controller.eviction.planning.deadline import has_request_expired
-from controller.eviction.routing import WorkItem
+from controller.eviction.routing import WorkItem, target_uid
 from controller.gate.nodes import NodeDrainCache
 from controller.gate.planning import WithdrawalCause
 from controller.gate.queue_inputs import (
@@ -118,7 +118,7 @@ class GateQueueReconciler:
         updates += (
             dequeue_request(each)
             for each in requests
-            if is_queued(each) and view.pods.was_deleted(_target_pod(each).uid)
+            if is_queued(each) and view.pods.was_deleted(target_uid(each))
         )
         failures = [failure for each in updates if (failure := await self._patch_request(each))]
         if failures:
@@ -184,7 +184,7 @@ class GateQueueReconciler:
             self._on_withdrawn(request, WithdrawalCause.PREEMPTED)
         elif update.action is QueueAction.BLOCK and not queued_reason(request):
             message = f"The eviction is queued: {update.annotations[BLOCKER_ANNOTATION]}."
-            pod = pod_reference(key.namespace, _target_pod(request))
+            pod = pod_reference(key.namespace, request.spec.target.pod or PodReference())
             self._core.record(Event("EvictionQueued", message), [pod])
         return None
 
@@ -192,7 +192,3 @@ class GateQueueReconciler:
 def _is_active_or_queued(request: EvictionRequest) -> bool:
     is_active = request.spec.requester == GATE_REQUESTER and wants_eviction(request)
     return is_active or is_queued(request)
-
-
-def _target_pod(request: EvictionRequest) -> PodReference:
-    return request.spec.target.pod or PodReference()

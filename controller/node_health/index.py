@@ -132,14 +132,11 @@ def as_node_health_request(
 
     The object name must match too, because other clients may use the same requester name.
     """
-    pod = entry.value.spec.target.pod
-    if pod is None or entry.value.spec.requester != requester:
+    spec = entry.value.spec
+    pod = spec.target.pod
+    if pod is None or spec.requester != requester or entry.key.name != request_name(pod.uid):
         return None
-    return (
-        NodeHealthRequest.from_request(entry.value)
-        if entry.key.name == request_name(pod.uid)
-        else None
-    )
+    return NodeHealthRequest.from_request(entry.value)
 
 
 def read_pod_on_node(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:

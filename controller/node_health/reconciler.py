@@ -5,7 +5,7 @@ next leader cannot spend it again.
 """
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from itertools import compress
@@ -225,7 +225,7 @@ class NodeReconciler:
             return False  # the pod garbage collector deletes its pods
         return self._nodes.nodes.get(node.name) == node
 
-    def _cancel_node_evictions(self, batches: Iterable[PodBatch]) -> None:
+    def _cancel_node_evictions(self, batches: Sequence[PodBatch]) -> None:
         """Cancel the planned eviction of these nodes, and refund their rate limit tokens."""
         self._unmark_nodes_in_flight(batches)
         for batch in batches:

@@ -83,9 +83,8 @@ def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> S
     surge = surge or Surge(ReplicaOverride.from_replicas(deployment.replicas))
     minimum = surge.minimum
     if scaler := deployment.autoscaler:
-        minimum = (minimum or ReplicaOverride.from_replicas(scaler.minimum)).adopt_live_replicas(
-            scaler.minimum
-        )
+        minimum = minimum or ReplicaOverride.from_replicas(scaler.minimum)
+        minimum = minimum.adopt_live_replicas(scaler.minimum)
     replicas = surge.replicas.adopt_live_replicas(deployment.replicas)
     is_idle = not surge.replacements_in_phases(*_MARKED) and replicas.users == deployment.replicas
     baseline = OriginalPods.from_pods(deployment.pods) if is_idle else surge.baseline

@@ -177,7 +177,7 @@ def _nodes_to_evict(
             if pod.uid in requests or (grace := grace_of(pod)) is None:
                 continue
             if pod.has_responders:
-                grace = _subtract_lead_time(grace, lead)
+                grace = max(grace - lead, _NO_DELAY)
             if grace > elapsed:
                 left = grace - elapsed
                 if next_due is None or left < next_due:
@@ -187,10 +187,6 @@ def _nodes_to_evict(
         if first is not None:
             due[node.zone].append(WaitingNode(since + first, node.name))
     return due, next_due
-
-
-def _subtract_lead_time(grace: timedelta, lead: timedelta) -> timedelta:
-    return max(grace - lead, _NO_DELAY)
 
 
 def _pods_to_evict(
@@ -205,7 +201,7 @@ def _pods_to_evict(
         for pod in snapshot.pods.by_node.get(node.name, ())
         if pod.uid not in snapshot.requests
         and (grace := grace_of(pod)) is not None
-        and (_subtract_lead_time(grace, lead) if pod.has_responders else grace) <= elapsed
+        and (max(grace - lead, _NO_DELAY) if pod.has_responders else grace) <= elapsed
     )
 
 

@@ -228,11 +228,8 @@ def assess_zones(nodes: Iterable[Node], limits: ZoneRateLimits = DEFAULTS) -> Cl
     listed = list(nodes)
     counted = [node for node in listed if not node.is_excluded] or listed
     totals = Counter({node.zone: 0 for node in listed})
-    unhealthy: Counter[Zone] = Counter()
-    for node in counted:
-        totals[node.zone] += 1
-        if not node.is_healthy:
-            unhealthy[node.zone] += 1
+    totals.update(node.zone for node in counted)
+    unhealthy = Counter(node.zone for node in counted if not node.is_healthy)
     size = totals.total()
     is_down = 0 < size == unhealthy.total()
     zones = {}
