@@ -137,7 +137,7 @@ class UpstreamControllerMonitor:
             self._stand_down_if_detected()
 
     async def check(self) -> None:
-        """Stand down if the upstream controller's ClusterRole exists."""
+        """Stand down if the upstream controller's ClusterRole exists and the API is built in."""
         if self._enabled:
             await self._upstream.check_cluster_role()
             self._stand_down_if_detected()

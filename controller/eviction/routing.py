@@ -27,7 +27,7 @@ NODE_DEADLINE: Final = "node-deadline"
 SURGE: Final = "surge"
 """Reconcile the surge of one Deployment."""
 STATES_POOL: Final = "states"
-"""The workers that reconcile Evictions, requests and nodes."""
+"""The workers for all items that neither evict nor delete pods."""
 EVICTIONS_POOL: Final = "evictions"
 """The workers that evict or delete pods."""
 POOLS: Final = {STATES_POOL: 1, EVICTIONS_POOL: 2}

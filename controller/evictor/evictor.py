@@ -179,7 +179,7 @@ class Evictor:
         before = self._attempts.get(uid) or recover_attempts(eviction)
         attempts = before.with_attempt(self._now(), result, message, timedelta(seconds=retry_after))
         stored = self._cache.evictions.get(key)
-        if stored is not None and stored.uid == uid:  # else it was forgotten meanwhile
+        if stored is not None and stored.uid == uid:  # else it was deleted meanwhile
             self._attempts[uid] = attempts
         if result is AttemptResult.REFUSED:
             _log.warning(

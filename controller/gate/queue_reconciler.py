@@ -91,7 +91,7 @@ class GateQueueReconciler:
         requests = self._requests.pop(key.namespace, {})
         requests.pop(key.name, None)
         request = change.new.kept if change.new else None
-        # A request that has ended is packed.
+        # A request that has ended is compressed.
         if isinstance(request, EvictionRequest) and _is_active_or_queued(request):
             requests[key.name] = request
         if requests:

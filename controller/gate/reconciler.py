@@ -91,7 +91,7 @@ class GateReconciler:
             self._enqueue_request(change.new)
 
     def _enqueue_request(self, entry: Entry[EvictionRequest]) -> None:
-        if isinstance(entry.kept, EvictionRequest):  # a request that has ended is packed
+        if isinstance(entry.kept, EvictionRequest):  # a request that has ended is compressed
             plan = plan_gate_request(entry.kept, self._cluster.time.now(), self._idle_timeout)
             if plan != GateRequestPlan():
                 item = WorkItem(GATE_REQUEST, entry.key, target_uid(entry.kept))

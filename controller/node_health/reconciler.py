@@ -193,8 +193,8 @@ class NodeReconciler:
     ) -> tuple[tuple[PodBatch, ...], tuple[PodBatch, ...]]:
         """Reread the nodes about to be evicted, and store their spent tokens in the Lease.
 
-        Returns the verified batches. The caller must close those of ``planned``, which stay in
-        flight. Batches of ``tainted`` nodes cost no token.
+        Returns the verified batches. Those of ``planned`` stay in flight until the caller unmarks
+        them. Batches of ``tainted`` nodes cost no token.
         """
         for batch in planned:
             self._limiter.begin_request(batch.node.zone)

@@ -74,7 +74,7 @@ class Plan:
 
 
 def eviction_status_write(key: Key, status: EvictionStatus) -> Write:
-    """Build an Eviction status write. It sets only the name and startTime of each responder."""
+    """Build an Eviction status write. In ``responders`` it sets only name and startTime."""
     document: dict[str, Any] = {
         "conditions": [_condition_json(condition) for condition in status.conditions],
         "observedGeneration": status.observed_generation,

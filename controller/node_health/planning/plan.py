@@ -246,7 +246,7 @@ def _obsolete_requests(
             if request.is_seen:
                 deletions.append(request.key)
         elif is_down or (pod.node in nodes and not needs_eviction(pod, nodes[pod.node])):
-            # A failed request was kept until now, or it would have been recreated endlessly.
+            # An invalid request was kept until now, or it would have been recreated endlessly.
             if request.is_done:
                 deletions.append(request.key)
             else:

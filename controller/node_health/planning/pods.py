@@ -148,7 +148,7 @@ class NodeHealthRequest:
     is_evicted: bool = False
     """Whether the request ended with TargetEvicted."""
     is_done: bool = False
-    """Whether the request has reached a final state."""
+    """Whether the request ended as evicted or invalid."""
     is_deleted: bool = False
     """Whether the request is terminating."""
     created: datetime | None = None

@@ -214,7 +214,7 @@ class ZoneStatus:
 @dataclass(frozen=True, slots=True)
 class ClusterStatus:
     zones: dict[Zone, ZoneStatus]
-    """Every zone that has a node, in the order of their names."""
+    """Every zone that has a node, sorted by region and name."""
     is_down: bool
     """Whether all nodes are unhealthy, which suggests that the control plane is cut off."""
 
