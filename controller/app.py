@@ -96,35 +96,35 @@ class Controller:
         self._metrics = metrics
         self._is_active = False
         """Whether this replica leads, is not paused and has current caches."""
-        view, now = InformerCaches(), cluster.time.now
-        self._router = ChangeRouter(view, removes_requests=bool(settings.extras.request_ttl))
+        caches, now = InformerCaches(), cluster.time.now
+        self._router = ChangeRouter(caches, removes_requests=bool(settings.extras.request_ttl))
         self._queue: WorkQueue[WorkItem] = WorkQueue(shares={EVICTIONS_POOL: settings.workers})
         self._stand_down = UpstreamControllerMonitor(
             cluster, metrics.stood_down, enabled=settings.stand_down
         )
-        self._own_informers = self._create_informers(view)
+        self._own_informers = self._create_informers(caches)
         # Not part of readiness: without PDBs the evictor backs off, and the gate names the cause.
         self._pdbs = Informer(
             cluster,
             DISRUPTION_BUDGETS,
             decode_pdb,
-            view.budgets,
+            caches.budgets,
             self._pdb_changed,
             metrics.reading_failures,
         )
-        self._leader = lead = self._create_elector()
-        self._lifecycle = LeaderLifecycle(lead, self._work_as_leader, metrics.paused)
+        self._leader = leader = self._create_elector()
+        self._lifecycle = LeaderLifecycle(leader, self._work_as_leader, metrics.paused)
         self._recorder = EventRecorder(cluster, settings.events, metrics.events, AGENT)
 
         record = self._recorder.record
-        learn = {each.resource.name: each.cache_response for each in self._own_informers}
-        writer = Writer(cluster, metrics, learn, lead.leads)
-        verifier = AssumptionVerifier(cluster, view, learn, self._stale_cache_reason)
+        updaters = {each.resource.name: each.cache_response for each in self._own_informers}
+        writer = Writer(cluster, metrics, updaters, leader.leads)
+        verifier = AssumptionVerifier(cluster, caches, updaters, self._stale_cache_reason)
         self._evictor = Evictor(
-            view, writer, verifier, metrics, record, now, partial(termination_cause, cluster)
+            caches, writer, verifier, metrics, record, now, partial(termination_cause, cluster)
         )
         self._reconciler = Reconciler(
-            view,
+            caches,
             writer,
             verifier,
             extras=self._planning_options,
@@ -133,7 +133,7 @@ class Controller:
             now=now,
         )
         core = AddOnContext(
-            cluster, settings.mode, view, learn, writer, lead, record, metrics, self._enqueue
+            cluster, settings.mode, caches, updaters, writer, leader, record, metrics, self._enqueue
         )
         self._add_ons = tuple(create_enabled_add_ons(settings, core))
         self._informers = list(self._own_informers)
@@ -142,16 +142,16 @@ class Controller:
             self._informers += add_on.informers
             handlers |= add_on.handlers
         self._loop = WorkerLoop(self._queue, handlers, metrics)
-        self._register_metrics(view)
+        self._register_metrics(caches)
 
-    def _create_informers(self, view: InformerCaches) -> list[AnyInformer]:
+    def _create_informers(self, caches: InformerCaches) -> list[AnyInformer]:
         cluster, failures = self._cluster, self._metrics.reading_failures
         return [
             Informer(
                 cluster,
                 PODS,
                 self._decode_pod,
-                view.pods,
+                caches.pods,
                 self._pod_changed,
                 failures,
                 self._on_pod_event,
@@ -160,7 +160,7 @@ class Controller:
                 cluster,
                 EVICTIONS,
                 eviction_cache_entry,
-                view.evictions,
+                caches.evictions,
                 self._eviction_changed,
                 failures,
                 self._stand_down.on_eviction_event,
@@ -169,7 +169,7 @@ class Controller:
                 cluster,
                 EVICTION_REQUESTS,
                 request_cache_entry,
-                view.requests,
+                caches.requests,
                 self._request_changed,
                 failures,
             ),
@@ -191,9 +191,9 @@ class Controller:
     def _lease_annotations(self) -> dict[str, str]:
         return dict(pair for each in self._add_ons for pair in each.lease_annotations().items())
 
-    def _register_metrics(self, view: InformerCaches) -> None:
+    def _register_metrics(self, caches: InformerCaches) -> None:
         collector = StateCollector(
-            view,
+            caches,
             queue=lambda: (len(self._queue.schedule), self._queue.schedule.delayed_count),
             heard=lambda: {each.resource.name: each.last_contact for each in self._informers},
             now=self._cluster.time.now,

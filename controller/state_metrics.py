@@ -70,11 +70,11 @@ class StateCollector(Collector):
         )
 
     def _cache_size_metric(self) -> Metric:
-        view = self._cache
+        caches = self._cache
         sizes = {
-            PODS.name: len(view.pods),
-            EVICTIONS.name: len(view.evictions),
-            EVICTION_REQUESTS.name: len(view.requests),
+            PODS.name: len(caches.pods),
+            EVICTIONS.name: len(caches.evictions),
+            EVICTION_REQUESTS.name: len(caches.requests),
         }
         text = "Objects in each replica's informer caches; from the leader."
         return _gauge_by_label(f"{PREFIX}stored_objects", text, "resource", sizes)

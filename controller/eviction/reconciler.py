@@ -79,8 +79,8 @@ class Reconciler:
         planned = self._plan(sync, item.key, snapshot, now)
         for write in planned.writes:
             if write.sets_terminal_condition:
-                claims = assumptions_to_verify(write, value, snapshot)
-                await self._verifier.verify(write.key.namespace, claims)
+                assumptions = assumptions_to_verify(write, value, snapshot)
+                await self._verifier.verify(write.key.namespace, assumptions)
             await self._write(write, snapshot, now, ignore_echo=planned.requeue_after is not None)
         if sync == ReconcileKind.EVICTION:
             self._store_pod_stop_time(value.metadata.uid, planned)
@@ -90,9 +90,9 @@ class Reconciler:
 
     def _plan(self, sync: ReconcileKind, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
         """Plan as the upstream controller does, then apply Usher's extensions."""
-        extras = self._options()
-        planned = plan(sync, key, snapshot, now, counts_silence=extras.counts_silence)
-        planned = apply_deadline_and_retry_delay(sync, planned, key, snapshot, now, extras)
+        options = self._options()
+        planned = plan(sync, key, snapshot, now, counts_silence=options.counts_silence)
+        planned = apply_deadline_and_retry_delay(sync, planned, key, snapshot, now, options)
         if sync == ReconcileKind.METADATA:
             planned = cap_owner_references_in_plan(planned, key, snapshot)
         return defer_interim_status(sync, planned, key, snapshot, now)

@@ -50,16 +50,16 @@ class AssumptionVerifier:
         """Raise StaleCacheError if a cached fact in ``claims`` is false, or ClusterFailure."""
         if (reason := self._staleness()) is not None:
             raise StaleCacheError(reason)
-        for claim in claims:
-            if not await self._assumption_holds(namespace, claim):
-                raise StaleCacheError(f"the API server contradicts {claim}")
+        for assumption in claims:
+            if not await self._assumption_holds(namespace, assumption):
+                raise StaleCacheError(f"the API server contradicts {assumption}")
 
-    async def _assumption_holds(self, namespace: str, claim: Assumption) -> bool:
-        match claim:
+    async def _assumption_holds(self, namespace: str, assumption: Assumption) -> bool:
+        match assumption:
             case PodIsGone(pod):
                 return await self._is_pod_gone(namespace, pod)
             case RequestIsInactive():
-                return await self._is_request_inactive(namespace, claim)
+                return await self._is_request_inactive(namespace, assumption)
             case NoActiveRequest(pod):
                 return await self._has_no_active_request(namespace, pod)
 
@@ -73,17 +73,17 @@ class AssumptionVerifier:
         self._update_cache[PODS.name](document)
         return bool(document["metadata"]["uid"] != pod.uid)
 
-    async def _is_request_inactive(self, namespace: str, claim: RequestIsInactive) -> bool:
-        if self._cache.requests.was_deleted(claim.uid):
+    async def _is_request_inactive(self, namespace: str, assumption: RequestIsInactive) -> bool:
+        if self._cache.requests.was_deleted(assumption.uid):
             return True
-        key = Key(namespace, claim.name)
-        watch_reported = self._watch_saw_request_inactive(key, claim.uid)
+        key = Key(namespace, assumption.name)
+        watch_reported = self._watch_saw_request_inactive(key, assumption.uid)
         with suppress(NotFound):
             document = await self._cluster.get(EVICTION_REQUESTS, key)
             self._update_cache[EVICTION_REQUESTS.name](document)
-            if document["metadata"]["uid"] == claim.uid and _is_active_request(document):
+            if document["metadata"]["uid"] == assumption.uid and _is_active_request(document):
                 return False
-        return watch_reported or await self._has_no_active_request(namespace, claim.pod)
+        return watch_reported or await self._has_no_active_request(namespace, assumption.pod)
 
     def _watch_saw_request_inactive(self, key: Key, uid: str) -> bool:
         """Whether a watch event, not a direct API response, showed the request as inactive.

@@ -53,7 +53,7 @@ _log = structlog.get_logger()
 class _SeenPdbsAndEvents:
     """The PDB state last seen and the Events already recorded for one Eviction."""
 
-    budget_state: object = None
+    pdb_state: object = None
     """Changes whenever the PDBs' decision about the pod could."""
     event_reasons: set[str] = field(default_factory=set)
 
@@ -79,14 +79,14 @@ class Evictor:
         self._record = record
         self._now = now
         self._termination_cause = termination_cause
-        self._handled: dict[str, _SeenPdbsAndEvents] = {}
+        self._seen: dict[str, _SeenPdbsAndEvents] = {}
         self._attempts: dict[str, EvictionAttempts] = {}
         """By the Eviction's UID."""
 
     def forget(self, uid: str) -> None:
         """Drop the state of an Eviction that has ended."""
         self._attempts.pop(uid, None)
-        self._handled.pop(uid, None)
+        self._seen.pop(uid, None)
 
     async def run(self, item: WorkItem) -> timedelta | None:
         """Reconcile the Eviction of ``item``, and return when to do so again.
@@ -102,21 +102,21 @@ class Evictor:
             return None
         # Only once: later heartbeats would move the time of the recovered attempt.
         self._attempts.setdefault(uid, recover_attempts(eviction))
-        handled = self._handled.setdefault(uid, _SeenPdbsAndEvents())
-        refusal = self._check_pdbs(uid, Key(key.namespace, pod.name))
+        seen = self._seen.setdefault(uid, _SeenPdbsAndEvents())
+        denial = self._check_pdbs(uid, Key(key.namespace, pod.name))
         snapshot = self._cache.snapshot(key.namespace, eviction, {})
         target = ResolvedTarget.find(snapshot, key.namespace, pod)
         cause = await self._stuck_termination_cause(key.namespace, target)
         plan_at = partial(
-            plan_evictor, key, snapshot, budget_refusal=refusal, termination_cause=cause
+            plan_evictor, key, snapshot, budget_refusal=denial, termination_cause=cause
         )
         plan = plan_at(self._now(), self._attempts.get(uid))
         if plan.calls is not None:
             options = requested_options(snapshot.requests_of(key.namespace, pod))
             await self._evict_pod(key, eviction, plan.calls, options)
             plan = plan_at(self._now(), self._attempts.get(uid))
-        if plan.stuck is not None and plan.stuck.reason not in handled.event_reasons:
-            handled.event_reasons.add(plan.stuck.reason)
+        if plan.stuck is not None and plan.stuck.reason not in seen.event_reasons:
+            seen.event_reasons.add(plan.stuck.reason)
             self._record(plan.stuck, involved_objects(eviction))
         if plan.claim is not None:
             await self._verifier.verify(key.namespace, [plan.claim])
@@ -134,17 +134,17 @@ class Evictor:
             return None
         pod = pod_for_pdb_check(entry)
         pdbs = pdbs_for_pod(pod, pdbs_in_namespace(self._cache, pod.namespace))
-        refusal = predict_pdb_denial(pod, pdbs)
+        denial = predict_pdb_denial(pod, pdbs)
         stored = (self._cache.budgets.get(Key(pod.namespace, each.metadata.name)) for each in pdbs)
         state = [(each.version, pod.is_ready) for each in stored if each] or None
-        handled, attempts = self._handled[uid], self._attempts[uid]
+        seen, attempts = self._seen[uid], self._attempts[uid]
         # Concurrent evictions under one PDB can also fail with a conflict on its status.
         was_conflict = attempts.answer is AttemptResult.NONE and not attempts.retry_after
         was_denied = attempts.answer is AttemptResult.REFUSED or was_conflict
-        if was_denied and refusal is None and state != handled.budget_state:
+        if was_denied and denial is None and state != seen.pdb_state:
             self._attempts[uid] = replace(attempts, last_time=None)
-        handled.budget_state = state
-        return refusal
+        seen.pdb_state = state
+        return denial
 
     async def _stuck_termination_cause(self, namespace: str, target: ResolvedTarget) -> str:
         """Return why the pod has outlived its grace period, or "" if it has not."""

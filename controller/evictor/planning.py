@@ -149,8 +149,8 @@ def plan_evictor(
     if target.pod is None or target.is_terminal:
         message = "The pod is gone." if target.pod is None else "The pod has ended."
         report = _updated_status(stored, now, message=message, completion_time=now)
-        claim = PodIsGone(reference) if target.pod is None else None
-        return EvictorPlan(report=report, claim=claim)
+        assumption = PodIsGone(reference) if target.pod is None else None
+        return EvictorPlan(report=report, claim=assumption)
     end = target.pod.metadata.deletion_timestamp
     if end is not None:
         return _wait_for_termination(stored, end, now, termination_cause)
@@ -175,15 +175,13 @@ def recover_attempts(eviction: Eviction) -> EvictionAttempts:
 
 
 def _wait_for_client_retry(
-    stored: ResponderStatus, refusal: PdbDenial | None, now: datetime
+    stored: ResponderStatus, denial: PdbDenial | None, now: datetime
 ) -> EvictorPlan:
     """Plan the evictor's status while the client that the gate held has yet to retry."""
     waited = now - (stored.start_time or now)
-    if refusal is not None:
-        names = " and ".join(each.metadata.name for each in refusal.budgets)
-        message = (
-            f"{RETRY_BLOCKED_PREFIX}the disruption budget {names} blocks it: {refusal.reason}."
-        )
+    if denial is not None:
+        names = " and ".join(each.metadata.name for each in denial.budgets)
+        message = f"{RETRY_BLOCKED_PREFIX}the disruption budget {names} blocks it: {denial.reason}."
         plan = _plan_status_if_due(stored, now, message=message[:MAX_MESSAGE])
         return plan._replace(stuck=Event("EvictionRefused", message, is_warning=True))
     if stored.heartbeat_time is None and waited < FIRST_REPORT_DELAY:

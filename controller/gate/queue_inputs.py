@@ -68,20 +68,20 @@ class PdbStatusCorrector:
         """Return the PDBs that select any of ``pods``, or None before the first list of PDBs."""
         if self._cache.budgets.synced_version < 0:
             return None
-        budgets = pdbs_in_namespace(self._cache, namespace)
-        budgets = [each for each in budgets if any(pdb_selects_pod(each, pod) for pod in pods)]
-        if not budgets:
+        pdbs = pdbs_in_namespace(self._cache, namespace)
+        pdbs = [each for each in pdbs if any(pdb_selects_pod(each, pod) for pod in pods)]
+        if not pdbs:
             return []
         entries = (each for each in self._cache.pods if each.key.namespace == namespace)
         cached = map(pod_for_pdb_check, entries)
         healthy = [pod for pod in cached if pod.is_ready and not pod.is_deleted]
-        return [self._recount_healthy_pods(budget, healthy, now) for budget in budgets]
+        return [self._recount_healthy_pods(pdb, healthy, now) for pdb in pdbs]
 
     def _recount_healthy_pods(
-        self, budget: DisruptionBudget, healthy: Iterable[PodForPdbCheck], now: datetime
+        self, pdb: DisruptionBudget, healthy: Iterable[PodForPdbCheck], now: datetime
     ) -> DisruptionBudget:
-        status, key = budget.status, Key(budget.metadata.namespace, budget.metadata.name)
-        count = min(status.current_healthy, sum(pdb_selects_pod(budget, pod) for pod in healthy))
+        status, key = pdb.status, Key(pdb.metadata.namespace, pdb.metadata.name)
+        count = min(status.current_healthy, sum(pdb_selects_pod(pdb, pod) for pod in healthy))
         since, before = self._shrunk.get(key, (now, 0))
         still_expected = before if now - since < _RECREATION_TIME else 0
         status = replace(
@@ -90,4 +90,4 @@ class PdbStatusCorrector:
             disruptions_allowed=min(status.disruptions_allowed, count - status.desired_healthy),
             expected_pods=max(status.expected_pods, still_expected),
         )
-        return replace(budget, status=status)
+        return replace(pdb, status=status)

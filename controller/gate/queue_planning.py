@@ -225,11 +225,11 @@ class _EvictionSlotAllocator:
         return self._now - held.last_attempt_time < RETRY_WINDOW
 
 
-def _is_request_abandoned(held: GatedPod, now: datetime, patience: timedelta) -> bool:
+def _is_request_abandoned(held: GatedPod, now: datetime, idle_timeout: timedelta) -> bool:
     is_uncordoned = (
         held.has_annotation(CORDONED_NODE_ANNOTATION) and held.drain is NodeDrainState.NONE
     )
-    has_timed_out = bool(patience) and now - held.last_attempt_time >= patience
+    has_timed_out = bool(idle_timeout) and now - held.last_attempt_time >= idle_timeout
     return held.pod.pod.is_deleted or is_uncordoned or has_timed_out
 
 

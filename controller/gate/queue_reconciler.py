@@ -107,7 +107,7 @@ class GateQueueReconciler:
 
         Raises ClusterFailure and NotLeadingError.
         """
-        namespace, view = item.key.namespace, self._core.view
+        namespace, caches = item.key.namespace, self._core.view
         # Nodes are read after this copy, so a cordon that a request records is never missed.
         requests = list(self._requests.get(namespace, {}).values())
         if not requests:
@@ -118,7 +118,7 @@ class GateQueueReconciler:
         updates += (
             dequeue_request(each)
             for each in requests
-            if is_queued(each) and view.pods.was_deleted(target_uid(each))
+            if is_queued(each) and caches.pods.was_deleted(target_uid(each))
         )
         failures = [failure for each in updates if (failure := await self._patch_request(each))]
         if failures:
@@ -130,23 +130,23 @@ class GateQueueReconciler:
     async def _read_snapshot(
         self, namespace: str, requests: Sequence[EvictionRequest]
     ) -> QueueSnapshot:
-        view = self._core.view
+        caches = self._core.view
         nodes = {
-            pod.value.health.node for each in requests if (pod := cached_target_pod(view, each))
+            pod.value.health.node for each in requests if (pod := cached_target_pod(caches, each))
         }
         drains = {node: await self._read_drain_state(node) for node in nodes if node}
         now = self._core.cluster.time.now()
         held = []
         for request in requests:
-            if entry := cached_target_pod(view, request):
+            if entry := cached_target_pod(caches, request):
                 node = entry.value.health.node
                 is_draining = drains.get(node) not in (None, NodeDrainState.NONE)
                 candidate = to_eviction_candidate(entry, now, is_node_draining=is_draining)
                 held.append(GatedPod(request, candidate, node, drains.get(node)))
         counted = {each.metadata.name for each in requests if wants_eviction(each)}
         others = (
-            cached_target_pod(view, each.kept)
-            for each in view.requests
+            cached_target_pod(caches, each.kept)
+            for each in caches.requests
             if each.key.namespace == namespace
             and each.key.name not in counted
             and isinstance(each.kept, EvictionRequest)

@@ -49,5 +49,5 @@ class NodeHealthAddOn(AddOn):
 
     def lease_annotations(self) -> Mapping[str, str]:
         """Return the zones' rate limiter state as a Lease annotation, for the next leader."""
-        budgets = self._reconciler.serialize_rate_limits()
-        return {} if budgets is None else {RATE_LIMITS_ANNOTATION: budgets}
+        buckets = self._reconciler.serialize_rate_limits()
+        return {} if buckets is None else {RATE_LIMITS_ANNOTATION: buckets}

@@ -73,9 +73,9 @@ class ZoneRateLimiter:
 
     def refund_token(self, zone: Zone, node: str) -> None:
         """Refund the rate limit token of a node whose planned eviction was cancelled."""
-        budget = self._buckets[zone]
-        turns = {name: time for name, time in budget.turns.items() if name != node}
-        self._buckets[zone] = replace(budget, tokens=CAPACITY, turns=turns)
+        bucket = self._buckets[zone]
+        turns = {name: time for name, time in bucket.turns.items() if name != node}
+        self._buckets[zone] = replace(bucket, tokens=CAPACITY, turns=turns)
 
     def begin_request(self, zone: Zone) -> None:
         """Count a request as in flight, which stops the zone's bucket from refilling."""
@@ -92,24 +92,24 @@ class ZoneRateLimiter:
     def current_buckets(self) -> dict[Zone, ZoneBucket]:
         """Return the zones' token buckets, refilled up to now at their current rates."""
         now, elapsed = self.now(), self.time_since_update
-        budgets = {
-            zone: budget.refill(budget.rate, now, elapsed) for zone, budget in self._buckets.items()
+        buckets = {
+            zone: bucket.refill(bucket.rate, now, elapsed) for zone, bucket in self._buckets.items()
         }
-        return self._empty_buckets_of_busy_zones(budgets, now)
+        return self._empty_buckets_of_busy_zones(buckets, now)
 
     def serialize(self) -> str:
         """Encode the token buckets for the Lease, delaying the refill if writes are in flight."""
         if self._updated_at is None:
             return self._inherited
         later = self.now() + self._renew_deadline
-        budgets = self._empty_buckets_of_busy_zones(self.current_buckets(), later)
-        return msgspec.json.encode(lease_state_json(to_lease_state(budgets, self.outage))).decode()
+        buckets = self._empty_buckets_of_busy_zones(self.current_buckets(), later)
+        return msgspec.json.encode(lease_state_json(to_lease_state(buckets, self.outage))).decode()
 
     def _empty_buckets_of_busy_zones(
-        self, budgets: Mapping[Zone, ZoneBucket], now: datetime
+        self, buckets: Mapping[Zone, ZoneBucket], now: datetime
     ) -> dict[Zone, ZoneBucket]:
         """Empty the buckets of the zones that have requests in flight."""
         return {
-            zone: replace(budget, time=now, tokens=0.0) if self._in_flight[zone] > 0 else budget
-            for zone, budget in budgets.items()
+            zone: replace(bucket, time=now, tokens=0.0) if self._in_flight[zone] > 0 else bucket
+            for zone, bucket in buckets.items()
         }

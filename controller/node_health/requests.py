@@ -72,7 +72,7 @@ class NodeRequestWriter:
     ) -> None:
         self._requester = requester
         self._nodes = nodes
-        self._index = view
+        self._cache = view
         self._writer = writer
         self._limiter = budgets
         self._metrics = metrics
@@ -156,7 +156,7 @@ class NodeRequestWriter:
             node = self._nodes.node_of_pod(request.pod_uid)
             write = _PendingWrite(Intent.WITHDRAWN, request.pod_name, node.zone if node else Zone())
             yield WorkItem(NODE_REQUEST, request.key, request.pod_uid), write
-        deletions = [self._index.requests.get(key) for key in plan.deletions]
+        deletions = [self._cache.requests.get(key) for key in plan.deletions]
         self._deleted &= {entry.uid for entry in deletions if entry}
         for entry in deletions:
             if entry is not None and entry.uid not in self._deleted:
@@ -173,7 +173,7 @@ class NodeRequestWriter:
         write = self._pending.get(item)
         if write is None:
             return
-        entry = self._index.requests.get(item.key)
+        entry = self._cache.requests.get(item.key)
         if write.intent is Intent.EVICTION:
             await self._create(item, write, entry)
         elif entry is not None and write.intent is Intent.WITHDRAWN:

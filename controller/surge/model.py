@@ -157,8 +157,8 @@ class Replica(NamedTuple):
     @property
     def scheduling_error(self) -> str:
         """The scheduler's message if the pod is unschedulable, or ""."""
-        trouble = self.trouble
-        return trouble.message if trouble and trouble.reason is FailureReason.UNSCHEDULABLE else ""
+        problem = self.trouble
+        return problem.message if problem and problem.reason is FailureReason.UNSCHEDULABLE else ""
 
 
 class TopologySpread(NamedTuple):

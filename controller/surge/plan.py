@@ -82,9 +82,9 @@ def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> S
     """Update the replica counts to restore and, between surges, the set of original pods."""
     surge = surge or Surge(ReplicaOverride.from_replicas(deployment.replicas))
     minimum = surge.minimum
-    if scaler := deployment.autoscaler:
-        minimum = minimum or ReplicaOverride.from_replicas(scaler.minimum)
-        minimum = minimum.adopt_live_replicas(scaler.minimum)
+    if autoscaler := deployment.autoscaler:
+        minimum = minimum or ReplicaOverride.from_replicas(autoscaler.minimum)
+        minimum = minimum.adopt_live_replicas(autoscaler.minimum)
     replicas = surge.replicas.adopt_live_replicas(deployment.replicas)
     is_idle = not surge.replacements_in_phases(*_MARKED) and replicas.users == deployment.replicas
     baseline = OriginalPods.from_pods(deployment.pods) if is_idle else surge.baseline
@@ -118,9 +118,9 @@ def _start_replacements(
     waiting = [pods[uid] for uid in requested if uid in unstarted]
     startable = _pods_within_surge_limit(surge, deployment, waiting)
     started = _add_replacements(surge, [_new_replacement(pod, now) for pod in startable])
-    scaler, blocker = deployment.autoscaler, deployment.obstacle
-    if scaler and scaler.maximum <= surge.replicas.users:
-        message = f"its autoscaler allows no more than {scaler.maximum} replicas"
+    autoscaler, blocker = deployment.autoscaler, deployment.obstacle
+    if autoscaler and autoscaler.maximum <= surge.replicas.users:
+        message = f"its autoscaler allows no more than {autoscaler.maximum} replicas"
         blocker = ReplacementProblem(FailureReason.AUTOSCALER, message)
     if blocker := blocker or _unready_pod_problem(started, deployment):
         failed = [_failed_replacement(_new_replacement(pod, now), blocker) for pod in waiting]
@@ -135,13 +135,13 @@ def _pods_within_surge_limit(
     leaving = surge.replacements_in_phases(ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS)
     if deployment.rollout or leaving:
         return  # a scale-up would cancel the scale-down that is in progress
-    original, scaler = surge.replicas.users, deployment.autoscaler
+    original, autoscaler = surge.replicas.users, deployment.autoscaler
     limit = _max_surge(deployment.max_surge, original)
     adding = len(surge.replacements_in_phases(ReplacementPhase.ADDING))
     for pod in sorted(waiting, key=lambda pod: pod.is_ready):
         # An unready pod cannot wait for a slot, because the pods that hold the slots wait for it.
         has_slot = adding < (limit if pod.is_ready else 2 * limit)
-        if has_slot and (scaler is None or original + adding < scaler.maximum):
+        if has_slot and (autoscaler is None or original + adding < autoscaler.maximum):
             adding += 1
             yield pod
 
@@ -327,8 +327,8 @@ def _pending_writes(before: Surge | None, after: Surge, deployment: Deployment) 
 
 def _scaling_writes(surge: Surge, deployment: Deployment) -> Iterator[Write]:
     """Yield the scaling writes, the HPA's first so that it does not revert the Deployment's."""
-    scaler, minimum = deployment.autoscaler, surge.minimum
-    if scaler and minimum and scaler.minimum != minimum.wanted:
+    autoscaler, minimum = deployment.autoscaler, surge.minimum
+    if autoscaler and minimum and autoscaler.minimum != minimum.wanted:
         yield SetMinReplicas(minimum.wanted)
     if deployment.replicas != surge.replicas.wanted:
         yield ScaleDeployment(surge.replicas.wanted)

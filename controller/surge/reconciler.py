@@ -92,9 +92,9 @@ class _WaitingTurn:
             self.last_message = message
             await self.send_report(message)
 
-    def finish(self, trouble: ReplacementProblem | None = None) -> None:
+    def finish(self, problem: ReplacementProblem | None = None) -> None:
         if not self.result.done():
-            self.result.set_result(trouble)
+            self.result.set_result(problem)
 
 
 class SurgeReconciler:
@@ -289,8 +289,8 @@ class SurgeReconciler:
             PodToReplace(uid, self._waiters[uid].since) for uid in pods & self._waiters.keys()
         ]
         turns = sorted(requested, key=lambda turn: (turn.since, turn.pod))
-        now, patience = self._cluster.time.now(), self._settings.patience
-        planned = plan(surge, deployment, turns, now, patience)
+        now, timeout = self._cluster.time.now(), self._settings.patience
+        planned = plan(surge, deployment, turns, now, timeout)
         for uid, message in planned.progress.items():
             if uid not in planned.given_up and uid in self._waiters:
                 await self._waiters[uid].report_progress(message)

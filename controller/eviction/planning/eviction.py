@@ -101,17 +101,17 @@ def _plan_next_status(
 ) -> Plan:
     requests = snapshot.requests_of(key.namespace, target.reference)
     stored = eviction.status
-    situation = _classify_target(target, requests)
+    target_state = _classify_target(target, requests)
     terminal_time = _pod_stop_time(target, snapshot.pod_stop_time(eviction), now)
     progression = next_responder_states(
         ordered_responders(eviction, target),
         {report.name: report for report in stored.responders},
-        situation,
+        target_state,
         terminal_time=terminal_time,
         now=now,
         counts_silence=counts_silence,
     )
-    outcome = _choose_outcome(situation, progression)
+    outcome = _choose_outcome(target_state, progression)
     requesters = planned_requesters(stored.requesters, requests)
     status = next_status(eviction, outcome, requesters, progression.responders, now)
     writes = (eviction_status_write(key, status),) if _is_status_changed(status, stored) else ()
@@ -190,14 +190,14 @@ def _responder_start_times(
     )
 
 
-def _choose_outcome(situation: TargetState, progression: NextResponderStates) -> Outcome:
-    if situation.is_evicted and progression.requeue_after is not None:
+def _choose_outcome(target_state: TargetState, progression: NextResponderStates) -> Outcome:
+    if target_state.is_evicted and progression.requeue_after is not None:
         return conditions.AWAITING_REPORT
-    if situation == TargetState.GONE:
+    if target_state == TargetState.GONE:
         return conditions.POD_DELETED
-    if situation == TargetState.TERMINAL:
+    if target_state == TargetState.TERMINAL:
         return conditions.POD_TERMINAL
-    if situation == TargetState.CANCELED:
+    if target_state == TargetState.CANCELED:
         return conditions.CANCELED
     return conditions.NO_FURTHER_RESPONDER if progression.is_exhausted else conditions.AWAITING
 

@@ -98,19 +98,19 @@ def check_ttl(
 
 
 def _ttl_expiry(
-    sync: ReconcileKind, key: Key, snapshot: Snapshot, now: datetime, extras: PlanningOptions
+    sync: ReconcileKind, key: Key, snapshot: Snapshot, now: datetime, options: PlanningOptions
 ) -> TtlExpiry:
-    if sync == ReconcileKind.REQUEST and extras.request_ttl > _OFF:
+    if sync == ReconcileKind.REQUEST and options.request_ttl > _OFF:
         request = snapshot.eviction_request(key)
         if request and _is_request_finished(request, snapshot, key.namespace):
             # The gate needs its request to keep a retry from hitting the pod's successor.
             minimum = RETRY_WINDOW if request.spec.requester == GATE_REQUESTER else _OFF
-            ttl = max(extras.request_ttl, minimum)
+            ttl = max(options.request_ttl, minimum)
             return _expiry_from_conditions(request.status.conditions, ttl, now)
-    if sync == ReconcileKind.METADATA and extras.orphan_ttl > _OFF:
+    if sync == ReconcileKind.METADATA and options.orphan_ttl > _OFF:
         eviction = snapshot.eviction(key)
         if eviction and _is_orphaned_eviction(eviction, snapshot, key.namespace):
-            return _expiry_from_conditions(eviction.status.conditions, extras.orphan_ttl, now)
+            return _expiry_from_conditions(eviction.status.conditions, options.orphan_ttl, now)
     return TtlExpiry()
 
 

@@ -88,8 +88,8 @@ def is_done(request: EvictionRequest) -> bool:
         and failed.status == ConditionStatus.TRUE
         and failed.reason == EVICTION_INVALID
     )
-    has_ended = is_invalid or is_condition_true(status.conditions, ConditionType.TARGET_EVICTED)
-    return has_ended and status.observed_generation == request.metadata.generation
+    is_final = is_invalid or is_condition_true(status.conditions, ConditionType.TARGET_EVICTED)
+    return is_final and status.observed_generation == request.metadata.generation
 
 
 def _remaining_wait_for_pod(

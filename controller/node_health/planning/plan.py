@@ -116,23 +116,23 @@ def plan_node_health(
     if requested:
         snapshot = replace(snapshot, requests={**snapshot.requests, **requested})
     due, next_due = _nodes_to_evict(snapshot, status, now, timing.lead)
-    batches, queues, budgets = [], {}, {}
+    batches, queues, buckets = [], {}, {}
     for zone, zone_status in status.zones.items():
         waiting = due[zone]
-        budget = snapshot.budgets.get(zone, ZoneBucket(now)).prune_history(waiting)
-        budget = budget.refill(zone_status.rate, now, snapshot.elapsed)
-        queue = budget.sort_nodes_by_wait(waiting)
-        if queue and budget.has_token:
+        bucket = snapshot.budgets.get(zone, ZoneBucket(now)).prune_history(waiting)
+        bucket = bucket.refill(zone_status.rate, now, snapshot.elapsed)
+        queue = bucket.sort_nodes_by_wait(waiting)
+        if queue and bucket.has_token:
             node = snapshot.nodes[queue.pop(0).node]
             batches.append(PodBatch(node, _pods_to_evict(node, snapshot, now, timing.lead)))
-            budget = budget.spend_token(node.name)
-        queues[zone], budgets[zone] = tuple(queue), budget
+            bucket = bucket.spend_token(node.name)
+        queues[zone], buckets[zone] = tuple(queue), bucket
     withdrawals, deletions = _obsolete_requests(snapshot, status, requested)
     outstanding = [
         each for each in snapshot.requests.values() if _is_request_outstanding(each, snapshot)
     ]
     overdue, next_overdue = _overdue_requests(outstanding, snapshot, status, now, timing.deadline)
-    waits = [budgets[zone].time_until_token for zone, queue in queues.items() if queue]
+    waits = [buckets[zone].time_until_token for zone, queue in queues.items() if queue]
     waits += next_due, next_tainted, next_overdue
     return NodeHealthPlan(
         status,
@@ -143,7 +143,7 @@ def plan_node_health(
         overdue,
         min((request.created for request in outstanding if request.created), default=None),
         queues,
-        budgets,
+        buckets,
         outage,
         min((wait for wait in waits if wait is not None), default=None),
     )
@@ -159,7 +159,7 @@ def request_name(pod_uid: str) -> str:
 
 
 def _nodes_to_evict(
-    snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead: timedelta
+    snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead_time: timedelta
 ) -> tuple[dict[Zone, list[WaitingNode]], timedelta | None]:
     """Return by zone the failed nodes with pods to evict, and the time until more pods are due.
 
@@ -177,7 +177,7 @@ def _nodes_to_evict(
             if pod.uid in requests or (grace := grace_of(pod)) is None:
                 continue
             if pod.has_responders:
-                grace = max(grace - lead, _NO_DELAY)
+                grace = max(grace - lead_time, _NO_DELAY)
             if grace > elapsed:
                 left = grace - elapsed
                 if next_due is None or left < next_due:
@@ -190,7 +190,7 @@ def _nodes_to_evict(
 
 
 def _pods_to_evict(
-    node: Node, snapshot: NodeHealthSnapshot, now: datetime, lead: timedelta
+    node: Node, snapshot: NodeHealthSnapshot, now: datetime, lead_time: timedelta
 ) -> tuple[NodePod, ...]:
     """Return the node's pods that are due for eviction and have no request."""
     if node.since is None:
@@ -201,12 +201,12 @@ def _pods_to_evict(
         for pod in snapshot.pods.by_node.get(node.name, ())
         if pod.uid not in snapshot.requests
         and (grace := grace_of(pod)) is not None
-        and (max(grace - lead, _NO_DELAY) if pod.has_responders else grace) <= elapsed
+        and (max(grace - lead_time, _NO_DELAY) if pod.has_responders else grace) <= elapsed
     )
 
 
 def _pods_to_evict_for_taints(
-    snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead: timedelta
+    snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead_time: timedelta
 ) -> tuple[tuple[PodBatch, ...], timedelta | None]:
     """Return by node the pods to evict for custom NoExecute taints, and when more are due.
 
@@ -221,7 +221,7 @@ def _pods_to_evict_for_taints(
             (time, pod)
             for pod in snapshot.pods.by_node.get(node.name, ())
             if pod.uid not in snapshot.requests
-            and (time := taint_eviction_time(pod, node, lead)) is not None
+            and (time := taint_eviction_time(pod, node, lead_time)) is not None
         ]
         times += [time for time, _ in due if time > now]
         pods = tuple(pod for time, pod in due if time <= now)

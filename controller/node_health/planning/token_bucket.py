@@ -141,11 +141,11 @@ def to_lease_state(
             StoredBucket(
                 region=zone.region,
                 zone=zone.name,
-                time=_round_up_to_second(budget.time),
-                tokens=math.floor(budget.tokens * _STEPS_PER_TOKEN) / _STEPS_PER_TOKEN,
-                rate=budget.rate,
+                time=_round_up_to_second(bucket.time),
+                tokens=math.floor(bucket.tokens * _STEPS_PER_TOKEN) / _STEPS_PER_TOKEN,
+                rate=bucket.rate,
             )
-            for zone, budget in sorted(budgets.items())
+            for zone, bucket in sorted(budgets.items())
         ),
     )
 
