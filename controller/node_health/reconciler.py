@@ -15,7 +15,7 @@ from uuid import UUID
 from cluster import clock
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.failures import ClusterFailure, NotFound
+from cluster.failures import NotFound
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.recorder import Record
@@ -203,7 +203,7 @@ class NodeReconciler:
             batches = await self._drop_stale_nodes(planned)
             if batches and not self._settings.dry_run:
                 await self._leader.keep()
-        except ClusterFailure:
+        except Exception:
             self._cancel_node_evictions(planned)
             raise
         self._cancel_node_evictions([batch for batch in planned if batch not in batches])

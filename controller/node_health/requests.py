@@ -204,6 +204,8 @@ class NodeRequestWriter:
             if isinstance(failure, (Forbidden, RequestRejected, InvalidWriteError)):
                 self._retry_creation_later(item, write)
             raise
+        finally:
+            self._sending.discard(item)
         self._end_write(item, has_arrived=True)
         self._metrics.asked.labels(*write.zone).inc()
 
@@ -232,7 +234,6 @@ class NodeRequestWriter:
             self._limiter.begin_request(write.zone)
 
     def _end_write(self, item: WorkItem, *, has_arrived: bool) -> None:
-        self._sending.discard(item)
         if item in self._in_flight:
             self._limiter.end_request(self._in_flight.pop(item), has_arrived=has_arrived)
 

@@ -21,6 +21,7 @@ from cluster.failures import (
     Unreachable,
 )
 from controller.eviction.routing import NODE_REQUEST, PLANNING
+from controller.eviction.writer import NotLeadingError
 from controller.node_health.planning.zones import (
     EVICTION_RATE,
     Health,
@@ -527,3 +528,47 @@ def test_laws(
         world.turn(Health.READY, *NODES)
         course.calm_down()
         assert world.requests == {}
+
+
+@pytest.mark.parametrize("error", [NotLeadingError, RuntimeError])
+def test_zone_keeps_evicting_after_a_failed_request_becomes_obsolete(error):
+    async def fail(*_args, **_kwargs):
+        raise error
+
+    world = World()
+    world.turn(Health.UNREACHABLE, "n0")
+    with virtual(world):
+        leader = Leader(world, SETTINGS)
+        plan, send = (leader.reconciler.handlers[work] for work in (PLANNING, NODE_REQUEST))
+        asyncio.run(plan(TICK))
+        world.pass_by(9)
+        asyncio.run(leader.lead.keep())
+        world.pass_by(1)
+        asyncio.run(plan(TICK))
+        item = next(item for _, _, item in leader._queue if item.work == NODE_REQUEST)
+        leader.apply = fail
+        with pytest.raises(error):
+            asyncio.run(send(item))
+        del leader.apply
+
+        world.turn(Health.READY, "n0")
+        world.turn(Health.UNREACHABLE, "n2")
+        asyncio.run(leader.run(60))
+    assert {each.node for each in world.arrivals} == {"n2"}
+
+
+def test_zone_keeps_evicting_after_an_unexpected_error_while_reading_a_node():
+    async def fail(*_args):
+        raise RuntimeError
+
+    world = World()
+    world.turn(Health.UNREACHABLE, "n0")
+    with virtual(world):
+        leader = Leader(world, SETTINGS)
+        leader.get = fail
+        with pytest.raises(RuntimeError):
+            asyncio.run(leader.run(11))
+        del leader.get
+        leader.add(TICK, 0)  # the worker loop's retry
+        asyncio.run(leader.run(60))
+    assert {each.node for each in world.arrivals} == {"n0"}
