@@ -158,10 +158,8 @@ class Server:
 
     def _log_overload(self) -> None:
         # One summary line: shed requests come in floods, and have no uid without their body.
-        if turned_away := self._limiter.shed_count:
-            _log.error(
-                "overloaded", turned_away=turned_away, waiting=self._limiter.waiting_requests
-            )
+        if shed := self._limiter.shed_count:
+            _log.error("overloaded", turned_away=shed, waiting=self._limiter.waiting_requests)
             self._limiter.shed_count = 0
 
 

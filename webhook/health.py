@@ -62,7 +62,7 @@ class SelfCheck:
         expected = {self._certificate.content}
         try:
             leaf = await _served_certificate(*self._address)
-        except (OSError, TimeoutError) as error:
+        except OSError as error:
             reason = str(error) or f"timed out after {HANDSHAKE_SECONDS:.0f} s"
             return [f"TLS handshake with the HTTPS port failed: {reason}"]
         if leaf not in expected | {self._certificate.content}:

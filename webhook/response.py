@@ -108,11 +108,8 @@ def _denial_status(review: Review, denied: tuple[Violation, ...]) -> dict[str, A
     validated = (review.request.object or review.request.old_object) if review.request else None
     name = truncate(review.name or (validated.metadata.name if validated else ""), MAX_TEXT)
     # NewInvalid reports the kind, and NewForbidden the resource.
-    kind = (
-        review.kind
-        if reason == DenialReason.INVALID
-        else review.resource or resource_plural(review.kind)
-    )
+    resource = review.resource or resource_plural(review.kind)
+    kind = review.kind if reason == DenialReason.INVALID else resource
     qualified = f"{kind}.{review.group}" if review.group else kind
     return {
         "status": "Failure",

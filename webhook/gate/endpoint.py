@@ -93,7 +93,7 @@ class DisabledGate:
 
     def start_review(self, review: Review, began: float) -> PendingReview:
         """Admit the eviction. ``began`` is its arrival time, for the latency metric."""
-        decision = decide(PodState.PLAIN, EvictionState.UNASKED, CallerKind.ANYBODY, GateMode.OFF)
+        decision = Decision(Answer.ADMIT, GateMode.OFF)
 
         def respond(_: Facts) -> bytes:
             label = _DECISION_LABELS[decision.answer]

@@ -30,12 +30,10 @@ class UncachedReader:
 
     async def is_draining(self, node: str) -> bool:
         try:
-            return (
-                node_drain_state(await self._cluster.get(NODES, Key("", node)))
-                is not NodeDrainState.NONE
-            )
+            document = await self._cluster.get(NODES, Key("", node))
         except NotFound:
             return False
+        return node_drain_state(document) is not NodeDrainState.NONE
 
     async def pause_reason(self) -> str | None:
         """Return the reason given to ``usher pause``, which may be "", or None if not paused."""

@@ -6,7 +6,7 @@ from hashlib import sha256
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from rules.api import ConditionType, Eviction, EvictionRequest, PodReference
+from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
 from rules.progress import EvictionStage, classify_eviction
 from rules.request_metadata import (
     CALLER_ANNOTATION,
@@ -79,7 +79,7 @@ def read_gate_request(request: EvictionRequest) -> GateEvictionRequest:
     if is_condition_true(conditions, ConditionType.TARGET_EVICTED):
         return own._replace(is_successful=True)
     failed = condition_of(conditions, ConditionType.FAILED)
-    if failed is None or not is_condition_true(conditions, ConditionType.FAILED):
+    if failed is None or failed.status != ConditionStatus.TRUE:
         return own
     return own._replace(failure=failed.reason, message=failed.message)
 
@@ -88,11 +88,8 @@ def _call_times_by_user(request: EvictionRequest) -> dict[str, datetime | None]:
     annotations = request.metadata.annotations
     names = (name for name in annotations if name.startswith(CALLER_PREFIX))
     # Requests from earlier releases record only the last caller.
-    last = {
-        call_time_annotation(annotations.get(CALLER_ANNOTATION, "")): last_eviction_call_time(
-            request
-        )
-    }
+    last_caller = annotations.get(CALLER_ANNOTATION, "")
+    last = {call_time_annotation(last_caller): last_eviction_call_time(request)}
     return {name: time_from_annotation(request, name) for name in names} | last
 
 
