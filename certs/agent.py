@@ -72,11 +72,8 @@ class _ObservedState:
     @property
     def stale_configurations(self) -> list[WebhookConfiguration]:
         """The webhook configurations whose caBundles differ from the store's CAs."""
-        return [
-            each
-            for each in self.configurations
-            if not each.has_authorities(self.contents.authorities)
-        ]
+        authorities = self.contents.authorities
+        return [each for each in self.configurations if not each.has_authorities(authorities)]
 
 
 class Agent:
@@ -308,9 +305,8 @@ class Agent:
         """List the reasons for failing the readiness probe, which needs a valid key pair."""
         serving = self._delivered
         if serving is None:
-            return list(filter(None, map(self._last_logged.get, _READINESS_TOPICS))) or [
-                "no key pair yet"
-            ]
+            reasons = list(filter(None, map(self._last_logged.get, _READINESS_TOPICS)))
+            return reasons or ["no key pair yet"]
         if not is_valid(serving.leaf, self._wall_clock()):
             return ["the serving certificate has expired or is not valid yet"]
         return []

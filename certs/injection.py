@@ -6,7 +6,6 @@ configuration, and its write conflicts. A CA that is in use is never removed by 
 """
 
 import base64
-import binascii
 from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -107,5 +106,5 @@ def _parse_ca_bundle(webhook: Document) -> tuple[x509.Certificate, ...]:
     content = (webhook.get("clientConfig") or {}).get("caBundle") or ""
     try:
         return decode_bundle(base64.b64decode(content))
-    except (binascii.Error, ValueError):
+    except ValueError:
         return ()

@@ -8,7 +8,7 @@ from typing import Any, Final
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
-from certs.contents import StoreContents, is_valid, subject_alt_names
+from certs.contents import StoreContents, subject_alt_names
 from certs.handshake import PresentedCertificate
 from certs.injection import ConfigurationRef, WebhookConfiguration
 from rules.texts import pluralize
@@ -138,7 +138,7 @@ class InspectionReport:
             return
         if self._now >= end:
             self.problems.append(f"{role}: has expired")
-        elif not is_valid(certificate, self._now):
+        elif self._now < begin:
             self.problems.append(f"{role}: is not valid yet")
         elif left < ALARM:
             self.problems.append(

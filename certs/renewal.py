@@ -16,6 +16,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import Enum, auto
 from fractions import Fraction
+from itertools import pairwise
 from typing import Final
 
 from cryptography import x509
@@ -185,7 +186,7 @@ def _retired_cas(
     holdings: StoreContents, now: datetime, lives: Lifetimes
 ) -> Iterator[x509.Certificate]:
     """Yield old CAs whose certificates have all expired. A CA stops signing once replaced."""
-    for newer, older in zip(holdings.authorities, holdings.authorities[1:], strict=False):
+    for newer, older in pairwise(holdings.authorities):
         if older == holdings.issuer and now < older.not_valid_after_utc:
             continue
         if now >= min(issued_at(newer) + lives.leaf, older.not_valid_after_utc):

@@ -27,11 +27,7 @@ async def replace_authority(store: CertificateStore, wait: timedelta) -> None:
         store, lambda current: current.key is not None and current.newest_ca != contents.newest_ca
     )
     seconds = AGENTS_SECONDS + wait.total_seconds()
-    await _wait_for_store(
-        store,
-        lambda current: current.issuer is not None and current.issuer == current.newest_ca,
-        seconds,
-    )
+    await _wait_for_store(store, _is_signed_by_newest_ca, seconds)
 
 
 async def replace_leaf(store: CertificateStore, wait: timedelta) -> None:
@@ -58,9 +54,13 @@ async def distrust_old_cas(store: CertificateStore, served: Address, wait: timed
     await asyncio.sleep(wait.total_seconds())
     stored = await store.read()
     contents = decode(stored.files)
-    if contents.issuer is None or contents.issuer != contents.newest_ca:
+    if not _is_signed_by_newest_ca(contents):
         raise Conflict(f"{store}: another rotation has begun")
     await store.write(stored, encode(replace(contents, authorities=contents.authorities[:1])))
+
+
+def _is_signed_by_newest_ca(contents: StoreContents) -> bool:
+    return contents.issuer is not None and contents.issuer == contents.newest_ca
 
 
 async def _update_store(

@@ -5,8 +5,6 @@ read it, so there is no leader election and no failover delay.
 """
 
 import base64
-import binascii
-import hashlib
 import shutil
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -99,11 +97,10 @@ class DirectoryStore:
     async def read(self) -> VersionedFiles:
         """Read the directory. Missing files count as empty."""
         files = {name: self._read_file(name) for name in _FILES}
-        return VersionedFiles(files, _digest(files) if any(files.values()) else None)
+        return VersionedFiles(files, dict(files) if any(files.values()) else None)
 
     async def write(self, read: VersionedFiles, files: Files) -> None:
         """Replace the files atomically. Raises Conflict if they changed after ``read``."""
-        self._path.mkdir(parents=True, exist_ok=True)
         with self._locked():
             if (await self.read()).version != read.version:
                 raise Conflict(f"{self._path}: was changed by another process")
@@ -115,7 +112,6 @@ class DirectoryStore:
 
     def put(self, files: Files) -> None:
         """Replace the certificate files without checking for concurrent changes."""
-        self._path.mkdir(parents=True, exist_ok=True)
         with self._locked():
             self._swap_files(files)
 
@@ -127,9 +123,10 @@ class DirectoryStore:
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
-        """Hold an exclusive file lock, which is released if the process dies."""
+        """Create the directory and lock it exclusively. The lock ends if the process dies."""
         import fcntl  # noqa: PLC0415 - unavailable on Windows, where reading must still work
 
+        self._path.mkdir(parents=True, exist_ok=True)
         with (self._path / _LOCK_FILE).open("ab") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
@@ -168,13 +165,5 @@ class DirectoryStore:
 def _decode_base64(value: Any) -> bytes:
     try:
         return base64.b64decode(value or "")
-    except (binascii.Error, TypeError, ValueError):
+    except (TypeError, ValueError):
         return b""
-
-
-def _digest(files: Files) -> str:
-    digest = hashlib.sha256()
-    for name in _FILES:
-        content = files.get(name, b"")
-        digest.update(f"{name} {len(content)}\n".encode() + content)
-    return digest.hexdigest()
