@@ -1,7 +1,6 @@
 """Retry delays with exponential backoff and jitter."""
 
 from collections.abc import Iterator
-from itertools import repeat
 from random import uniform  # noqa: TID251 - no verdict depends on it
 from typing import Final
 
@@ -28,15 +27,16 @@ def jittered(seconds: float) -> float:
 def backoff_delays() -> Iterator[float]:
     """Yield retry delays in seconds forever, doubling up to a limit."""
     seconds = _INITIAL_DELAY_SECONDS
-    while seconds < _MAX_DELAY_SECONDS:
+    while True:
         yield seconds
-        seconds *= 2
-    yield from repeat(_MAX_DELAY_SECONDS)
+        seconds = min(seconds * 2, _MAX_DELAY_SECONDS)
 
 
 def retry_delay(failure: ClusterFailure, wait: float) -> float:
     """Return the seconds until a retry: Retry-After plus a random 50% to 100% of ``wait``."""
-    retry_after = (
-        failure.retry_after if isinstance(failure, TooManyRequests | ServerFailure) else None
-    )
-    return (retry_after or 0) + uniform(wait / 2, wait)  # noqa: S311 - not used for security
+    return retry_after(failure) + uniform(wait / 2, wait)  # noqa: S311 - not used for security
+
+
+def retry_after(failure: ClusterFailure) -> float:
+    """Return the failure's Retry-After in seconds, or 0 if it has none."""
+    return (failure.retry_after or 0) if isinstance(failure, TooManyRequests | ServerFailure) else 0

@@ -199,10 +199,8 @@ class ControllerElector(LeaderElector):
     def _before_write(self, lease: Document, *, is_leader: bool) -> Document:
         # A candidate has no state yet, and must not overwrite the previous leader's.
         if is_leader:
-            for name, value in {
-                RATE_LIMITS_ANNOTATION: self._rate_limits(),
-                **self._annotations(),
-            }.items():
+            state = {RATE_LIMITS_ANNOTATION: self._rate_limits(), **self._annotations()}
+            for name, value in state.items():
                 lease = with_annotation(lease, name, value)
         since = self._cluster.time.last_clock_jump
         return with_annotation(lease, STEADY_SINCE, format_time(since) if since else None)

@@ -10,7 +10,7 @@ from typing import Any, Final, Generic, TypeVar
 import structlog
 from prometheus_client import Counter
 
-from cluster.backoff import jittered
+from cluster.backoff import jittered, retry_after
 from cluster.client import Cluster
 from cluster.failures import (
     ClusterFailure,
@@ -169,10 +169,8 @@ class Informer(Generic[ValueT]):
 
     def cache_response(self, document: Encoded) -> None:
         """Cache an object from an API response, which usually arrives before its watch event."""
-        if (
-            parse_resource_version(_metadata_of(document).resource_version)
-            <= self.store.synced_version
-        ):
+        version = parse_resource_version(_metadata_of(document).resource_version)
+        if version <= self.store.synced_version:
             return
         if (entry := self._decode_entry(document)) is not None:
             self._notify(self.store.cache_response(entry))
@@ -293,10 +291,7 @@ class Informer(Generic[ValueT]):
         if self.not_ready_reason != self._last_logged:  # log each problem once
             _log.warning(self.not_ready_reason, resource=str(self.resource), error=str(failure))
             self._last_logged = self.not_ready_reason
-        retry_after = (
-            failure.retry_after if isinstance(failure, (TooManyRequests, ServerFailure)) else None
-        )
-        await sleep(jittered(max(self._backoff, retry_after or 0)))
+        await sleep(jittered(max(self._backoff, retry_after(failure))))
         self._backoff = min(self._backoff * 2, _MAX_BACKOFF)
 
     def _count_failure(self, failure: ClusterFailure) -> None:

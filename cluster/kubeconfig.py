@@ -150,18 +150,13 @@ def context_settings(contents: Mapping[Path, bytes | None], context: str) -> Set
     if context not in lists["contexts"]:
         raise ConfigurationError(f"the context {context!r} no longer exists")
     chosen = lists["contexts"][context]
+    cluster = _context_cluster_or_user(lists["clusters"], chosen, "cluster")
+    user = _context_cluster_or_user(lists["users"], chosen, "user")
     return {
         "current-context": context,
         "contexts": [{"name": context, "context": {"cluster": context, "user": context}}],
-        "clusters": [
-            {
-                "name": context,
-                "cluster": _context_cluster_or_user(lists["clusters"], chosen, "cluster"),
-            }
-        ],
-        "users": [
-            {"name": context, "user": _context_cluster_or_user(lists["users"], chosen, "user")}
-        ],
+        "clusters": [{"name": context, "cluster": cluster}],
+        "users": [{"name": context, "user": user}],
     }
 
 

@@ -79,8 +79,8 @@ def _parse_address(text: str) -> Address | None:
 
 
 def _parse_network(text: str) -> IPv4Network | IPv6Network | None:
-    _, slash, bits = text.partition("/")
-    if not slash or not bits.isdecimal():
+    _, _, bits = text.partition("/")
+    if not bits.isdecimal():
         return None
     try:
         return ip_network(text, strict=False)

@@ -147,10 +147,9 @@ class QueueState(Generic[ItemT]):
 
     def dequeue(self, now: float, pool: str) -> DequeuedItem[ItemT] | None:
         """Dequeue a pool's next item, and block others with its ``flow`` key until ``done``."""
+        is_eligible = partial(self._is_below_worker_limit, pool)
         for candidates in (self._urgent[pool], self._regular[pool]):
-            while (
-                offered := candidates.pop(partial(self._is_below_worker_limit, pool))
-            ) is not None:
+            while (offered := candidates.pop(is_eligible)) is not None:
                 flow = self._flows.get(offered.flow)
                 if flow is None:
                     continue
