@@ -8,7 +8,7 @@ import re
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from rules.api import Condition, ConditionType, Eviction
+from rules.api import Condition, ConditionStatus, ConditionType, Eviction
 from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
 from rules.turns import ActiveResponder, find_active_responder
 
@@ -70,7 +70,7 @@ def classify_eviction(eviction: Eviction) -> EvictionProgress:
     if is_condition_true(conditions, ConditionType.TARGET_EVICTED):
         return EvictionProgress(EvictionStage.SUCCEEDED)
     failure = condition_of(conditions, ConditionType.FAILED)
-    if failure is not None and is_condition_true(conditions, ConditionType.FAILED):
+    if failure is not None and failure.status == ConditionStatus.TRUE:
         return EvictionProgress(
             _FAILURES.get(failure.reason, EvictionStage.FAILED), failure=failure
         )

@@ -34,8 +34,7 @@ def _check_create(new: _Object, *, old: None, context: Context) -> Iterator[Fiel
         yield required(_FIELD.child("name"), "name or generateName is required")
     if not formats.is_dns_subdomain(meta.name) and (meta.name or not meta.generate_name):
         yield invalid(_FIELD.child("name"), meta.name, formats.LONG_NAME_HELP)
-    if meta.generate_name:
-        yield from _validate_path_segment(_FIELD.child("generateName"), meta.generate_name)
+    yield from _validate_path_segment(_FIELD.child("generateName"), meta.generate_name)
     yield from _validate_non_name_fields(meta)
 
 
@@ -60,10 +59,8 @@ def _check_status_update(new: _Object, *, old: _Object, context: Context) -> Ite
 def _validate_identity_fields(meta: ObjectMeta, stored: ObjectMeta) -> Iterator[FieldError]:
     if not meta.name:
         yield required(_FIELD.child("name"), "name or generateName is required")
-    else:
-        yield from _validate_path_segment(_FIELD.child("name"), meta.name)
-    if meta.generate_name:
-        yield from _validate_path_segment(_FIELD.child("generateName"), meta.generate_name)
+    yield from _validate_path_segment(_FIELD.child("name"), meta.name)
+    yield from _validate_path_segment(_FIELD.child("generateName"), meta.generate_name)
     for attribute in _IMMUTABLE:
         value = getattr(meta, attribute)
         if value != getattr(stored, attribute):
