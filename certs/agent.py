@@ -102,7 +102,7 @@ class Agent:
         self._monotonic = steady
         self._offset: timedelta | None = None
         self._in_sync_since: tuple[object, float] = (None, 0.0)
-        self._seen_served: object = None
+        self._served_leaf: object = None
         self._last_logged: dict[str, str] = {}
         self._delivered: ServingKeyPair | None = None
         self._last_pass = steady()
@@ -275,7 +275,7 @@ class Agent:
     async def _is_certificate_served(self, contents: StoreContents) -> bool:
         """Return whether the webhook serves the stored certificate. True if the check is off."""
         address, serving = self._settings.served, contents.serving
-        if address is None or serving is None or self._seen_served == serving.leaf:
+        if address is None or serving is None or self._served_leaf == serving.leaf:
             return True
         self.metrics.served.set(0)
         try:
@@ -290,7 +290,7 @@ class Agent:
             what = presented.problem or "it presents another certificate"
             self._log_once("served", f"{address} does not serve the certificate yet: {what}")
             return False
-        self._seen_served = serving.leaf
+        self._served_leaf = serving.leaf
         self.metrics.served.set(1)
         self._log_once("served", "")
         _log.info("certificate served", address=str(address))

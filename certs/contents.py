@@ -79,17 +79,17 @@ class StoreContents:
 
 def decode(files: Files) -> StoreContents:
     """Parse a store's files. Errors are recorded in ``flaws`` instead of raised."""
-    flaws: list[str] = []
+    errors: list[str] = []
     authorities: tuple[x509.Certificate, ...] = ()
     try:
         authorities = decode_bundle(files.get(CA_CERTIFICATES, b""))
     except ValueError:
-        flaws.append(f"{CA_CERTIFICATES}: must be certificates in PEM")
-    key = _parse_key(files, CA_KEY, flaws)
+        errors.append(f"{CA_CERTIFICATES}: must be certificates in PEM")
+    key = _parse_key(files, CA_KEY, errors)
     if key is not None and authorities and not _key_matches(key, authorities[0]):
-        flaws.append(f"{CA_KEY}: is not the key of the first certificate in {CA_CERTIFICATES}")
+        errors.append(f"{CA_KEY}: is not the key of the first certificate in {CA_CERTIFICATES}")
         key = None
-    return StoreContents(authorities, key, _parse_serving_pair(files, flaws), tuple(flaws))
+    return StoreContents(authorities, key, _parse_serving_pair(files, errors), tuple(errors))
 
 
 def encode(holdings: StoreContents) -> dict[str, bytes]:
@@ -140,23 +140,23 @@ def subject_alt_names(certificate: x509.Certificate) -> tuple[str, ...]:
     return (*found.get_values_for_type(x509.DNSName), *map(str, addresses))
 
 
-def _parse_serving_pair(files: Files, flaws: list[str]) -> ServingKeyPair | None:
+def _parse_serving_pair(files: Files, errors: list[str]) -> ServingKeyPair | None:
     content = files.get(CERTIFICATE, b"")
-    key = _parse_key(files, KEY, flaws)
+    key = _parse_key(files, KEY, errors)
     if not content.strip():
         return None
     try:
         leaf = x509.load_pem_x509_certificate(content)
     except ValueError:
-        flaws.append(f"{CERTIFICATE}: must be a certificate in PEM")
+        errors.append(f"{CERTIFICATE}: must be a certificate in PEM")
         return None
     if key is None or not _key_matches(key, leaf):
-        flaws.append(f"{KEY}: is not the key of the certificate in {CERTIFICATE}")
+        errors.append(f"{KEY}: is not the key of the certificate in {CERTIFICATE}")
         return None
     return ServingKeyPair(PemKeyPair(content, files[KEY]), leaf)
 
 
-def _parse_key(files: Files, name: str, flaws: list[str]) -> ec.EllipticCurvePrivateKey | None:
+def _parse_key(files: Files, name: str, errors: list[str]) -> ec.EllipticCurvePrivateKey | None:
     content = files.get(name, b"")
     if not content.strip():
         return None
@@ -166,7 +166,7 @@ def _parse_key(files: Files, name: str, flaws: list[str]) -> ec.EllipticCurvePri
         key = None
     if isinstance(key, ec.EllipticCurvePrivateKey):
         return key
-    flaws.append(f"{name}: must be an ECDSA key in PEM, not encrypted")
+    errors.append(f"{name}: must be an ECDSA key in PEM, not encrypted")
     return None
 
 

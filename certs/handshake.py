@@ -68,7 +68,7 @@ async def _handshake(address: Address, context: ssl.SSLContext, name: str) -> x5
             address.host, address.port, ssl=context, server_hostname=name
         )
     try:
-        shown = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
-        return x509.load_der_x509_certificate(shown)
+        der = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
+        return x509.load_der_x509_certificate(der)
     finally:
         writer.transport.abort()

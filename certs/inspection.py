@@ -66,11 +66,11 @@ class InspectionReport:
         for each in injected:
             for webhook, authorities in each.bundles.items():
                 agrees = holdings is None or set(authorities) == set(holdings.authorities)
-                place = f"{each.target}, webhook {webhook}"
+                label = f"{each.target}, webhook {webhook}"
                 if not authorities:
-                    self.problems.append(f"{place}: caBundle is empty or unreadable")
+                    self.problems.append(f"{label}: caBundle is empty or unreadable")
                 elif not agrees:
-                    self.problems.append(f"{place}: caBundle does not match the stored CAs")
+                    self.problems.append(f"{label}: caBundle does not match the stored CAs")
                 self._bundles.append(
                     {
                         "configuration": str(each.target),
@@ -155,10 +155,10 @@ def fingerprint(certificate: x509.Certificate) -> str:
     return certificate.fingerprint(hashes.SHA256()).hex()
 
 
-def _chain_problems(holdings: StoreContents) -> Iterator[str]:
-    if holdings.newest_ca is None:
+def _chain_problems(contents: StoreContents) -> Iterator[str]:
+    if contents.newest_ca is None:
         yield "there is no CA"
-    if holdings.serving is None:
+    if contents.serving is None:
         yield "there is no usable serving certificate"
-    elif holdings.issuer is None and holdings.authorities:
+    elif contents.issuer is None and contents.authorities:
         yield "the serving certificate is signed by none of the CAs"

@@ -69,11 +69,11 @@ class AgentMetrics:
         self, found: Iterable[WebhookConfiguration], out_of_step: Iterable[WebhookConfiguration]
     ) -> None:
         """Record whether each webhook configuration's caBundles match the stored CAs."""
-        behind: set[ConfigurationRef] = {each.target for each in out_of_step}
+        stale: set[ConfigurationRef] = {each.target for each in out_of_step}
         self._in_sync.clear()  # drops the series of deleted configurations
         for each in found:
             target = each.target
-            self._in_sync.labels(target.resource.name, target.name).set(target not in behind)
+            self._in_sync.labels(target.resource.name, target.name).set(target not in stale)
 
     def _set_validity(self, role: str, certificate: x509.Certificate | None) -> None:
         begin = certificate.not_valid_before_utc.timestamp() if certificate else 0

@@ -139,12 +139,12 @@ def renewal_time(certificate: x509.Certificate) -> datetime:
     return issued + (certificate.not_valid_after_utc - issued) * float(RENEW_AT)
 
 
-def _ca_renewal_reason(holdings: StoreContents, now: datetime) -> str:
+def _ca_renewal_reason(contents: StoreContents, now: datetime) -> str:
     """Return why a new CA is needed, or an empty string."""
-    newest = holdings.newest_ca
+    newest = contents.newest_ca
     if newest is None:
         return "there is no CA"
-    if holdings.key is None:
+    if contents.key is None:
         return "the CA has no usable key"
     if now >= newest.not_valid_after_utc:
         return "the CA has expired"
@@ -155,9 +155,9 @@ def _ca_renewal_reason(holdings: StoreContents, now: datetime) -> str:
     return ""
 
 
-def _leaf_renewal_reason(holdings: StoreContents, now: datetime, names: Sequence[str]) -> str:
+def _leaf_renewal_reason(contents: StoreContents, now: datetime, names: Sequence[str]) -> str:
     """Return why a new serving certificate is needed, or an empty string."""
-    serving, newest = holdings.serving, holdings.newest_ca
+    serving, newest = contents.serving, contents.newest_ca
     if serving is None:
         return "there is no usable serving certificate"
     if not is_valid(serving.leaf, now):
@@ -171,25 +171,25 @@ def _leaf_renewal_reason(holdings: StoreContents, now: datetime, names: Sequence
     return ""
 
 
-def _should_wait_for_ca(holdings: StoreContents, now: datetime) -> bool:
+def _should_wait_for_ca(contents: StoreContents, now: datetime) -> bool:
     """Return whether a new serving certificate should wait for its CA to propagate.
 
     Servers may still present a good certificate even if the stored one is broken. Waiting is
     pointless if there is only one CA, or if the certificate is outside its validity period.
     """
-    serving = holdings.serving
+    serving = contents.serving
     is_invalid = serving is not None and not is_valid(serving.leaf, now)
-    return len(holdings.authorities) > 1 and not is_invalid
+    return len(contents.authorities) > 1 and not is_invalid
 
 
 def _retired_cas(
-    holdings: StoreContents, now: datetime, lives: Lifetimes
+    contents: StoreContents, now: datetime, lifetimes: Lifetimes
 ) -> Iterator[x509.Certificate]:
     """Yield old CAs whose certificates have all expired. A CA stops signing once replaced."""
-    for newer, older in pairwise(holdings.authorities):
-        if older == holdings.issuer and now < older.not_valid_after_utc:
+    for newer, older in pairwise(contents.authorities):
+        if older == contents.issuer and now < older.not_valid_after_utc:
             continue
-        if now >= min(issued_at(newer) + lives.leaf, older.not_valid_after_utc):
+        if now >= min(issued_at(newer) + lifetimes.leaf, older.not_valid_after_utc):
             yield older
 
 

@@ -369,26 +369,26 @@ class CachingStateFinder:
             self._cache[key] = task.result()
 
     async def _find_pod_to_evict(self, lookup: PodToEvictLookup) -> PodToEvict | None:
-        evictee = await self._cluster.find_evictee(lookup)
-        if evictee is not None and evictee.node:
-            counter = self._lookups_by_node.setdefault(evictee.node, count(1))
+        pod = await self._cluster.find_evictee(lookup)
+        if pod is not None and pod.node:
+            counter = self._lookups_by_node.setdefault(pod.node, count(1))
             if next(counter) == PREFETCH_THRESHOLD:
-                task = asyncio.create_task(self._prefetch_node_pods(evictee.node))
+                task = asyncio.create_task(self._prefetch_node_pods(pod.node))
                 self._prefetches.add(task)  # the event loop holds only a weak reference
                 task.add_done_callback(self._prefetches.discard)
-        return evictee
+        return pod
 
     async def _prefetch_node_pods(self, node: str) -> None:
         """Cache all pods of a draining node. On failure they are looked up individually."""
         try:
-            evictees = await self._cluster.list_evictees(node)
+            pods = await self._cluster.list_evictees(node)
         except (ClusterFailure, DecodeError) as failure:
             _log.warning("cannot prefetch the node's pods", node=node, error=str(failure))
             self._metrics.asked(failed=True)
             return
-        for lookup, evictee in evictees.items():
+        for lookup, pod in pods.items():
             # The list comes from the watch cache, so an existing entry may be newer.
-            self._cache.setdefault(lookup, evictee)
+            self._cache.setdefault(lookup, pod)
         self._metrics.asked(failed=False)
 
 

@@ -148,16 +148,16 @@ def decode_object(shape: KindSchema, document: Mapping[str, Any]) -> ValidatedOb
 
 
 @cache
-def _model_with_parent_fields(shape: KindSchema) -> type[Any]:
-    """Wrap ``shape.model`` in one Struct per parent field, such as ``spec`` and ``template``."""
-    model: type[Any] = shape.model
-    for name in reversed(shape.pod_template_path):
+def _model_with_parent_fields(schema: KindSchema) -> type[Any]:
+    """Wrap ``schema.model`` in one Struct per parent field, such as ``spec`` and ``template``."""
+    model: type[Any] = schema.model
+    for name in reversed(schema.pod_template_path):
         model = msgspec.defstruct("Wrapped", [(name, model, model())], frozen=True, gc=False)
     return model
 
 
-def _extract_object_to_validate(shape: KindSchema, document: Any) -> ValidatedObject:
-    decoded: ValidatedObject = attrgetter(shape.root)(document) if shape.root else document
+def _extract_object_to_validate(schema: KindSchema, document: Any) -> ValidatedObject:
+    decoded: ValidatedObject = attrgetter(schema.root)(document) if schema.root else document
     return decoded
 
 
@@ -237,14 +237,14 @@ _find_path_segments = re.compile(r"\.([^.\[]+)|\[(\d+)\]|\[\.\.\.\]").findall
 
 
 def _type_error(message: str, document: Any, root: Path) -> DecodeError:
-    place, expected = _find_path(message), _match_expected_type(message)
+    location, expected = _find_path(message), _match_expected_type(message)
     path, value = root, document
-    for name, position in _find_path_segments(place[1]) if place else ():
+    for name, position in _find_path_segments(location[1]) if location else ():
         step: str | int = int(position) if position else name or _key_with_non_string_value(value)
         path = path.at_index(step) if isinstance(step, int) else path.child(step)
         value = value[step]
     if expected is None:
-        return DecodeError(message[: place.start()] if place else message, path)
+        return DecodeError(message[: location.start()] if location else message, path)
     type_, comparison, bound = expected.groups()
     if comparison is None:
         return DecodeError(_TYPE_MESSAGES[type_], path)

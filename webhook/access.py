@@ -27,7 +27,7 @@ class GateAuthenticator:
         self, gate: Gate | DisabledGate, settings: WebhookSettings, metrics: WebhookMetrics
     ) -> None:
         self._gate = gate
-        self._open_gate = DisabledGate(metrics)
+        self._disabled_gate = DisabledGate(metrics)
         self._excluded = frozenset(settings.gate_excluded_namespaces)
         self._secret = settings.gate_secret
         self._logged_mismatch = False
@@ -40,7 +40,7 @@ class GateAuthenticator:
     def start_review(self, review: Review, began: float, secret: str) -> PendingReview:
         """Pass ``review`` to the gate, as a dry run if the ``secret`` from its URL is wrong."""
         if review.namespace in self._excluded:
-            return self._open_gate.start_review(review, began)
+            return self._disabled_gate.start_review(review, began)
         if not self._secret or compare_digest(secret, self._secret):
             return self._gate.start_review(review, began)
         if secret and not self._logged_mismatch:

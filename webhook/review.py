@@ -108,7 +108,7 @@ def decode(data: bytes, now: datetime) -> Review:
         raise DecodeError(f"must be one of {listed}", _REQUEST.child("operation"))
     _check_uid(wire.uid)
     kind, resource, user = wire.kind, wire.resource, _decode_user(wire.user_info)
-    shape = _find_kind_schema(kind, resource, wire.sub_resource)
+    schema = _find_kind_schema(kind, resource, wire.sub_resource)
     return Review(
         uid=wire.uid,
         operation=operation,
@@ -120,7 +120,7 @@ def decode(data: bytes, now: datetime) -> Review:
         namespace=wire.namespace,
         user=user,
         dry_run=wire.dry_run,
-        request=_build_request(wire, operation, shape, user, now) if shape is not None else None,
+        request=_build_request(wire, operation, schema, user, now) if schema is not None else None,
         raw=wire.object,
         api_version=api_version,
     )
@@ -149,11 +149,11 @@ def _find_kind_schema(
     kind: _GroupVersionKind, resource: _GroupVersionResource, subresource: str
 ) -> KindSchema | None:
     """Return the model to validate, or None if no rule applies to this resource."""
-    shape = KIND_SCHEMAS.get((kind.group, kind.version, kind.kind))
-    if shape is None or subresource not in ("", STATUS):
+    schema = KIND_SCHEMAS.get((kind.group, kind.version, kind.kind))
+    if schema is None or subresource not in ("", STATUS):
         return None
     is_match = resource.group == kind.group and resource.resource == resource_plural(kind.kind)
-    return shape if is_match or not resource.resource else None
+    return schema if is_match or not resource.resource else None
 
 
 @lru_cache(maxsize=64)
@@ -182,16 +182,16 @@ def _decode_user(info: Raw) -> User:
 
 
 def _build_request(
-    wire: _AdmissionRequest, operation: Operation, shape: KindSchema, user: User, now: datetime
+    wire: _AdmissionRequest, operation: Operation, schema: KindSchema, user: User, now: datetime
 ) -> Request:
     """Convert an AdmissionRequest for the rules, decoding only the objects that they validate."""
     new, old = None, None
     if operation in (Operation.CREATE, Operation.UPDATE):
-        new = _decode_object(shape, wire.object, "object", operation)
+        new = _decode_object(schema, wire.object, "object", operation)
     if operation == Operation.UPDATE:
-        old = _decode_object(shape, wire.old_object, "oldObject", operation)
+        old = _decode_object(schema, wire.old_object, "oldObject", operation)
     elif operation == Operation.DELETE:
-        old = _decode_deleted_object(shape, wire.old_object)
+        old = _decode_deleted_object(schema, wire.old_object)
     return Request(
         operation=operation,
         now=now,
@@ -200,15 +200,15 @@ def _build_request(
         subresource=wire.sub_resource,
         name=wire.name,
         namespace=wire.namespace,
-        root=shape.root,
+        root=schema.root,
         user=user,
         dry_run=wire.dry_run,
     )
 
 
-def _decode_object(shape: KindSchema, raw: Raw, key: str, operation: Operation) -> ValidatedObject:
+def _decode_object(schema: KindSchema, raw: Raw, key: str, operation: Operation) -> ValidatedObject:
     try:
-        return read_object(shape, raw)
+        return read_object(schema, raw)
     except DecodeError as error:
         path = _REQUEST.child(key)
         if bytes(raw) == _NULL:
@@ -217,13 +217,13 @@ def _decode_object(shape: KindSchema, raw: Raw, key: str, operation: Operation) 
         raise DecodeError(error.detail, inner) from None
 
 
-def _decode_deleted_object(shape: KindSchema, raw: Raw) -> ValidatedObject | None:
+def _decode_deleted_object(schema: KindSchema, raw: Raw) -> ValidatedObject | None:
     """Decode a DELETE's ``oldObject``; None, which admits it, if malformed or no rule applies."""
     if bytes(raw) == _NULL:
         raise DecodeError(f"must be set on {Operation.DELETE}", _REQUEST.child("oldObject"))
-    if not validates_deletion(shape.model):
+    if not validates_deletion(schema.model):
         return None
     try:
-        return read_object(shape, raw)
+        return read_object(schema, raw)
     except DecodeError:
         return None

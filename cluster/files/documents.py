@@ -32,7 +32,7 @@ MAX_UNREADABLE: Final = 100
 """The number of syntax errors after which the rest of a file is skipped."""
 
 _next_document = re.compile(r"^---(?=\s|\Z)", re.MULTILINE)
-_json_place = re.compile(r" at line (\d+) column (\d+)\Z")
+_json_position = re.compile(r" at line (\d+) column (\d+)\Z")
 _non_space = re.compile(r"\S")
 _GIT_CONFLICT_MARKER = re.compile(r"^(<{7}|={7}|>{7})(?= |$)", re.MULTILINE)
 _leading_bom = re.compile(rf"^{BOM}+|(?<=\}}){BOM}(?=\{{)", re.MULTILINE)
@@ -75,12 +75,12 @@ class Document:
         """Errors that did not stop the parser, such as duplicate keys."""
         self.template = template
         """The Helm template that produced the document, if any."""
-        self._places = places
+        self._compute_position = places
 
     @cached_property
     def position(self) -> SourcePosition:
         """The line and column of the document and of each field, computed on first use."""
-        return self._places()
+        return self._compute_position()
 
 
 def read_document(name: str, data: bytes, *, as_text: bool = False) -> Document:
@@ -227,7 +227,7 @@ def _read_json_stream(
 def _json_error(
     number: int, error: DecodeError, first_line: int = 1, first_column: int = 1
 ) -> UnreadableDocument:
-    found = _json_place.search(error.detail)
+    found = _json_position.search(error.detail)
     if found is None:
         return UnreadableDocument(number, error.detail, first_line)
     message, line, column = error.detail[: found.start()], int(found[1]), int(found[2])

@@ -78,8 +78,8 @@ def file_error(name: str, problems: Iterable[DocumentError]) -> FileError:
 
 def field_error(document: Document, steps: Sequence[Step], message: str) -> DocumentError:
     """Build an error with the line of the field at a path such as ``("cases", 0, "name")``."""
-    place = position_of_field(document.position, steps)
-    return DocumentError(message, place.line, place.column, tuple(steps))
+    position = position_of_field(document.position, steps)
+    return DocumentError(message, position.line, position.column, tuple(steps))
 
 
 def validation_problems(

@@ -60,12 +60,12 @@ def locate_field_path(root: SourcePosition, path: str) -> SourcePosition:
     ``path`` looks like ``status.responders[0].startTime``. It can lead into an annotation that
     holds JSON in a block scalar.
     """
-    place, rest = root, path
+    position, rest = root, path
     while rest:
-        members = place.members or _embedded_json_positions(place)
+        members = position.members or _embedded_json_positions(position)
         rest = rest.removeprefix(".")
         if isinstance(members, dict) and (key := _first_key_of_path(members, rest)):
-            place, rest = members[key], rest.removeprefix(key)
+            position, rest = members[key], rest.removeprefix(key)
             continue
         step = _PATH_SEGMENT.match(rest)
         if step is None:
@@ -77,8 +77,8 @@ def locate_field_path(root: SourcePosition, path: str) -> SourcePosition:
             child = members[int(step[1])] if int(step[1]) < len(members) else None
         if child is None:
             break
-        place, rest = child, rest[step.end() :]
-    return place
+        position, rest = child, rest[step.end() :]
+    return position
 
 
 def _first_key_of_path(members: dict[str, SourcePosition], path: str) -> str:
@@ -88,45 +88,45 @@ def _first_key_of_path(members: dict[str, SourcePosition], path: str) -> str:
 
 
 def _embedded_json_positions(
-    place: SourcePosition,
+    position: SourcePosition,
 ) -> "dict[str, SourcePosition] | list[SourcePosition] | None":
-    if place.text is None:
+    if position.text is None:
         return None
     try:
-        json.loads(place.text)
+        json.loads(position.text)
     except (ValueError, RecursionError):
         return None
-    return json_positions(place.text, place.text_line).members
+    return json_positions(position.text, position.text_line).members
 
 
 def json_positions(text: str, first_line: int = 1, first_column: int = 1) -> SourcePosition:
     """Compute the line and column of every field in ``text``, which must be valid JSON."""
     breaks = [found.start() for found in re.finditer("\n", text)]
     root = SourcePosition(first_line, 1)
-    open_places: list[SourcePosition] = []
+    parents: list[SourcePosition] = []
     key: SourcePosition | None = None
     name = ""
     for found in _JSON_TOKEN.finditer(text):
         word, offset = found.group(), found.start()
         if word in "}]":
-            open_places.pop()
+            parents.pop()
             continue
         line = bisect_right(breaks, offset - 1)
-        place = SourcePosition(
+        position = SourcePosition(
             first_line + line, offset - (breaks[line - 1] if line else -first_column)
         )
-        parent = open_places[-1].members if open_places else None
+        parent = parents[-1].members if parents else None
         if isinstance(parent, dict) and key is None:
-            name, key = json.loads(word), place
+            name, key = json.loads(word), position
             continue
         if isinstance(parent, dict) and key is not None:
-            place, key = key, None
-            parent[name] = place
+            position, key = key, None
+            parent[name] = position
         elif isinstance(parent, list):
-            parent.append(place)
+            parent.append(position)
         else:
-            root = place
+            root = position
         if word in "{[":
-            place.members = {} if word == "{" else []
-            open_places.append(place)
+            position.members = {} if word == "{" else []
+            parents.append(position)
     return root

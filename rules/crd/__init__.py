@@ -56,7 +56,7 @@ def policy_definitions() -> list[Schema]:
 def _build_crd(
     model: type[ApiType], plural: str, columns: Sequence[Schema], scope: str = "Namespaced"
 ) -> Schema:
-    group, served, kind = next(key for key, shape in KIND_SCHEMAS.items() if shape.model is model)
+    group, served, kind = next(key for key, schema in KIND_SCHEMAS.items() if schema.model is model)
     version = {
         "name": served,
         "served": True,

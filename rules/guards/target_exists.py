@@ -41,12 +41,12 @@ def _lookups(new: EvictionRequest, *, old: None, context: Context) -> Iterator[L
 def _check(new: EvictionRequest, *, old: None, context: Context) -> Iterator[FieldError]:
     if (lookup := target_lookup(new.spec.target.pod, context.namespace)) is None:
         return
-    named, bearer = context.facts.target_pods(lookup)
-    if named is None and bearer is None:
+    named, by_uid = context.facts.target_pods(lookup)
+    if named is None and by_uid is None:
         detail = f"should be a pod of namespace '{context.namespace}', which has none of that name"
         yield invalid(_NAME, lookup.name, detail)
-    elif named is not None and named.uid == lookup.uid and (obstacle := _why_not_evictable(named)):
-        yield invalid(_NAME, lookup.name, f"should be a pod that {obstacle}")
+    elif named is not None and named.uid == lookup.uid and (reason := _why_not_evictable(named)):
+        yield invalid(_NAME, lookup.name, f"should be a pod that {reason}")
 
 
 def _why_not_evictable(live: LivePod) -> str:

@@ -36,12 +36,12 @@ def _mutate(
     return FieldChange(_PATH, live.uid, f"{'.'.join(_PATH)}: {live.uid}")
 
 
-def _target_pod_lookup(new: EvictionRequest, setting: MutationContext) -> PodLookup | None:
+def _target_pod_lookup(new: EvictionRequest, context: MutationContext) -> PodLookup | None:
     """The lookup for the target pod; None if the UID is set or the name is invalid."""
     pod = new.spec.target.pod
     if pod is None or pod.uid or not formats.is_dns_subdomain(pod.name):
         return None
-    return PodLookup(setting.namespace, pod.name)
+    return PodLookup(context.namespace, pod.name)
 
 
 MUTATION: Mutation[EvictionRequest] = Mutation(

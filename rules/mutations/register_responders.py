@@ -75,12 +75,12 @@ def _may_have_responders(pod: Pod) -> bool:
 
 
 def _responders_from_policies(
-    pod: Pod, own_names: list[str], setting: MutationContext
+    pod: Pod, own_names: list[str], context: MutationContext
 ) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield (policy, responder) for each responder that the matching policies add to ``pod``."""
-    facts, taken = setting.facts, set(own_names)
-    namespace_labels = facts.labels(NamespaceLabelsLookup(setting.namespace))
-    policies = facts.policies(PoliciesLookup(setting.namespace)) + facts.policies(CLUSTER_POLICIES)
+    facts, taken = context.facts, set(own_names)
+    namespace_labels = facts.labels(NamespaceLabelsLookup(context.namespace))
+    policies = facts.policies(PoliciesLookup(context.namespace)) + facts.policies(CLUSTER_POLICIES)
     for policy in policies:
         if not policy_selects_pod(policy, pod.metadata.labels, namespace_labels):
             continue
@@ -91,10 +91,10 @@ def _responders_from_policies(
                 yield source, {"name": responder.name, "priority": responder.priority}
 
 
-def _uses_native_api(setting: MutationContext) -> bool:
-    if setting.mode == ApiMode.AUTO:
-        return setting.facts.has_native_api(NATIVE_RESPONDERS)
-    return setting.mode == ApiMode.NATIVE
+def _uses_native_api(context: MutationContext) -> bool:
+    if context.mode == ApiMode.AUTO:
+        return context.facts.has_native_api(NATIVE_RESPONDERS)
+    return context.mode == ApiMode.NATIVE
 
 
 MUTATION: Mutation[Pod] = Mutation(

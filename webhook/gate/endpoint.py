@@ -112,7 +112,7 @@ class _EvictionCall:
     now: datetime
     caller: CallerKind
     body: _PolicyV1Eviction
-    evictee: PodToEvict | None = None
+    target: PodToEvict | None = None
     found: ClassifiedPod = _UNKNOWN
     progress: GateProgress = _UNASKED
 
@@ -127,7 +127,7 @@ class _EvictionCall:
 
     @property
     def pod(self) -> PodReference:
-        return PodReference(name=self.review.name, uid=self.evictee.pod.uid if self.evictee else "")
+        return PodReference(name=self.review.name, uid=self.target.pod.uid if self.target else "")
 
     @property
     def is_dry_run(self) -> bool:
@@ -140,7 +140,7 @@ class _EvictionCall:
 
     @property
     def to_held_call(self) -> HeldEvictionCall:
-        is_background = self.is_from_descheduler and self.evictee and self.evictee.is_evict_only
+        is_background = self.is_from_descheduler and self.target and self.target.is_evict_only
         options = self.body.delete_options if is_background else None
         return HeldEvictionCall(self.review.user.name, self.now, options)
 
@@ -166,7 +166,7 @@ class Gate:
         self._recorder = EventRecorder(
             cluster, EventVerbosity.NOTABLE, self._gate_metrics.events, _COMPONENT
         )
-        self._current = UncachedReader(cluster, settings.leases)
+        self._uncached = UncachedReader(cluster, settings.leases)
         self._writes = BackgroundWrites()
         self._cache = GateCache(
             cluster, self._gate_metrics.reading_failures, self._on_eviction_change
@@ -235,9 +235,9 @@ class Gate:
             return partial(self._recheck_pod_uncached, call)
         return partial(self._record_call, call) if self._must_record_call(call) else None
 
-    def _classify_pod(self, call: _EvictionCall, evictee: PodToEvict | None) -> None:
-        call.evictee, call.progress = evictee, _UNASKED
-        call.found = classify_pod(evictee, call.precondition_uid, self._settings.mode, call.now)
+    def _classify_pod(self, call: _EvictionCall, target: PodToEvict | None) -> None:
+        call.target, call.progress = target, _UNASKED
+        call.found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
         if call.found.state is PodState.GUARDED:
             if reason := self._cache.not_ready_reason():
                 raise ClusterLookupError(reason)
@@ -266,13 +266,13 @@ class Gate:
     async def _recheck_pod_uncached(self, call: _EvictionCall) -> None:
         """Classify the pod again, reading the pause state and the pod from the API server."""
         try:
-            pause = await self._current.pause_reason()  # first, so that the pod is fresher
-            self._classify_pod(call, await self._current.get_pod(call.pod_lookup))
-            node = call.evictee.node if call.evictee else ""
+            pause = await self._uncached.pause_reason()  # first, so that the pod is fresher
+            self._classify_pod(call, await self._uncached.get_pod(call.pod_lookup))
+            node = call.target.node if call.target else ""
             # A missing pod gets its 404 here too: by the time the API server looks, the name may
             # belong to a successor.
             if self._is_retry_for_replaced_pod(call) and not (
-                node and await self._current.is_draining(node)
+                node and await self._uncached.is_draining(node)
             ):
                 call.found = ClassifiedPod(PodState.REPLACED)
         except ClusterFailure as failure:
@@ -286,10 +286,10 @@ class Gate:
         is_guarded = call.found.state is PodState.GUARDED
         if not is_guarded or call.is_dry_run or not self._is_enforced_for(call):
             return False
-        own = call.progress.own
-        if own is None or not own.is_active_or_queued:
+        request = call.progress.own
+        if request is None or not request.is_active_or_queued:
             return self._decide(call).answer is Answer.HOLD
-        return should_record_call(call.to_held_call, own)
+        return should_record_call(call.to_held_call, request)
 
     async def _record_call(self, call: _EvictionCall) -> None:
         """Record the eviction call in the EvictionRequest; await the write only before a 429."""
@@ -304,7 +304,7 @@ class Gate:
         facts = await self._finder.find(
             call.review.user, {call.pod_lookup: True}, WRITE_RETRY_SECONDS
         )
-        call.evictee = facts.pod_to_evict(call.pod_lookup)
+        call.target = facts.pod_to_evict(call.pod_lookup)
         if call.pod == pod:
             await self._write_eviction_request(call)
 
@@ -312,7 +312,7 @@ class Gate:
         review, own = call.review, call.progress.own
         is_first = not call.progress.is_requested
         # If the node cannot be read in time, the controller records the cordon later.
-        node = call.evictee.node if call.evictee and is_first else ""
+        node = call.target.node if call.target and is_first else ""
         cordon = CordonLookup(node)
         facts = await self._finder.find(review.user, {cordon: False}) if node else NO_FACTS
         document, patch = build_request_and_patch(
@@ -334,7 +334,7 @@ class Gate:
 
     def _hold_on_failure(self, call: _EvictionCall, failure: Exception) -> bool:
         """Turn ``failure`` into a 429, as ``failurePolicy: Ignore`` admits on an HTTP error."""
-        if call.evictee is None and call.found.state is PodState.GUARDED:
+        if call.target is None and call.found.state is PodState.GUARDED:
             return True  # the caches say what the pod waits for
         if isinstance(failure, OverloadedError):
             call.found = ClassifiedPod(PodState.OVERLOADED, problem=messages.OVERLOADED)

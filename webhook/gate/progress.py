@@ -61,7 +61,7 @@ class GateEvictionRequest(NamedTuple):
 
 def read_gate_request(request: EvictionRequest) -> GateEvictionRequest:
     conditions = request.status.conditions
-    own = GateEvictionRequest(
+    cached = GateEvictionRequest(
         request.spec.target.pod or PodReference(),
         wants_eviction(request),
         last_eviction_call_time(request),
@@ -69,19 +69,19 @@ def read_gate_request(request: EvictionRequest) -> GateEvictionRequest:
         callers=_call_times_by_user(request),
     )
     if is_queued(request):
-        return own._replace(
+        return cached._replace(
             queued_time=time_from_annotation(request, QUEUED_ANNOTATION),
             blocker=queued_reason(request),
             has_offer=OFFER_ANNOTATION in request.metadata.annotations,
         )
     if request.status.observed_generation != request.metadata.generation:
-        return own  # the status is about an earlier intent
+        return cached  # the status is about an earlier intent
     if is_condition_true(conditions, ConditionType.TARGET_EVICTED):
-        return own._replace(is_successful=True)
+        return cached._replace(is_successful=True)
     failed = condition_of(conditions, ConditionType.FAILED)
     if failed is None or failed.status != ConditionStatus.TRUE:
-        return own
-    return own._replace(failure=failed.reason, message=failed.message)
+        return cached
+    return cached._replace(failure=failed.reason, message=failed.message)
 
 
 def _call_times_by_user(request: EvictionRequest) -> dict[str, datetime | None]:

@@ -98,12 +98,12 @@ class BackgroundWrites:
             self._forget_task(uid, task)
             task.result()
 
-    def _on_done(self, uid: str, task: asyncio.Task[None]) -> None:
+    def _on_done(self, key: str, task: asyncio.Task[None]) -> None:
         if task.cancelled() or task.exception() is None:
-            self._forget_task(uid, task)
+            self._forget_task(key, task)
         else:
-            asyncio.get_running_loop().call_later(WRITE_RETRY_SECONDS, self._forget_task, uid, task)
+            asyncio.get_running_loop().call_later(WRITE_RETRY_SECONDS, self._forget_task, key, task)
 
-    def _forget_task(self, uid: str, task: asyncio.Task[None]) -> None:
-        if self._tasks.get(uid) is task:
-            del self._tasks[uid]
+    def _forget_task(self, key: str, task: asyncio.Task[None]) -> None:
+        if self._tasks.get(key) is task:
+            del self._tasks[key]

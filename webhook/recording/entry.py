@@ -58,10 +58,10 @@ def encode_entry(exchange: RequestAndResponse) -> bytes:
     review: dict[str, Any] = msgspec.json.decode(exchange.body)
     request = review["request"]
     kind = request["kind"]
-    shape = KIND_SCHEMAS[kind.get("group") or "", kind["version"], kind["kind"]]
+    schema = KIND_SCHEMAS[kind.get("group") or "", kind["version"], kind["kind"]]
     for key in ("object", "oldObject"):
         if request.get(key) is not None:
-            request[key] = _redact_object(shape, request[key])
+            request[key] = _redact_object(schema, request[key])
     if isinstance(user := request.get("userInfo"), dict):
         user.pop("extra", None)
     review["response"] = msgspec.json.decode(exchange.answer, type=_ReviewResponse).response
@@ -69,17 +69,17 @@ def encode_entry(exchange: RequestAndResponse) -> bytes:
     return msgspec.json.encode(entry) + b"\n"
 
 
-def _redact_object(shape: KindSchema, document: dict[str, Any]) -> Any:
+def _redact_object(schema: KindSchema, document: dict[str, Any]) -> Any:
     """Remove the fields that no rule reads. In a pod they may hold secrets."""
-    if shape.model is not Pod:
+    if schema.model is not Pod:
         for name in UNREAD_METADATA:
             document.get("metadata", {}).pop(name, None)
         return document
-    pod: Any = read_object(shape, msgspec.json.encode(document))
+    pod: Any = read_object(schema, msgspec.json.encode(document))
     annotations = pod.metadata.annotations.items()
     ours = {name: value for name, value in annotations if name.startswith(ANNOTATION_PREFIX)}
     reduced: Any = replace(pod, metadata=replace(pod.metadata, annotations=ours))
-    for name in reversed(shape.pod_template_path):
+    for name in reversed(schema.pod_template_path):
         reduced = {name: reduced}
     return reduced
 
