@@ -132,7 +132,7 @@ class LookupClient:
             return []
 
     async def find_labels(self, namespace: str) -> Mapping[str, str]:
-        """Return a namespace's labels, or none if it was deleted."""
+        """Return a namespace's labels, which are empty if it was deleted."""
         try:
             document = await self.cluster.get(NAMESPACES, Key("", namespace))
         except NotFound:

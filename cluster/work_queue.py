@@ -211,7 +211,7 @@ class QueueState(Generic[ItemT]):
             self._schedule_next_in_group(flow, item.pool)
 
     def _schedule_next_in_group(self, flow: _MutuallyExclusiveItems[ItemT], pool: str) -> None:
-        """Queue a group's first item for the workers, unless its queued item is equally urgent."""
+        """Queue a flow's first item for the workers, unless its queued item is equally urgent."""
         priority, number, item = flow.items[pool][0]
         if flow.offered.get(pool, inf) <= priority:
             return

@@ -1,8 +1,8 @@
 """The responder state machine, shared by the rules and the controller.
 
-Responders run in :func:`sort_responders`, with one Active at a time. When it reaches a processed
-state, the next becomes Active in the same write. After a *final* write, which sets TargetEvicted or
-Failed to True, no responder is Active.
+Responders run in the order of :func:`sort_responders`, with one Active at a time. When it reaches a
+processed state, the next becomes Active in the same write. After a *final* write, which sets
+TargetEvicted or Failed to True, no responder is Active.
 Source: ``EvictionStatus`` in v1alpha1/types.go and pkg/apis/lifecycle/validation, 1.37.2.
 """
 

@@ -124,7 +124,7 @@ class ConnectionLimiter:
     def limit_concurrency(self, size: int) -> Iterator[None]:
         """Count a request of ``size`` bytes against the limits while it awaits the API server.
 
-        Raises OverloadedError if none is free.
+        Raises OverloadedError if a limit is reached.
         """
         if self.awaiting_api >= self._settings.concurrency or self._waiting_bytes > MAX_PARSED:
             raise self.shed_request()

@@ -148,7 +148,7 @@ def _read_admission_review(data: bytes) -> tuple[str, _AdmissionRequest]:
 def _find_kind_schema(
     kind: _GroupVersionKind, resource: _GroupVersionResource, subresource: str
 ) -> KindSchema | None:
-    """Return the model to validate, or None if no rule applies to this resource."""
+    """Return the kind's schema, or None if no rule applies to this resource."""
     schema = KIND_SCHEMAS.get((kind.group, kind.version, kind.kind))
     if schema is None or subresource not in ("", STATUS):
         return None

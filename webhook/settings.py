@@ -72,8 +72,8 @@ class WebhookSettings:
     health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
     health_port: int = 8080
     timeout: float = 10.0
-    """Maximum wait for a body, even if the caller allows more. API servers wait 10 s by default and
-    at most 30 s (``timeoutSeconds``)."""
+    """Maximum wait for a body and its lookups, even if the caller allows more. API servers wait
+    10 s by default and at most 30 s (``timeoutSeconds``)."""
     max_body: int = 7 * MIB
     """Two objects of 1.5 MiB (etcd's limit) with their managedFields, in JSON."""
     concurrency: int = 512
