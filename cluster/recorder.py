@@ -103,8 +103,11 @@ class EventRecorder:
         except ClusterFailure as failure:
             self._counter.labels("lost").inc()
             _log.debug("cannot create an Event", error=str(failure))
-            lacks_permission = isinstance(failure, Forbidden) and not failure.is_terminating
-            if lacks_permission and not self._is_denied:
+            if (
+                isinstance(failure, Forbidden)
+                and not failure.is_terminating
+                and not self._is_denied
+            ):
                 _log.warning(failure.explanation)
                 self._is_denied = True
         else:
