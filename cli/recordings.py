@@ -10,6 +10,7 @@ from typing import IO, Any, Final, NamedTuple
 
 import click
 
+from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
 from cluster.files.content import encoding_of, read_stream
 from cluster.files.yaml_values import DEPTH_LIMIT
@@ -154,12 +155,10 @@ class ResponseSummary:
 def summarize_response(value: Any) -> ResponseSummary:
     """Summarize the response of an AdmissionReview or ``{"review": …}``. Raises DecodeError."""
     outer = value.get("review", value) if isinstance(value, dict) else value
-    response = outer.get("response") if isinstance(outer, dict) else None
+    response = nested_value(outer, "response")
     if not isinstance(response, dict) or not isinstance(response.get("allowed"), bool):
         raise DecodeError("must be an AdmissionReview with a response")
-    status = response.get("status", {})
-    details = status.get("details", {}) if isinstance(status, dict) else {}
-    causes = details.get("causes", []) if isinstance(details, dict) else []
+    causes = nested_value(response, "status", "details", "causes") or ()
     return ResponseSummary(
         uid=str(response.get("uid", "")),
         allowed=response["allowed"],

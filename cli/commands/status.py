@@ -1,7 +1,6 @@
 """``usher status``: show the evictions in progress."""
 
 from collections.abc import Awaitable, Callable, Iterator
-from datetime import UTC, datetime
 from functools import partial
 from typing import Annotated, Final, Literal
 
@@ -25,6 +24,7 @@ from cli.status.overview import PartialPod, PodFilter, summarize_pod
 from cli.status.selecting import StatusQuery, resolve_pod_filter
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
+from cluster import clock
 from cluster.kubeconfig import Kubeconfig
 from rules.decode import decode
 
@@ -72,7 +72,7 @@ def command(options: StatusOptions) -> int:
     options.configure_logs(quiet=True)
     as_json = options.output == "json"
     if options.filename is not None:
-        now = options.now or datetime.now(UTC)  # noqa: TID251 - offline, so no API server time
+        now = options.now or clock.now()  # offline, so no API server time
         source, namespace = Source(options.filename), options.namespace or ""
         show_overview(overview_of_dump(source, options.names, namespace, now), as_json=as_json)
         return CLEAN

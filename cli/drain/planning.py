@@ -104,9 +104,8 @@ def plan_drain(
         pod = result.pod
         uid, deleted = pod.metadata.uid, pod.metadata.deletion_timestamp
         # An evicted pod reaches a terminal phase before it is deleted. Like kubectl, wait for that.
-        if (result.is_skipped and not (deleted and uid in memory.seen)) or not order.includes_pod(
-            pod
-        ):
+        is_awaited = deleted and uid in memory.seen
+        if (result.is_skipped and not is_awaited) or not order.includes_pod(pod):
             continue
         present.add(uid)
         request = requests.get(order.request_key(pod))

@@ -92,16 +92,13 @@ def read_manifests(
 def valid_manifests(name: str, data: bytes) -> Iterator[Manifest]:
     """Yield the objects in a file. Raises InputError at its first error."""
     for part in read_manifests(name, data):
-        problems = [part] if isinstance(part, UnreadableDocument) else part.problems
-        for problem in problems:
-            raise InputError(printable(f"{name}:{problem.line}: {problem.message}"))
-        if isinstance(part, Manifest):
-            if part.name.api_version and _is_mistyped_kind(part.name.kind):
-                place = f"{name}:{part.field_position('kind').line}"
-                click.echo(
-                    f"Warning: {place}: ignoring the unknown kind {part.name.kind!a}", err=True
-                )
-            yield part
+        if isinstance(part, UnreadableDocument) or part.problems:
+            error = part if isinstance(part, UnreadableDocument) else part.problems[0]
+            raise InputError(printable(f"{name}:{error.line}: {error.message}"))
+        if part.name.api_version and _is_mistyped_kind(part.name.kind):
+            where = f"{name}:{part.field_position('kind').line}"
+            click.echo(f"Warning: {where}: ignoring the unknown kind {part.name.kind!a}", err=True)
+        yield part
 
 
 def _is_mistyped_kind(kind: str) -> bool:

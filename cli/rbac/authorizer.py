@@ -82,10 +82,9 @@ class Authorizer:
             if isinstance(lookup, Permission):
                 answers[lookup] = self.permits(user, lookup)
             elif isinstance(lookup, EvictPermissionLookup):
-                permission = evict_permission(lookup.target.name, lookup.target.namespace)
-                answers[lookup] = EvictPermissionResult(
-                    lookup.target.name, self.permits(user, permission)
-                )
+                pod = lookup.target
+                is_allowed = self.permits(user, evict_permission(pod.name, pod.namespace))
+                answers[lookup] = EvictPermissionResult(pod.name, is_allowed)
         return Facts(answers)
 
     def permits(self, user: User, permission: Permission) -> bool:

@@ -8,6 +8,7 @@ from typing import Final, TypeAlias
 
 from cli.rbac.models import (
     GROUP,
+    NAMESPACED,
     Binding,
     ClusterRole,
     PolicyRule,
@@ -29,11 +30,10 @@ _SUBJECTS: Final = {"User": GROUP, "Group": GROUP, "ServiceAccount": ""}
 def validation_errors(item: RbacObject) -> Iterator[Flaw]:
     if not item.metadata.name:
         yield Path("metadata.name"), "must be set"
+    namespaced = isinstance(item, NAMESPACED)
     if isinstance(item, Role | ClusterRole):
         for position, rule in enumerate(item.rules):
-            yield from _rule_errors(
-                rule, Path("rules").at_index(position), local=isinstance(item, Role)
-            )
+            yield from _rule_errors(rule, Path("rules").at_index(position), namespaced=namespaced)
         if isinstance(item, ClusterRole) and item.aggregation_rule is not None:
             path = Path("aggregationRule.clusterRoleSelectors")
             if not item.aggregation_rule.cluster_role_selectors:
@@ -43,17 +43,15 @@ def validation_errors(item: RbacObject) -> Iterator[Flaw]:
         return
     yield from _role_ref_errors(item, Path("roleRef"))
     for position, subject in enumerate(item.subjects):
-        namespaced = isinstance(item, RoleBinding)
-        yield from _subject_errors(
-            subject, Path("subjects").at_index(position), has_namespace=namespaced
-        )
+        path = Path("subjects").at_index(position)
+        yield from _subject_errors(subject, path, namespaced=namespaced)
 
 
-def _rule_errors(rule: PolicyRule, path: Path, *, local: bool) -> Iterator[Flaw]:
+def _rule_errors(rule: PolicyRule, path: Path, *, namespaced: bool) -> Iterator[Flaw]:
     if not rule.verbs:
         yield path.child("verbs"), "must have at least one verb"
     if rule.non_resource_urls:
-        if local:
+        if namespaced:
             yield path.child("nonResourceURLs"), "is allowed only in a ClusterRole"
         elif rule.api_groups or rule.resources or rule.resource_names:
             yield path.child("nonResourceURLs"), "cannot be combined with resources"
@@ -86,7 +84,7 @@ def _role_ref_errors(binding: Binding, path: Path) -> Iterator[Flaw]:
         yield path.child("name"), "must be set"
 
 
-def _subject_errors(subject: Subject, path: Path, *, has_namespace: bool) -> Iterator[Flaw]:
+def _subject_errors(subject: Subject, path: Path, *, namespaced: bool) -> Iterator[Flaw]:
     if not subject.name:
         yield path.child("name"), "must be set"
     group = _SUBJECTS.get(subject.kind)
@@ -94,5 +92,5 @@ def _subject_errors(subject: Subject, path: Path, *, has_namespace: bool) -> Ite
         yield path.child("kind"), f"must be one of {', '.join(_SUBJECTS)}"
     elif subject.api_group not in ("", group):
         yield path.child("apiGroup"), f"must be '{group}' with kind {subject.kind}"
-    if subject.kind == "ServiceAccount" and not (has_namespace or subject.namespace):
+    if subject.kind == "ServiceAccount" and not (namespaced or subject.namespace):
         yield path.child("namespace"), "must be set where a ClusterRoleBinding has no namespace"

@@ -92,12 +92,10 @@ def requesters(eviction: PodEviction, now: datetime | None) -> str:
 
 def _describe_requester(request: EvictionRequest, now: datetime | None) -> str:
     name = printable(request.spec.requester)
-    caller, called = (
-        request.metadata.annotations.get(CALLER_ANNOTATION),
-        last_eviction_call_time(request),
-    )
+    caller = request.metadata.annotations.get(CALLER_ANNOTATION)
     if caller is None:
         return name
+    called = last_eviction_call_time(request)
     when = f", {format_ago(called, now)}" if called and now else ""
     return f"{name} ({printable(caller.removeprefix('system:serviceaccount:'))}{when})"
 

@@ -110,13 +110,10 @@ def validate_manifest(
             )
         return _validate(manifest, terms, alone=alone)
     except NoSingleMatch as error:
-        return manifest_report(
-            manifest, [input_error_for_field(manifest, checks.STORED_OBJECT, str(error))]
-        )
+        finding = input_error_for_field(manifest, checks.STORED_OBJECT, str(error))
     except PatchError as error:
-        return manifest_report(
-            manifest, [input_error_for_field(manifest, checks.FITTING_PATCH, str(error))]
-        )
+        finding = input_error_for_field(manifest, checks.FITTING_PATCH, str(error))
+    return manifest_report(manifest, [finding])
 
 
 def _validate(manifest: Manifest, settings: ValidationSettings, *, alone: bool) -> DocumentReport:
@@ -169,9 +166,7 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
         message = "skipped: a manifest is an object, not a single value"
         findings.append(warning_for_field(manifest, checks.JSON_VALUES, message))
     is_validated = False
-    for root in (
-        pod_template_paths(manifest) if findings or find_responder_like_keys(manifest.value) else ()
-    ):
+    for root in pod_template_paths(manifest) if find_responder_like_keys(manifest.value) else ():
         try:
             pod = decode_model(Pod, pod_at_path(manifest.value, root), root)
         except DecodeError as error:

@@ -14,7 +14,7 @@ from certs.inspection import InspectionReport
 from cli.certs.options import ADDRESS, SubjectNameOptions
 from cli.certs.running import run
 from cli.certs.storage import StorageOptions, StoreLocation
-from cli.exits import VIOLATIONS, ClusterError, InputError
+from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.settings.model import Option, typed_command
 from cluster import clock
 from cluster.files.content import FileError, read_file
@@ -61,7 +61,7 @@ def command(options: InspectOptions) -> int:
         click.echo(json.dumps(report.json(), indent=2))
     else:
         click.echo("\n".join(report.lines()))
-    return VIOLATIONS if report.problems else 0
+    return VIOLATIONS if report.problems else CLEAN
 
 
 async def _inspect(
