@@ -56,7 +56,7 @@ def audit(options: AuditOptions) -> int:
 
 def _audit_dump(options: AuditOptions) -> Report:
     report = Report(options.now or clock.now(), fails_on_warnings=options.fail_on_warnings)
-    settings = _validation_settings(report, options)
+    settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
     for source in with_progress_bar(find_sources(options.files), "Auditing"):
         report.files.append(validate_file(source, settings, is_only=False))
     report.notices += notices(report, [], expects_objects=True)
@@ -76,15 +76,9 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
             fails_on_warnings=options.fail_on_warnings,
             units=("kind", "object"),
         )
+        settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
         with progress_counter("Auditing") as count:
-            cluster_audit = ClusterAudit(
-                cluster, namespace, _validation_settings(report, options), count
-            )
-            report.files += await cluster_audit.run()
+            report.files += await ClusterAudit(cluster, namespace, settings, count).run()
         if options.report:
             await publish(cluster, report, namespace)
         return report
-
-
-def _validation_settings(report: Report, options: AuditOptions) -> ValidationSettings:
-    return ValidationSettings(now=report.now, policy=options.policy(), standing=True)

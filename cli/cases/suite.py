@@ -29,14 +29,11 @@ def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
 
 
 def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
-    for file, found in results.items():
-        for result in found:
-            if result.faults:
-                yield f"{file}: {click.style('failed', fg='red')}: {printable(result.name)}"
-                yield from (f"    {fault}" for fault in result.faults)
-    total, failed = _count_total_and_failed(
-        [result for found in results.values() for result in found]
-    )
+    failures = [(file, each) for file, found in results.items() for each in found if each.faults]
+    for file, result in failures:
+        yield f"{file}: {click.style('failed', fg='red')}: {printable(result.name)}"
+        yield from (f"    {fault}" for fault in result.faults)
+    total, failed = sum(map(len, results.values())), len(failures)
     yield f"{pluralize(total, 'case')}: {total - failed} passed, {failed} failed"
 
 
@@ -44,7 +41,7 @@ def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
     yield '<?xml version="1.0" encoding="UTF-8"?>'
     yield '<testsuites name="usher test">'
     for file, found in results.items():
-        total, failed = _count_total_and_failed(found)
+        total, failed = len(found), sum(bool(result.faults) for result in found)
         yield f'  <testsuite name={xml_attr(file)} tests="{total}" failures="{failed}" errors="0">'
         for result in found:
             yield f"    <testcase name={xml_attr(result.name)} classname={xml_attr(file)}>"
@@ -53,7 +50,3 @@ def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
             yield "    </testcase>"
         yield "  </testsuite>"
     yield "</testsuites>"
-
-
-def _count_total_and_failed(results: Sequence[Result]) -> tuple[int, int]:
-    return len(results), sum(bool(result.faults) for result in results)

@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Any, Final
 
 from cli.exits import InputError
-from cli.manifests.objects import valid_manifests
+from cli.manifests.objects import nested_value, valid_manifests
 from cli.manifests.sources import Source, find_sources
 from cli.nodes.pdbs import PdbBlockedPod, PodWithReadiness, find_blocked_pods
 from cli.progress import with_progress_bar
@@ -108,8 +108,9 @@ def read_dump(paths: Iterable[str], requester: str) -> ClusterState:
             try:
                 _add_by_kind(value, collector)
             except DecodeError as error:
-                name = f"{value.get('kind')} '{_object_name(value)}'"
-                raise InputError(printable(f"{source.name}: {name}: {error}")) from None
+                name = nested_value(value, "metadata", "name")
+                label = f"{value.get('kind')} '{'' if name is None else name}'"
+                raise InputError(printable(f"{source.name}: {label}: {error}")) from None
     if not collector.nodes:
         raise InputError(f"the input must contain nodes; {_DUMP_HELP}")
     return collector.build_from_dump()
@@ -152,11 +153,6 @@ def _unpack_list(value: dict[str, Any]) -> Iterator[dict[str, Any]]:
     # API servers omit apiVersion and kind from the items of typed lists.
     typed = {"apiVersion": value.get("apiVersion"), "kind": kind.removesuffix("List")}
     yield from (typed | item for item in items if isinstance(item, dict))
-
-
-def _object_name(value: Any) -> str:
-    metadata = value.get("metadata")
-    return str(metadata.get("name", "")) if isinstance(metadata, dict) else ""
 
 
 def _placeholder_pod(node: Node) -> NodePod:

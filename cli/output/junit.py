@@ -6,7 +6,7 @@ test case's output, and notices to a separate suite. Source: Jenkins' xUnit plug
 
 import html
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from cli.output.positions import format_position
@@ -21,7 +21,7 @@ def render(report: Report) -> Iterator[str]:
     yield '<?xml version="1.0" encoding="UTF-8"?>'
     yield f'<testsuites name="usher validate"{_test_count_attributes(report, cases)}>'
     for file in report.files:
-        counts = _test_count_attributes(report, list(file.documents))
+        counts = _test_count_attributes(report, file.documents)
         skipped = sum(document.skipped for document in file.documents)
         name = xml_attr(file.name)
         yield f'  <testsuite name={name}{counts} skipped="{skipped}" file={name}>'
@@ -36,7 +36,7 @@ def render(report: Report) -> Iterator[str]:
     yield "</testsuites>"
 
 
-def _test_count_attributes(report: Report, documents: list[DocumentReport]) -> str:
+def _test_count_attributes(report: Report, documents: Sequence[DocumentReport]) -> str:
     broken = sum(any(found.broken for found in document.findings) for document in documents)
     failed = sum(any(map(report.is_failure, document.findings)) for document in documents) - broken
     return f' tests="{len(documents)}" failures="{failed}" errors="{broken}"'

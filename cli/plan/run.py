@@ -85,9 +85,8 @@ def _plans_from_dump(name: str, data: bytes, now: datetime) -> Iterator[dict[str
         raise InputError(printable(f"{name}: {error}")) from None
     for number, (sync, key) in enumerate(dump.due, 1):
         try:
-            yield {"sync": sync, "key": key} | plan_as_json(
-                index.plan_input_for(sync, _parse_object_key(key)), now
-            )
+            plan_input = index.plan_input_for(sync, _parse_object_key(key))
+            yield {"sync": sync, "key": key} | plan_as_json(plan_input, now)
         except DecodeError as error:
             yield {"file": name, "line": number, "error": str(error)}
 

@@ -108,18 +108,13 @@ class RbacManifests:
                 yield input_error_for_field(manifest, checks.SOUND_RBAC, text, path)
             return
         entry = _ParsedRbacObject(_with_default_namespace(item, self._namespace), manifest, file)
-        yield from self._store_unless_duplicate(entry)
-
-    def _store_unless_duplicate(self, entry: _ParsedRbacObject) -> Iterator[Finding]:
         meta = entry.object.metadata
-        key = (entry.manifest.name.kind, meta.namespace, meta.name)
+        key = (manifest.name.kind, meta.namespace, meta.name)
         first = self._entries.setdefault(key, entry)
         if first is not entry:
             place = f"{first.file}:{first.manifest.field_position('metadata.name').line}"
             message = f"is already defined in {place}; keep one"
-            yield input_error_for_field(
-                entry.manifest, checks.SOUND_RBAC, message, Path("metadata.name")
-            )
+            yield input_error_for_field(manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
 
 
 def _with_default_namespace(item: RbacObject, namespace: str) -> RbacObject:

@@ -1,6 +1,6 @@
 """Lay out one row per pod, shortening the rows until they fit the terminal."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
@@ -55,7 +55,7 @@ class PodTable:
         room = None if self.height is None else max(self.height - len(heading) - 2, 2)
         rows = self.rows if room is None or len(self.rows) <= room else self.rows[: room - 1]
         name_width = _name_column_width(rows, width)
-        notes = [_wrap_lines(console, width, *_detail_lines(row, name_width)) for row in rows]
+        notes = [_wrap_lines(console, width, _detail_lines(row, name_width)) for row in rows]
         if room is not None and len(self.rows) + sum(map(len, notes)) > room:
             notes = list(_short_detail_lines(rows, room - len(self.rows)))
         yield _render_row(PodRow("POD", "AGE", Text("STATE")), name_width, "bold")
@@ -80,7 +80,7 @@ def _detail_lines(row: PodRow, name_width: int) -> Iterator[str]:
     yield from row.details
 
 
-def _wrap_lines(console: Console, width: int, *texts: str) -> list[str]:
+def _wrap_lines(console: Console, width: int, texts: Iterable[str]) -> list[str]:
     columns = max(width - len(_INDENT), 1)
     return [line.plain.rstrip() for text in texts for line in Text(text).wrap(console, columns)]
 
