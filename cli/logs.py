@@ -74,10 +74,10 @@ def _text_processors(*, colors: bool) -> list[Any]:
 
 
 def _truncate_event(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-    budget = _LineSizeLimiter()
+    limiter = _LineSizeLimiter()
     for key, value in event.items():
         if key not in (*_TRUSTED_KEYS, "exc_info"):
-            event[key] = budget.truncate(value, _MAX_TRACE if key == "exception" else _MAX_VALUE)
+            event[key] = limiter.truncate(value, _MAX_TRACE if key == "exception" else _MAX_VALUE)
     return event
 
 

@@ -70,18 +70,18 @@ def replay(options: ReplayOptions) -> int:
     now = options.now or clock.now()
     recorded = chain.from_iterable(read_recording(Source(file)) for file in files)
     lines = progress_bar_if_piped(recorded, "Replaying")
-    tally = _ReplayCounts()
-    responses = (_replay_line(line, policy, authorizer, now, tally) for line in lines)
+    counts = _ReplayCounts()
+    responses = (_replay_line(line, policy, authorizer, now, counts) for line in lines)
     if options.diff is None:
         for replayed in responses:
             click.echo(msgspec.json.encode(replayed.content, enc_hook=str))
     else:
-        _print_response_diffs(responses, responses_file, tally)
-    if tally.unanswered:
+        _print_response_diffs(responses, responses_file, counts)
+    if counts.unanswered:
         given = [USER] if authorizer is None else [USER, RBAC]
-        click.echo(explain_skipped_guards(tally.unanswered, given), err=True)
-    click.echo(tally.summary, err=True)
-    return tally.exit_code(fail_on_deny=options.fail_on_deny)
+        click.echo(explain_skipped_guards(counts.unanswered, given), err=True)
+    click.echo(counts.summary, err=True)
+    return counts.exit_code(fail_on_deny=options.fail_on_deny)
 
 
 @dataclass(slots=True)
@@ -135,13 +135,13 @@ def _replay_line(
     policy: Policy,
     authorizer: Authorizer | None,
     now: datetime,
-    tally: _ReplayCounts,
+    counts: _ReplayCounts,
 ) -> _ReplayedLine:
     try:
         recorded = read_recorded_review(line, now)
         review = decode(msgspec.json.encode(recorded.review), recorded.now)
     except DecodeError as error:
-        _report_bad_line(line, error, tally)
+        _report_bad_line(line, error, counts)
         return _ReplayedLine(line, {"file": line.file, "line": line.number, "error": str(error)})
     verdict = ADMITTED
     if review.request is not None:
@@ -151,22 +151,22 @@ def _replay_line(
             found = authorizer.check_permissions(review.user, validation.needed_lookups())
             facts = Facts({**facts.answers, **found.answers})
         verdict = validation.verdict(facts)
-    tally.answered += 1
-    tally.denied += not verdict.allowed
-    tally.unanswered.update(verdict.unanswered)
+    counts.answered += 1
+    counts.denied += not verdict.allowed
+    counts.unanswered.update(verdict.unanswered)
     return _ReplayedLine(line, respond(review, verdict))
 
 
-def _report_bad_line(line: JsonLine, error: DecodeError, tally: _ReplayCounts) -> None:
-    tally.bad += 1
+def _report_bad_line(line: JsonLine, error: DecodeError, counts: _ReplayCounts) -> None:
+    counts.bad += 1
     click.echo(f"{line}: {printable(str(error))}", err=True)
 
 
 def _print_response_diffs(
-    responses: Iterable[_ReplayedLine], recorded: str | None, tally: _ReplayCounts
+    responses: Iterable[_ReplayedLine], recorded: str | None, counts: _ReplayCounts
 ) -> None:
     """Print how replayed responses differ from those in ``recorded`` (None: the input files)."""
-    tally.different = 0
+    counts.different = 0
     pairs: Iterable[tuple[_ReplayedLine | None, JsonLine | None]] = (
         ((replayed, replayed.line) for replayed in responses)
         if recorded is None
@@ -178,18 +178,18 @@ def _print_response_diffs(
         elif line is None:
             found = ["no recorded answer"]
         else:
-            found = _response_diffs(replayed, line, tally)
+            found = _response_diffs(replayed, line, counts)
         for difference in found:
-            place = replayed.line if replayed is not None else line
-            click.echo(printable(f"{place}: {difference}").encode())
-        tally.different += bool(found)
+            location = replayed.line if replayed is not None else line
+            click.echo(printable(f"{location}: {difference}").encode())
+        counts.different += bool(found)
 
 
-def _response_diffs(replayed: _ReplayedLine, line: JsonLine, tally: _ReplayCounts) -> list[str]:
+def _response_diffs(replayed: _ReplayedLine, line: JsonLine, counts: _ReplayCounts) -> list[str]:
     try:
         recorded = summarize_response(line.load())
     except DecodeError as error:
-        _report_bad_line(line, error, tally)
+        _report_bad_line(line, error, counts)
         return []
     if "error" in replayed.content:
         return []  # counted as a bad line already

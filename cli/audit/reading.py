@@ -78,14 +78,14 @@ class ClusterAudit:
 
     async def run(self) -> list[FileReport]:
         """Validate the stored objects, and return a report per kind. Raises ClusterFailure."""
-        for known, shape in KIND_SCHEMAS.items():
+        for known, schema in KIND_SCHEMAS.items():
             kind = _AuditedKind(*known)
             if self._namespace and kind.resource == CLUSTER_POLICIES:
                 continue
             try:
                 async for page in self._cluster.encoded_pages(kind.resource, self._namespace):
                     for item in page.items:
-                        await self._audit_item(kind, shape, item)
+                        await self._audit_item(kind, schema, item)
                     self._count(advance=len(page.items))
             except NotFound:
                 if kind.group == GROUP:
@@ -95,16 +95,16 @@ class ClusterAudit:
             for kind, reports in self._reports.items()
         ]
 
-    async def _audit_item(self, kind: _AuditedKind, shape: KindSchema, item: Raw) -> None:
+    async def _audit_item(self, kind: _AuditedKind, schema: KindSchema, item: Raw) -> None:
         if kind.resource == PODS:
             await self._report_pod_still_running(read(_Pod, item))
-        if shape.model is Pod and not _may_declare(bytes(item)):
+        if schema.model is Pod and not _may_declare(bytes(item)):
             return
         manifest = _as_manifest(kind, load(bytes(item)))
-        if shape.root and _has_audited_owner(manifest.value):
+        if schema.root and _has_audited_owner(manifest.value):
             return
         report = validate_manifest(manifest, self._settings, alone=False)
-        if not (report.findings or _any_rule_applies(manifest, shape)):
+        if not (report.findings or _any_rule_applies(manifest, schema)):
             return
         if uid := reported_evicted_uid(manifest):
             key = Key(manifest.name.namespace, manifest.name.name)
@@ -134,9 +134,9 @@ def _as_manifest(kind: _AuditedKind, value: dict[str, Any]) -> Manifest:
     return Manifest(Document(1, value, lambda: NOWHERE, ()), value, ())
 
 
-def _any_rule_applies(manifest: Manifest, shape: KindSchema) -> bool:
+def _any_rule_applies(manifest: Manifest, schema: KindSchema) -> bool:
     """Whether any rule applies to the object. No rule applies to a pod without responders."""
-    return shape.model is not Pod or any(declared_responders(manifest.value, shape.root))
+    return schema.model is not Pod or any(declared_responders(manifest.value, schema.root))
 
 
 def _has_audited_owner(value: dict[str, Any]) -> bool:

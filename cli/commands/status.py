@@ -89,13 +89,13 @@ async def _show_cluster_status(
     kubeconfig: Kubeconfig | None, query: StatusQuery, show: Show
 ) -> int:
     async with connect(kubeconfig, "usher-status") as cluster:
-        selection = await resolve_pod_filter(cluster, query)
-        observer = StatusCache(
-            cluster, selection.namespace, query.leases, partial(decode, PartialPod), summarize_pod
+        pod_filter = await resolve_pod_filter(cluster, query)
+        cache = StatusCache(
+            cluster, pod_filter.namespace, query.leases, partial(decode, PartialPod), summarize_pod
         )
-        await observer.list_once()
-        for pod in selection.pods:
-            if not observer.pod_may_exist(pod):
+        await cache.list_once()
+        for pod in pod_filter.pods:
+            if not cache.pod_may_exist(pod):
                 raise InputError(f"there is no node '{pod.name}', and no pod {'/'.join(pod)}")
-        await show(observer, selection)
-        return CLEAN if observer.has_listed_evictions else INTERNAL
+        await show(cache, pod_filter)
+        return CLEAN if cache.has_listed_evictions else INTERNAL

@@ -35,19 +35,19 @@ async def run_scenarios(
     show: Callable[[ScenarioResult], None],
 ) -> list[ScenarioResult]:
     """Run all scenarios, passing each result to ``show``. Raises InputError or ClusterFailure."""
-    journal = EvictionHistory(cluster, subject.namespace, subject.responder)
-    controller = SimulatedController(cluster, subject.responder, journal.record_own_write)
+    history = EvictionHistory(cluster, subject.namespace, subject.responder)
+    controller = SimulatedController(cluster, subject.responder, history.record_own_write)
     results: list[ScenarioResult] = []
     skip_reason = ""
-    async with journal.watch_evictions():
+    async with history.watch_evictions():
         try:
             for scenario in SCENARIOS:
                 await _check_no_controller(cluster, leases)
-                trial = ScenarioRun(cluster, subject, journal, controller)
+                run = ScenarioRun(cluster, subject, history, controller)
                 if not results:
-                    await _require_test_pod(trial)
+                    await _require_test_pod(run)
                 with spinner(_scenario_title(scenario)):
-                    result = await _run_scenario(scenario, trial, skip_reason)
+                    result = await _run_scenario(scenario, run, skip_reason)
                 if any(isinstance(fault, NoHeartbeat) for fault in result.faults):
                     skip_reason = f"the responder sent no heartbeat in scenario '{result.name}'"
                 results.append(result)
@@ -57,20 +57,20 @@ async def run_scenarios(
     return results
 
 
-async def _run_scenario(scenario: Scenario, trial: ScenarioRun, skipped: str) -> ScenarioResult:
+async def _run_scenario(scenario: Scenario, run: ScenarioRun, skipped: str) -> ScenarioResult:
     """Run one scenario, unless ``skipped`` gives a reason not to."""
     faults: list[ProtocolViolation] = []
     started = monotonic()
     try:
         if not skipped:
-            await scenario(trial)
+            await scenario(run)
     except Skipped as reason:
         skipped = str(reason)
     except ProtocolViolation as fault:
         faults.append(fault)
     finally:
-        await trial.close()
-    faults += trial.protocol_violations()
+        await run.close()
+    faults += run.protocol_violations()
     seconds = monotonic() - started
     return ScenarioResult(
         scenario.__name__, _scenario_title(scenario), tuple(faults), skipped, seconds
@@ -81,19 +81,19 @@ def _scenario_title(scenario: Scenario) -> str:
     return (scenario.__doc__ or "").partition("\n")[0].rstrip(".")
 
 
-async def _require_test_pod(trial: ScenarioRun) -> None:
+async def _require_test_pod(run: ScenarioRun) -> None:
     """Raise InputError if there is no pod to test with."""
     try:
-        await trial.pick_pods(1)
+        await run.pick_pods(1)
     except Skipped as reason:
         raise InputError(f"cannot start: {reason}") from None
 
 
 async def _check_no_controller(cluster: Cluster, leases: Sequence[Key]) -> None:
     """Raise InputError if an active controller would also reconcile the test's Evictions."""
-    other = UpstreamDetector(cluster, cluster.time.now)
-    await other.check_cluster_role()
-    if other.stand_down_reason() is not None:
+    upstream = UpstreamDetector(cluster, cluster.time.now)
+    await upstream.check_cluster_role()
+    if upstream.stand_down_reason() is not None:
         raise InputError(
             "the cluster's own controller is active and would evict the pods; use a test "
             "cluster in which it is turned off"

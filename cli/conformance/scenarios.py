@@ -37,18 +37,18 @@ async def interrupted(trial: ScenarioRun) -> None:
 
 
 async def _stop_and_evict_again(
-    trial: ScenarioRun, stop: Callable[[Key], Awaitable[object]], requirement: ProtocolRequirement
+    run: ScenarioRun, stop: Callable[[Key], Awaitable[object]], requirement: ProtocolRequirement
 ) -> None:
-    (pod,) = await trial.pick_pods(1)
-    first = await trial.start_eviction(pod)
-    await trial.wait_for_responder(first)
+    (pod,) = await run.pick_pods(1)
+    first = await run.start_eviction(pod)
+    await run.wait_for_responder(first)
     await stop(first)
     # Check after stopping: until then, the responder may complete or delete the pod.
-    if trial.has_completed(first) or not await trial.pod_exists(pod):
+    if run.has_completed(first) or not await run.pod_exists(pod):
         raise Skipped(NOTHING_TO_STOP)
-    await trial.wait_quiet_period()
-    second = await trial.start_eviction(pod)
-    if not await trial.responds_in_time(second):
+    await run.wait_quiet_period()
+    second = await run.start_eviction(pod)
+    if not await run.responds_in_time(second):
         found = f"no heartbeat in {second.name}; the responder may still be busy with {first.name}"
         raise ProtocolViolation(requirement, found)
 

@@ -43,7 +43,7 @@ def _preflight_result_json(result: PreflightResult) -> dict[str, Any]:
             for budget in result.budgets
         ],
         "remarks": [
-            {"reason": remark.reason, "effect": str(remark.effect), "message": remark.text}
-            for remark in result.remarks
+            {"reason": finding.reason, "effect": str(finding.effect), "message": finding.text}
+            for finding in result.remarks
         ],
     }

@@ -58,13 +58,13 @@ class Drain:
         surroundings: PreflightContext,
     ) -> None:
         self._cluster = cluster
-        self._observer = observer
+        self._cache = observer
         self._spec = order
         self._context = surroundings
         self._history = DrainHistory(cluster.time.now())
         self._preflight_cache: dict[str, PreflightResult] = {}
         """Cached by pod UID, because the checks are slow and pods rarely change."""
-        self._slots = PdbLimiter(cluster, observer)
+        self._limiter = PdbLimiter(cluster, observer)
         self._selected: set[str] = set()
         """The UIDs of the pods that matched the pod selector."""
         self._authorized: set[str] = set()
@@ -87,7 +87,7 @@ class Drain:
     def preflight_results(self) -> tuple[PreflightResult, ...]:
         """Return the preflight result of every targeted pod."""
         previous, self._preflight_cache = self._preflight_cache, {}
-        targets = filter(self._is_target_pod, self._observer.pods().values())
+        targets = filter(self._is_target_pod, self._cache.pods().values())
         for pod in sorted(targets, key=lambda pod: (pod.spec.node_name, pod.key)):
             result = previous.get(pod.metadata.uid)
             if result is None or result.pod is not pod:
@@ -124,7 +124,7 @@ class Drain:
         """Request evictions and wait until the drain is over. Safe to cancel."""
         while await self.reconcile_once(show):
             await asyncio.sleep(_DEBOUNCE_SECONDS)
-            await self._observer.wait_for_change(_TICK_SECONDS)
+            await self._cache.wait_for_change(_TICK_SECONDS)
 
     async def reconcile_once(self, show: Show) -> bool:
         """Show the progress and request the next evictions. Return False if the drain is over."""
@@ -136,18 +136,18 @@ class Drain:
         return not progress.standing.is_over
 
     def progress(self) -> DrainProgress:
-        overview, memory = self._observer.overview(PodFilter()), self._history
+        overview, history = self._cache.overview(PodFilter()), self._history
         evictions = {each.uid: each for each in overview.evictions}
-        results, requests = self.preflight_results(), self._observer.requests()
-        state = plan_drain(results, requests, evictions, self._spec, memory, now=overview.now)
-        memory.seen |= {pod.metadata.uid: pod for pod in state.unfinished}
+        results, requests = self.preflight_results(), self._cache.requests()
+        state = plan_drain(results, requests, evictions, self._spec, history, now=overview.now)
+        history.seen |= {pod.metadata.uid: pod for pod in state.unfinished}
         for pod in state.waiting:
-            memory.asked.setdefault(pod.metadata.uid, ZERO)
+            history.asked.setdefault(pod.metadata.uid, ZERO)
         return drain_progress(overview, state)
 
     async def _request_due_evictions(self, due: Sequence[DrainedPod]) -> None:
         """Create EvictionRequests for the pods that the user may evict, as far as PDBs allow."""
-        memory = self._history
+        history = self._history
         unchecked = (pod for pod in due if pod.metadata.uid not in self._authorized)
         await self._call_api_for_each_pod(self._authorize_eviction, unchecked)
         due = await self._skip_uncordoned_nodes(
@@ -155,8 +155,8 @@ class Drain:
         )
         # After the deadline no responder starts, so no slot is needed.
         is_overdue = self._spec.is_past_deadline(self._cluster.time.now())
-        memory.blockers = {} if is_overdue else await self._slots.reasons_to_wait(due)
-        unblocked = (pod for pod in due if pod.metadata.uid not in memory.blockers)
+        history.blockers = {} if is_overdue else await self._limiter.reasons_to_wait(due)
+        unblocked = (pod for pod in due if pod.metadata.uid not in history.blockers)
         await self._call_api_for_each_pod(self._request_eviction, unblocked)
 
     async def _skip_uncordoned_nodes(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
@@ -207,19 +207,19 @@ class Drain:
             EVICTION_REQUESTS, key, document, manager=MANAGER, dry_run=dry_run
         )
         if not dry_run:
-            self._observer.cache_own_write(stored)
+            self._cache.cache_own_write(stored)
             self._history.asked[pod.metadata.uid] = self._cluster.time.now().replace(microsecond=0)
 
     async def _evict_after_deadline(self, progress: DrainProgress) -> None:
         """For ``--then-evict``, call ``pods/eviction`` after the deadline. PDBs still apply."""
-        now, spec, memory = progress.overview.now, self._spec, self._history
+        now, spec, history = progress.overview.now, self._spec, self._history
         if not spec.then_evict or not spec.is_past_deadline(now):
             return
         for pod in progress.standing.waiting:
             uid = pod.metadata.uid
-            if pod.is_terminating or now - memory.attempts.get(uid, ZERO) < _RETRY_INTERVAL:
+            if pod.is_terminating or now - history.attempts.get(uid, ZERO) < _RETRY_INTERVAL:
                 continue
-            memory.attempts[uid] = now
+            history.attempts[uid] = now
             with (
                 suppress(Conflict, NotFound, RequestRejected, *TRANSIENT),
                 _ignoring_terminating_namespace(),

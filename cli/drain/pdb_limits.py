@@ -30,9 +30,9 @@ async def list_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget,
 class PdbLimiter:
     """Finds the pods that must wait because their PDB allows no more concurrent evictions."""
 
-    def __init__(self, cluster: Cluster, observer: StatusCache[DrainedPod]) -> None:
+    def __init__(self, cluster: Cluster, cache: StatusCache[DrainedPod]) -> None:
         self._cluster = cluster
-        self._observer = observer
+        self._cache = cache
 
     async def reasons_to_wait(self, due: Sequence[DrainedPod]) -> dict[str, str]:
         """Map the UID of each pod that must wait for its PDB to why. Raises ClusterFailure."""
@@ -58,8 +58,8 @@ class PdbLimiter:
         self, namespace: str, known: dict[str, EvictionCandidate]
     ) -> dict[str, EvictionCandidate]:
         """Return, by UID, all pods with an active EvictionRequest, merged with ``known``."""
-        started, cached, now = dict(known), self._observer.pods(), self._cluster.time.now()
-        for key, request in self._observer.requests().items():
+        started, cached, now = dict(known), self._cache.pods(), self._cluster.time.now()
+        for key, request in self._cache.requests().items():
             target = request.spec.target.pod
             if key.namespace != namespace or target is None or target.uid in started:
                 continue

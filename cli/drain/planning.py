@@ -109,10 +109,10 @@ def plan_drain(
             continue
         present.add(uid)
         request = requests.get(order.request_key(pod))
-        obstacles = _reasons_not_evictable(result, request, evictions.get(uid), order, memory)
+        reasons = _reasons_not_evictable(result, request, evictions.get(uid), order, memory)
         if deleted and order.skip_wait and now - deleted > order.skip_wait:
             skipped.add(uid)
-        elif not deleted and (reason := next(obstacles, None)):
+        elif not deleted and (reason := next(reasons, None)):
             left.append(RemainingPod.from_pod(pod, reason))
         elif deleted or uid in memory.asked or order.is_requested(pod, requests):
             waiting.append(pod)
@@ -154,15 +154,17 @@ def _reasons_not_evictable(
     request: EvictionRequest | None,
     eviction: PodEviction | None,
     spec: DrainSpec,
-    memory: DrainHistory,
+    history: DrainHistory,
 ) -> Iterator[str]:
     uid = result.pod.metadata.uid
-    yield from (remark.text for remark in result.remarks if remark.effect is EffectOnDrain.REFUSE)
-    if spec.is_node_drain and _pod_ignores_cordon(result.pod, memory):
+    yield from (
+        finding.text for finding in result.remarks if finding.effect is EffectOnDrain.REFUSE
+    )
+    if spec.is_node_drain and _pod_ignores_cordon(result.pod, history):
         yield "started on the cordoned node; its replacement would probably do the same"
-    if uid in memory.refusals:
-        yield memory.refusals[uid]
-    if uid not in memory.asked:
+    if uid in history.refusals:
+        yield history.refusals[uid]
+    if uid not in history.asked:
         return
     if request is None or not wants_eviction(request):
         yield _WITHDRAWN
@@ -174,17 +176,17 @@ def _reasons_not_evictable(
     failure = eviction.failure if eviction is not None else None
     if failure is None or failure.reason != DEADLINE_EXCEEDED or spec.then_evict:
         return
-    if (failure.last_transition_time or ZERO) >= memory.asked[uid]:
+    if (failure.last_transition_time or ZERO) >= history.asked[uid]:
         yield _OVERDUE
 
 
-def _pod_ignores_cordon(pod: DrainedPod, memory: DrainHistory) -> bool:
+def _pod_ignores_cordon(pod: DrainedPod, history: DrainHistory) -> bool:
     """Whether the pod was created well after the cordon, or replaces one that the drain evicts."""
     created = pod.metadata.creation_timestamp or ZERO
-    if pod.metadata.uid in memory.seen or created < memory.cordoned - _CLOCK_ERROR:
+    if pod.metadata.uid in history.seen or created < history.cordoned - _CLOCK_ERROR:
         return False
-    owners = (seen.controller for uid, seen in memory.seen.items() if uid in memory.asked)
-    return created > memory.cordoned + SETTLING or pod.controller in set(owners) - {None}
+    owners = (seen.controller for uid, seen in history.seen.items() if uid in history.asked)
+    return created > history.cordoned + SETTLING or pod.controller in set(owners) - {None}
 
 
 class DrainProgress(NamedTuple):

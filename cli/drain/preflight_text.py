@@ -38,10 +38,10 @@ def render_findings(outlooks: Sequence[PreflightResult]) -> Iterator[RenderableT
     """Render the preflight findings, grouped into warnings, blocked pods and fatal problems."""
     for effect, (heading, style) in _HEADINGS.items():
         found = [
-            (result.pod.key, f"{remark.text} [{remark.reason}]")
+            (result.pod.key, f"{finding.text} [{finding.reason}]")
             for result in outlooks
-            for remark in result.remarks
-            if remark.effect is effect
+            for finding in result.remarks
+            if finding.effect is effect
         ]
         if found:
             yield Text(f"\n{heading}", style)

@@ -35,11 +35,11 @@ def summary_line(progress: DrainProgress) -> str:
     if state.skipped:
         parts.append(f"{len(state.skipped)} still terminating")
     # The estimate covers only started pods, so it would mislead while others are queued.
-    left = None if state.causes else estimate_time_left(overview.evictions, overview.now)
-    if left is not None and left.is_expected:
-        parts.append(f"responders expect to finish in {format_duration(left.left)}")
-    elif left is not None:
-        parts.append(f"responders time out in {format_duration(left.left)} without heartbeats")
+    estimate = None if state.causes else estimate_time_left(overview.evictions, overview.now)
+    if estimate is not None and estimate.is_expected:
+        parts.append(f"responders expect to finish in {format_duration(estimate.left)}")
+    elif estimate is not None:
+        parts.append(f"responders time out in {format_duration(estimate.left)} without heartbeats")
     return "; ".join(parts)
 
 

@@ -53,26 +53,26 @@ def read_live_cluster(
 async def _read_cluster(
     kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]
 ) -> LiveClusterState:
-    collector = ClusterStateBuilder(requester)
+    builder = ClusterStateBuilder(requester)
     async with connect(kubeconfig, "usher-nodes") as cluster:
-        await _for_each_object(cluster, NODES, collector.add_node)
-        if not collector.nodes:
+        await _for_each_object(cluster, NODES, builder.add_node)
+        if not builder.nodes:
             raise ClusterError("the cluster has no nodes: there is nothing to show")
-        await _for_each_object(cluster, PODS, collector.add_pod)
+        await _for_each_object(cluster, PODS, builder.add_pod)
         try:
-            await _for_each_object(cluster, EVICTION_REQUESTS, collector.add_request)
+            await _for_each_object(cluster, EVICTION_REQUESTS, builder.add_request)
         except NotFound:
             _warn(
                 f"the API {API_VERSION} is not served, so there are no eviction requests; "
                 "install it with: usher crds | kubectl apply --server-side -f -"
             )
         try:
-            await _for_each_object(cluster, DISRUPTION_BUDGETS, collector.add_pdb)
-            collector.mark_pdbs_listed()
+            await _for_each_object(cluster, DISRUPTION_BUDGETS, builder.add_pdb)
+            builder.mark_pdbs_listed()
         except Forbidden as denied:
             _warn(f"cannot check PodDisruptionBudgets: {explain_failure(denied, page=_DOCS_PAGE)}")
         state = await _read_rate_limit_state(cluster, leases)
-        return LiveClusterState(collector.build_from_cluster(state), cluster.time.now())
+        return LiveClusterState(builder.build_from_cluster(state), cluster.time.now())
 
 
 async def _for_each_object(

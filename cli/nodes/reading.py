@@ -84,9 +84,9 @@ class ClusterStateBuilder:
         return self._build((pod for pod, _ in self._pods), state, knows_pods=True)
 
     def _build(
-        self, pods: Iterable[NodePod], budgets: StoredBuckets | None, *, knows_pods: bool
+        self, pods: Iterable[NodePod], buckets: StoredBuckets | None, *, knows_pods: bool
     ) -> ClusterState:
-        stored = budgets or StoredBuckets()
+        stored = buckets or StoredBuckets()
         snapshot = NodeHealthSnapshot(
             self.nodes,
             PodIndex.from_pods(pods),
@@ -97,36 +97,36 @@ class ClusterStateBuilder:
         refusals = None
         if self._pdbs is not None:
             refusals = tuple(sorted(find_blocked_pods(self.nodes, self._pods, self._pdbs)))
-        return ClusterState(snapshot, knows_pods, budgets is not None, refusals)
+        return ClusterState(snapshot, knows_pods, buckets is not None, refusals)
 
 
 def read_dump(paths: Iterable[str], requester: str) -> ClusterState:
     """Read nodes, pods, PDBs and the requests of ``requester`` from files. Raises InputError."""
-    collector = ClusterStateBuilder(requester)
+    builder = ClusterStateBuilder(requester)
     for source in find_sources(paths):
         for value in with_progress_bar(_read_objects(source), f"reading {source.name}"):
             try:
-                _add_by_kind(value, collector)
+                _add_by_kind(value, builder)
             except DecodeError as error:
                 name = nested_value(value, "metadata", "name")
                 label = f"{value.get('kind')} '{'' if name is None else name}'"
                 raise InputError(printable(f"{source.name}: {label}: {error}")) from None
-    if not collector.nodes:
+    if not builder.nodes:
         raise InputError(f"the input must contain nodes; {_DUMP_HELP}")
-    return collector.build_from_dump()
+    return builder.build_from_dump()
 
 
-def _add_by_kind(value: Any, collector: ClusterStateBuilder) -> None:
+def _add_by_kind(value: Any, builder: ClusterStateBuilder) -> None:
     group, _, _ = str(value.get("apiVersion", "")).rpartition("/")
     match group, value.get("kind"):
         case "", "Node":
-            collector.add_node(value)
+            builder.add_node(value)
         case "", "Pod":
-            collector.add_pod(value)
+            builder.add_pod(value)
         case "policy", "PodDisruptionBudget":
-            collector.add_pdb(value)
+            builder.add_pdb(value)
         case group, "EvictionRequest" if group == GROUP:
-            collector.add_request(value)
+            builder.add_request(value)
 
 
 def _read_objects(source: Source) -> Iterator[dict[str, Any]]:

@@ -19,11 +19,11 @@ _COMMANDS: Final = {
 def render(report: Report) -> Iterator[str]:
     """Yield one workflow command per finding and per notice."""
     for file, document, finding in report.findings:
-        place = finding_position(file, document, finding)
+        position = finding_position(file, document, finding)
         properties = {"title": f"{finding.rule} {document.object}".strip()}
-        if place.line:
-            line, column = str(place.line), str(place.column)
-            properties = {"file": place.file, "line": line, "col": column} | properties
+        if position.line:
+            line, column = str(position.line), str(position.column)
+            properties = {"file": position.file, "line": line, "col": column} | properties
         listed = ",".join(f"{name}={_escape_property(value)}" for name, value in properties.items())
         text = finding.text
         command = "error" if report.is_failure(finding) else _COMMANDS[finding.severity]

@@ -85,9 +85,9 @@ def _eviction_blockers(
     for pod in budgets.pods:
         reference = PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
         if pod.metadata.namespace == given.key.namespace and reference == given.target:
-            for remark in check_pod(pod, context).remarks:
-                if remark.effect is EffectOnDrain.BLOCK:
-                    yield {"reason": remark.reason, "message": f"The pod {remark.text}."}
+            for finding in check_pod(pod, context).remarks:
+                if finding.effect is EffectOnDrain.BLOCK:
+                    yield {"reason": finding.reason, "message": f"The pod {finding.text}."}
 
 
 def _encode_plan(planned: Plan) -> dict[str, Any]:

@@ -32,7 +32,7 @@ class PreflightResult(NamedTuple):
         return self.has_effect(EffectOnDrain.LEAVE)
 
     def has_effect(self, effect: EffectOnDrain) -> bool:
-        return any(remark.effect is effect for remark in self.remarks)
+        return any(finding.effect is effect for finding in self.remarks)
 
     @property
     def total_timeout(self) -> timedelta:
@@ -41,8 +41,8 @@ class PreflightResult(NamedTuple):
 
 
 def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResult:
-    remarks = tuple(_run_checks(pod, surroundings))
-    result = PreflightResult(pod, remarks)
+    findings = tuple(_run_checks(pod, surroundings))
+    result = PreflightResult(pod, findings)
     if result.is_skipped or pod.is_terminating:
         return result
     responders = sort_responders(
@@ -51,16 +51,16 @@ def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResul
     )
     names = tuple(responder.name for responder in responders)
     budgets = pdbs_for_pod(pod.pdb_check_input, surroundings.budgets)
-    return PreflightResult(pod, remarks, names, budgets)
+    return PreflightResult(pod, findings, names, budgets)
 
 
 def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[PreflightFinding]:
     for check in REASONS:
         if pod.is_terminating and not check.ends_look:
             return
-        remark = check.look(pod, context)
-        if remark is not None:
-            yield PreflightFinding(check.name, *remark)
+        finding = check.look(pod, context)
+        if finding is not None:
+            yield PreflightFinding(check.name, *finding)
             if check.ends_look:
                 return
 

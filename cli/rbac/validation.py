@@ -64,13 +64,13 @@ def _rule_errors(rule: PolicyRule, path: Path, *, namespaced: bool) -> Iterator[
 
 def _selector_errors(selector: LabelSelector, path: Path) -> Iterator[Flaw]:
     for position, requirement in enumerate(selector.match_expressions):
-        place = path.child("matchExpressions").at_index(position)
+        field = path.child("matchExpressions").at_index(position)
         takes_values = requirement.operator in COMPARING
         if requirement.operator not in tuple(Operator):
-            yield place.child("operator"), f"must be one of {', '.join(Operator)}"
+            yield field.child("operator"), f"must be one of {', '.join(Operator)}"
         elif takes_values != bool(requirement.values):
             word = "must" if takes_values else "may not"
-            yield place.child("values"), f"{word} be set with operator '{requirement.operator}'"
+            yield field.child("values"), f"{word} be set with operator '{requirement.operator}'"
 
 
 def _role_ref_errors(binding: Binding, path: Path) -> Iterator[Flaw]:

@@ -161,11 +161,11 @@ class SurgeOptions(Options):
         return replace(settings, respond=responder.run, pods=self.surge_pods or None)
 
 
-def _check_gate_idle_timeout(patience: timedelta) -> timedelta:
-    if timedelta() < patience < MIN_IDLE_TIMEOUT:
-        least = format_duration(MIN_IDLE_TIMEOUT)
-        raise ValueError(f"must be 0 or at least {least}: the gate does not record every retry")
-    return patience
+def _check_gate_idle_timeout(timeout: timedelta) -> timedelta:
+    if timedelta() < timeout < MIN_IDLE_TIMEOUT:
+        minimum = format_duration(MIN_IDLE_TIMEOUT)
+        raise ValueError(f"must be 0 or at least {minimum}: the gate does not record every retry")
+    return timeout
 
 
 class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, ClusterOptions):

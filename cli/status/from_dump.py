@@ -37,15 +37,15 @@ def overview_of_dump(
     pods = dict(zip(keys, map(summarize_pod, status_pods), strict=True))
     known_nodes = {pod.node for pod in pods.values()}
     nodes = {name for name in names if name.startswith(NODE) or name in known_nodes}
-    selection = split_pods_and_nodes(names, nodes, namespace)
-    if missing := next((pod for pod in selection.pods if not _dump_has_pod(pod, pods)), None):
+    pod_filter = split_pods_and_nodes(names, nodes, namespace)
+    if missing := next((pod for pod in pod_filter.pods if not _dump_has_pod(pod, pods)), None):
         raise InputError(f"{source.name}: there is no node and no pod '{missing.name}'")
     found = pod_evictions(pods, snapshot.evictions, snapshot.eviction_requests)
     in_namespace = (each for each in found if namespace in ("", each.pod.namespace))
     return Overview(
         now=now,
         leadership=None,
-        evictions=list(filter(selection.matches, in_namespace)),
+        evictions=list(filter(pod_filter.matches, in_namespace)),
         present=frozenset(pod.uid for pod in pods.values()),
         unknown=("controller state: a dump does not include the Lease",),
         namespace=namespace,

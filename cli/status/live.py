@@ -57,7 +57,7 @@ class StatusCache(Generic[PodT]):
         self._lease_error = ""
         self._changed = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
-        self._other_controller = UpstreamDetector(cluster, cluster.time.now)
+        self._upstream = UpstreamDetector(cluster, cluster.time.now)
         self._failures = Counter(
             "usher_status_reading_failures", "Failed reads.", ["resource", "kind"], registry=None
         )
@@ -66,7 +66,7 @@ class StatusCache(Generic[PodT]):
             for fields in pod_fields
         ]
         self._evictions = self._new_informer(
-            EVICTIONS, partial(decode, Eviction), namespace, self._other_controller.check_eviction
+            EVICTIONS, partial(decode, Eviction), namespace, self._upstream.check_eviction
         )
         self._requests = self._new_informer(
             EVICTION_REQUESTS, partial(decode, EvictionRequest), namespace
@@ -155,8 +155,8 @@ class StatusCache(Generic[PodT]):
             problem = f"controller state: {error.message}"
         else:
             leadership = read_leader_status(key, lease, self._cluster.time.now())
-            await self._other_controller.check_cluster_role()
-            reason = self._other_controller.stand_down_reason()
+            await self._upstream.check_cluster_role()
+            reason = self._upstream.stand_down_reason()
             leadership = leadership._replace(stood_down=reason or "")
         self._leadership, self._lease_error = leadership, problem
 

@@ -46,29 +46,25 @@ async def follow(observer: StatusCache[Any], selection: PodFilter, *, as_json: b
             await _watch_as_lines(observer, selection, as_json=as_json)
 
 
-async def _watch_as_table(
-    observer: StatusCache[Any], selection: PodFilter, console: Console
-) -> None:
+async def _watch_as_table(cache: StatusCache[Any], selection: PodFilter, console: Console) -> None:
     with Live(console=console, auto_refresh=False, vertical_overflow="ellipsis") as live:
         while True:
-            live.update(render(observer.overview(selection), height=console.height), refresh=True)
+            live.update(render(cache.overview(selection), height=console.height), refresh=True)
             await asyncio.sleep(_DEBOUNCE_SECONDS)
-            await observer.wait_for_change(_TICK_SECONDS)
+            await cache.wait_for_change(_TICK_SECONDS)
 
 
-async def _watch_as_lines(
-    observer: StatusCache[Any], selection: PodFilter, *, as_json: bool
-) -> None:
+async def _watch_as_lines(cache: StatusCache[Any], selection: PodFilter, *, as_json: bool) -> None:
     before = None
     while True:
-        after = observer.overview(selection)
+        after = cache.overview(selection)
         for change in changes(before, after):
             click.echo(json.dumps(change_json(change)) if as_json else change_line(change))
         if before is None or before.unknown != after.unknown:
             _print_read_errors(after)
         before = after
         await asyncio.sleep(_DEBOUNCE_SECONDS)
-        await observer.wait_for_change()
+        await cache.wait_for_change()
 
 
 def _is_interactive(console: Console) -> bool:

@@ -143,15 +143,15 @@ def _validate_known_kind(
     old: Manifest | None,
     settings: ValidationSettings,
 ) -> DocumentReport:
-    shape = manifest.kind_schema
-    assert shape is not None  # noqa: S101 - checked by the caller
+    schema = manifest.kind_schema
+    assert schema is not None  # noqa: S101 - checked by the caller
     findings: list[Finding] = []
     if settings.operation != Operation.DELETE:
-        findings += _unknown_fields(manifest, shape, strict=settings.strict)
+        findings += _unknown_fields(manifest, schema, strict=settings.strict)
         findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
     unanswered: tuple[str, ...] = ()
-    if new is not None and (shape.model is not Pod or old is not None or _has_responders(new)):
-        request = _admission_request(manifest, new, old, shape, settings)
+    if new is not None and (schema.model is not Pod or old is not None or _has_responders(new)):
+        request = _admission_request(manifest, new, old, schema, settings)
         violations, unanswered = _run_rules(request, settings)
         findings += (_to_finding(manifest, each, request, settings) for each in violations)
     findings = list(suppress(manifest, findings))
@@ -174,9 +174,9 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
             continue
         if _has_responders(pod) and not settings.subresource:
             is_validated = True
-            shape = KindSchema(Pod, root)
-            findings += _unknown_fields(manifest, shape, strict=settings.strict)
-            request = _admission_request(manifest, pod, None, shape, settings)
+            schema = KindSchema(Pod, root)
+            findings += _unknown_fields(manifest, schema, strict=settings.strict)
+            request = _admission_request(manifest, pod, None, schema, settings)
             violations, _ = _run_rules(request, settings)
             findings += (_to_finding(manifest, each, request, settings) for each in violations)
     for mention in annotations_outside_pods(manifest) if not settings.subresource else ():
@@ -210,15 +210,15 @@ def _duplicate_key_may_hide_responders(manifest: Manifest) -> bool:
 
 def _decode_manifest(manifest: Manifest) -> tuple[ValidatedObject | None, list[Finding]]:
     """Decode a manifest if Usher validates its kind, and return the object and any errors."""
-    shape = manifest.kind_schema
-    if shape is not None or manifest.value is None or _duplicate_key_may_hide_responders(manifest):
+    schema = manifest.kind_schema
+    if schema is not None or manifest.value is None or _duplicate_key_may_hide_responders(manifest):
         found = list(yaml_to_json_findings(manifest))
         if found:
             return None, found
-    if shape is None:
+    if schema is None:
         return None, list(check_kind(manifest))
     try:
-        return decode_object(shape, manifest.value), []
+        return decode_object(schema, manifest.value), []
     except DecodeError as error:
         return None, [_type_error_finding(manifest, error)]
 
@@ -239,15 +239,15 @@ def _has_responders(decoded: ValidatedObject) -> bool:
     )
 
 
-def _unknown_fields(manifest: Manifest, shape: KindSchema, *, strict: bool) -> Iterator[Finding]:
+def _unknown_fields(manifest: Manifest, schema: KindSchema, *, strict: bool) -> Iterator[Finding]:
     """Report unknown fields. In a pod, only the responders are checked."""
     paths: list[Path] = []
-    if shape.model is Pod:
-        for path, responders in declared_responders(manifest.value, shape.root):
+    if schema.model is Pod:
+        for path, responders in declared_responders(manifest.value, schema.root):
             for position, responder in enumerate(responders):
                 paths += unknown_fields(EvictionResponder, responder, path.at_index(position))
     else:
-        paths += unknown_fields(shape.model, manifest.value)
+        paths += unknown_fields(schema.model, manifest.value)
     severity = Severity.ERROR if strict else Severity.WARNING
     for path in paths:
         message = "unknown field; API servers drop it"
@@ -258,13 +258,13 @@ def _admission_request(
     manifest: Manifest,
     new: ValidatedObject,
     old: Manifest | None,
-    shape: KindSchema,
+    schema: KindSchema,
     settings: ValidationSettings,
 ) -> Request:
-    stored = decode_object(shape, old.value) if old is not None else None
+    stored = decode_object(schema, old.value) if old is not None else None
     stored_namespace = old.name.namespace if old is not None else ""
     namespace = manifest.name.namespace or stored_namespace or settings.namespace
-    if not shape.root:
+    if not schema.root:
         new = _with_default_namespace(new, namespace)
         stored = _with_default_namespace(stored, namespace) if stored is not None else None
     is_delete = settings.operation == Operation.DELETE
@@ -277,7 +277,7 @@ def _admission_request(
         subresource=settings.subresource,
         name=manifest.name.name,
         namespace=namespace,
-        root=shape.root,
+        root=schema.root,
         user=settings.user,
     )
 

@@ -80,13 +80,13 @@ def finding_for_field(
     type_: str = "",
     broken: bool = False,
 ) -> Finding:
-    place = manifest.field_position(path)
+    position = manifest.field_position(path)
     return Finding(
         rule=rule,
         message=printable(message),
         severity=severity,
-        line=place.line,
-        column=place.column,
+        line=position.line,
+        column=position.column,
         field=printable(path),
         type=type_,
         broken=broken,

@@ -63,9 +63,9 @@ class _PodTemplatePath(Path):
 
 def pod_template_paths(manifest: Manifest) -> tuple[Path, ...]:
     """Return the paths of the pod or pod templates in an object of any kind."""
-    shape = manifest.kind_schema
-    if shape is not None:
-        return (shape.root,) if shape.model is Pod else ()
+    schema = manifest.kind_schema
+    if schema is not None:
+        return (schema.root,) if schema.model is Pod else ()
     return tuple(_find_pod_templates(manifest.value, ()))
 
 
@@ -235,8 +235,8 @@ def _report_responders_outside_pod(
     severity = Severity.WARNING
     if roots:
         root = roots[0]
-        place = annotation_path(root) if mention.key != FIELD else root.child(NATIVE)
-        message = f"has no effect here: only pods have responders; move it to {place}"
+        path = annotation_path(root) if mention.key != FIELD else root.child(NATIVE)
+        message = f"has no effect here: only pods have responders; move it to {path}"
     elif mention.parent in ("", "spec", "metadata.annotations"):
         # Perhaps an operator passes it on, or something sets it on every object of a release.
         severity = Severity.NOTE

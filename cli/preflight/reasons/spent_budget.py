@@ -17,9 +17,9 @@ from rules.policies import SURGE_RESPONDER
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
-    guarded = pod.pdb_check_input
-    budgets = pdbs_for_pod(guarded, context.budgets)
-    if len(budgets) != 1 or (refusal := predict_pdb_denial(guarded, budgets)) is None:
+    pdb_input = pod.pdb_check_input
+    budgets = pdbs_for_pod(pdb_input, context.budgets)
+    if len(budgets) != 1 or (refusal := predict_pdb_denial(pdb_input, budgets)) is None:
         return None
     (budget,) = budgets
     problem = f"is held by the PodDisruptionBudget {budget.metadata.name}: {refusal.reason}"
