@@ -58,7 +58,7 @@ common_options: Final = combine_options(
         help="Minimum log level.",
     ),
 )
-"""``--config``, ``--log-format`` and ``--log-level``, which every command has."""
+"""``--config``, ``--log-format`` and ``--log-level``, for every command but ``completion``."""
 
 
 def is_on_command_line(name: str) -> bool:

@@ -42,7 +42,7 @@ class ClusterStateBuilder:
     """Decodes nodes, pods, PDBs and EvictionRequests into a ClusterState. Raises DecodeError."""
 
     def __init__(self, requester: str) -> None:
-        """Create a collector that keeps only the EvictionRequests of ``requester``."""
+        """Create a builder that keeps only the EvictionRequests of ``requester``."""
         self.nodes: dict[str, Node] = {}
         self._requester = requester
         self._pods: list[tuple[NodePod, PodForPdbCheck]] = []

@@ -1,6 +1,6 @@
 """Backward-compatible click option decorators, and the functions that read their values.
 
-Each ``*_from`` function removes its values from ``flags``.
+The ``*_from_flags`` functions, except those for certificates, remove their values from ``flags``.
 """
 
 from collections.abc import Callable, Mapping, Sequence

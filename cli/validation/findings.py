@@ -122,7 +122,7 @@ class Report:
         )
 
     def count(self, severity: Severity) -> int:
-        """Count the unsuppressed findings of a severity."""
+        """Count the unsuppressed findings of a severity. Warnings include warning notices."""
         notices = sum(notice.is_warning for notice in self.notices)
         return (notices if severity == Severity.WARNING else 0) + sum(
             finding.severity == severity and finding.suppressed is None

@@ -96,7 +96,7 @@ async def _run_with_health_server(agent: Agent, options: AgentOptions) -> None:
 
 
 async def _run_until_signal(work: Coroutine[Any, Any, None]) -> None:
-    """Run a coroutine until SIGTERM or SIGINT cancels it, without waiting for it to finish."""
+    """Run a coroutine until SIGTERM or SIGINT cancels it."""
     task = asyncio.create_task(work)
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
