@@ -157,9 +157,7 @@ def _reasons_not_evictable(
     history: DrainHistory,
 ) -> Iterator[str]:
     uid = result.pod.metadata.uid
-    yield from (
-        finding.text for finding in result.remarks if finding.effect is EffectOnDrain.REFUSE
-    )
+    yield from (each.text for each in result.remarks if each.effect is EffectOnDrain.REFUSE)
     if spec.is_node_drain and _pod_ignores_cordon(result.pod, history):
         yield "started on the cordoned node; its replacement would probably do the same"
     if uid in history.refusals:
