@@ -23,7 +23,7 @@ from rules.api import (
     TargetResponder,
 )
 from rules.memoize import memoized
-from rules.times import format_time
+from rules.times import add_duration, format_time
 
 HEARTBEAT_DEADLINE: Final = timedelta(minutes=20)
 """A responder may be interrupted after this long without a heartbeat (types.go, ``state``)."""
@@ -236,7 +236,7 @@ def is_within_clock_skew(instant: datetime, now: datetime) -> bool:
 
 def heartbeat_deadline(heard: datetime) -> datetime:
     """The earliest time to interrupt a responder whose last heartbeat was at ``heard``."""
-    return heard + HEARTBEAT_DEADLINE - CLOCK_SKEW
+    return add_duration(heard, HEARTBEAT_DEADLINE - CLOCK_SKEW)
 
 
 def clock_skew_message(now: datetime) -> str:

@@ -53,6 +53,11 @@ def _zone_offset(sign: str, hours: str, minutes: str) -> timedelta:
     return -offset if sign == "-" else offset
 
 
+def add_duration(instant: datetime, duration: timedelta) -> datetime:
+    """Add ``duration`` to a client's timestamp without overflowing past the year 9999."""
+    return instant + min(duration, _LATEST - instant)
+
+
 def format_time(instant: datetime) -> str:
     """Format a timestamp as the API does: UTC, whole seconds."""
     # Not strftime, which writes early years with fewer than four digits.

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from rules.api import EVICTOR, EvictionStatus, ResponderState, ResponderStatus
 from rules.states import HEARTBEAT_DEADLINE, last_activity_time, sort_responders
+from rules.times import add_duration
 
 
 class ActiveResponder(NamedTuple):
@@ -54,5 +55,5 @@ def find_active_responder(status: EvictionStatus) -> ActiveResponder | None:
         heartbeat_time=report.heartbeat_time,
         expected_completion_time=report.expected_completion_time,
         message=report.message or "",
-        silent_until=last_activity + HEARTBEAT_DEADLINE if last_activity else None,
+        silent_until=add_duration(last_activity, HEARTBEAT_DEADLINE) if last_activity else None,
     )

@@ -17,7 +17,7 @@ from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
 from rules.api import ConditionType, EvictionRequest
 from rules.request_metadata import wants_eviction
 from rules.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
-from rules.times import ZERO
+from rules.times import ZERO, add_duration
 
 SETTLING: Final = timedelta(seconds=10)
 """How long after the cordon a pod may still arrive because the scheduler had already chosen the
@@ -256,4 +256,4 @@ def _estimated_end_times(eviction: PodEviction) -> Iterator[tuple[datetime, bool
         yield turn.expected_completion_time, True
     elif turn.silent_until is not None:
         end = max(turn.expected_completion_time or turn.silent_until, turn.silent_until)
-        yield end + remaining_turns * HEARTBEAT_DEADLINE, False
+        yield add_duration(end, remaining_turns * HEARTBEAT_DEADLINE), False

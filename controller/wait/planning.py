@@ -15,7 +15,7 @@ from rules.field_validation import validate_fields
 from rules.policies import AnyPolicy, LabelSelector, WaitSpec, selector_matches
 from rules.policy.wait import WAIT_FIELD, validate_wait
 from rules.states import HEARTBEAT_DEADLINE
-from rules.times import format_duration, format_time, parse_duration
+from rules.times import add_duration, format_duration, format_time, parse_duration
 
 _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 2
 _MIN_WRITE_INTERVAL: Final = timedelta(minutes=5)
@@ -60,7 +60,7 @@ def hold_pod_until_timeout(
     reason: str, start: datetime, limit: timedelta, now: datetime
 ) -> WaitDecision:
     """Hold the pod for ``reason``, unless its turn has already lasted for ``limit``."""
-    deadline = start + limit
+    deadline = add_duration(start, limit)
     if now >= deadline:
         return WaitDecision(f"stopped waiting at the limit of {format_duration(limit)} ({reason})")
     return WaitDecision(f"{reason}; waiting until {format_time(deadline)} at most", deadline)
@@ -94,7 +94,7 @@ def _policy_decisions(
         elif condition := _unmet_wait_condition(wait, pod, now):
             text, ends = condition
             reason, limit = f"{name} holds the pod {text}", min(_parse_timedelta(wait.at_most), cap)
-            if ends and ends <= start + limit:
+            if ends and ends <= add_duration(start, limit):
                 yield WaitDecision(reason, ends)
             else:
                 yield hold_pod_until_timeout(reason, start, limit, now)

@@ -253,3 +253,9 @@ def test_keys_of_pods() -> None:
     """Default tolerations cost nothing: they are about the two taints that are treated apart."""
     one = served({"key": "node.kubernetes.io/unreachable", "operator": "Exists"})
     assert (one.tolerances, one.key) == ((), Key("default", "p"))
+
+
+def test_taint_added_in_the_year_9999_does_not_stop_planning():
+    future = CustomTaint("a.io/other", "", datetime.max.replace(tzinfo=START.tzinfo))
+    tolerant = served({"operator": "Exists", "tolerationSeconds": 60})
+    assert due(tainted(future, TAINT), tolerant) == 60 * SECOND

@@ -62,3 +62,9 @@ def test_a_report_without_any_time_has_no_end_of_silence() -> None:
     turn = find_active_responder(_status("Completed", "Active", "Inactive", message="begins"))
     assert turn is not None
     assert (turn.message, turn.silent_until) == ("begins", None)
+
+
+def test_heartbeat_in_the_year_9999_does_not_overflow():
+    last = "9999-12-31T23:59:59Z"
+    turn = find_active_responder(_status("Completed", "Active", "Inactive", heartbeatTime=last))
+    assert turn.silent_until == parse_time(last)

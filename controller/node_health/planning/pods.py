@@ -28,6 +28,7 @@ from rules.api import (
 from rules.mutation import ApiMode
 from rules.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithPhase
 from rules.states import is_condition_true
+from rules.times import add_duration
 
 _COMPARISONS: Final = frozenset({"Gt", "Lt"})
 """The integer comparison operators (alpha since Kubernetes 1.35)."""
@@ -204,7 +205,7 @@ def taint_eviction_time(pod: NodePod, node: Node, lead: timedelta = _NO_DELAY) -
     for taint in node.taints:
         grace = tolerated_duration(pod.tolerances, taint.key, taint.value)
         if taint.since is not None and grace is not None:
-            times.append(taint.since + max(grace - head_start, _NO_DELAY))
+            times.append(add_duration(taint.since, max(grace - head_start, _NO_DELAY)))
     return min(times, default=None)
 
 
