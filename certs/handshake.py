@@ -53,11 +53,11 @@ async def fetch_certificate(
     verifying = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     verifying.verify_flags |= ssl.VERIFY_X509_STRICT
     try:
-        verifying.load_verify_locations(cadata=trusted.decode("ascii", errors="replace"))
+        verifying.load_verify_locations(cadata=trusted.decode("ascii", errors="ignore"))
         leaf = await _handshake(address, verifying, name or address.host)
     except ssl.SSLCertVerificationError as error:
         return PresentedCertificate(leaf, error.verify_message)
-    except ssl.SSLError:
+    except (ssl.SSLError, ValueError):
         return PresentedCertificate(leaf, "the CAs to trust must be certificates in PEM")
     return PresentedCertificate(leaf)
 

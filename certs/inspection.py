@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives import hashes
 from certs.contents import StoreContents, subject_alt_names
 from certs.handshake import PresentedCertificate
 from certs.injection import ConfigurationRef, WebhookConfiguration
+from certs.issue import canonical_name
 from rules.texts import pluralize
 from rules.times import format_time
 
@@ -146,7 +147,7 @@ class InspectionReport:
             )
 
     def _check_alt_names(self, leaf: x509.Certificate, names: Sequence[str]) -> None:
-        for name in sorted(set(names) - set(subject_alt_names(leaf))):
+        for name in sorted(set(map(canonical_name, names)) - set(subject_alt_names(leaf))):
             self.problems.append(f"the certificate lacks the name {name}")
 
 

@@ -96,6 +96,14 @@ def check_name(name: str) -> None:
         raise ValueError("must be a DNS name in ASCII, or an IP address") from None
 
 
+def canonical_name(name: str) -> str:
+    """Return ``name`` as it reads back from a certificate: ``FD00:0::1`` becomes ``fd00::1``."""
+    try:
+        return str(ip_address(ip_address(name).packed))
+    except ValueError:
+        return name
+
+
 def _subject_alt_name(name: str) -> x509.GeneralName:
     try:
         return x509.IPAddress(ip_address(name))

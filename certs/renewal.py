@@ -26,6 +26,7 @@ from certs.issue import (
     AUTHORITY_LIFETIME,
     AUTHORITY_SUBJECT,
     LEAF_LIFETIME,
+    canonical_name,
     issue_authority,
     issue_serving,
 )
@@ -164,7 +165,7 @@ def _leaf_renewal_reason(contents: StoreContents, now: datetime, names: Sequence
         return "the serving certificate has expired, or was issued by a clock that is ahead"
     if newest is None or not is_issuer_of(newest, serving.leaf):
         return "the serving certificate is not signed by the newest CA"
-    if missing := sorted(set(names) - set(serving.names)):
+    if missing := sorted(set(map(canonical_name, names)) - set(serving.names)):
         return f"the serving certificate lacks the names {', '.join(missing)}"
     if now >= renewal_time(serving.leaf):
         return "two thirds of the serving certificate's lifetime have passed"

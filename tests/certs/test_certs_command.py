@@ -265,3 +265,18 @@ def test_every_flag_that_the_page_names_exists() -> None:
     commands = [*group.commands.values(), importlib.import_module("cli.commands.serve").command]
     known = {flag for each in commands for option in each.params for flag in option.opts}
     assert set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", page)) <= known
+
+
+def test_inspect_accepts_any_spelling_of_an_ip_address(usher):
+    usher("certs", "issue", "--dir", "d", "--name", "fd00::1")
+    assert usher("certs", "inspect", "--dir", "d", "--name", "FD00:0::1").exit_code == 0
+
+
+def test_inspect_accepts_non_ascii_comments_in_a_ca_bundle(usher):
+    usher(*_ISSUE)
+    Path("bundle").write_bytes("# Zürich\n".encode() + Path("d/ca.crt").read_bytes())
+    with _serving("d") as address:
+        assert usher("certs", "inspect", "--address", address, "--ca", "bundle").exit_code == 0
+        Path("bundle").write_bytes("ü".encode())
+        run = usher("certs", "inspect", "--address", address, "--ca", "bundle")
+        assert "must be certificates in PEM" in run.stderr

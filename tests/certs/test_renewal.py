@@ -181,3 +181,10 @@ def test_files_hold_everything(make: Callable[[], Holdings]) -> None:
 def test_broken_files_are_flaws(name: str, content: bytes) -> None:
     held = _without(_FRESH, name, content)
     assert any(flaw.startswith(name) for flaw in held.flaws)
+
+
+@pytest.mark.parametrize("name", ["fd00::1", "FD00::1", "fd00:0:0:0::01", "fe80::1%eth0"])
+def test_any_spelling_of_an_ip_address_is_issued_once(name):
+    assert decide(_FRESH, START, names=[name], agreed_for=_LONG).step is Step.ISSUE_LEAF
+    issued = apply_step(Step.ISSUE_LEAF, _FRESH, START, names=[name])
+    assert decide(issued, START, names=[name], agreed_for=_LONG).is_up_to_date

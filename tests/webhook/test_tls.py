@@ -328,3 +328,11 @@ def test_what_is_wrong_is_said(
     settings = WebhookSettings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
     with pytest.raises(CertificateError, match=text):
         ServingCertificate(settings)
+
+
+def test_client_ca_may_have_non_ascii_comments(authority, tmp_path):
+    issuer, bundle = issue_authority(today()), tmp_path / "client-ca.crt"
+    bundle.write_bytes("# Zürich\n".encode() + issuer.pem_key_pair.certificate)
+    with running(tmp_path, authority=authority, clock=today, client_ca=bundle) as site:
+        assert accepted(site, shown_by(trusting(authority), issuer, tmp_path / "client"))
+        assert not accepted(site, trusting(authority))

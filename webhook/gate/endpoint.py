@@ -139,7 +139,7 @@ class _EvictionCall:
         return _DESCHEDULER in self.body.metadata.annotations.items()
 
     @property
-    def to_held_call(self) -> HeldEvictionCall:
+    def held_call(self) -> HeldEvictionCall:
         is_background = self.is_from_descheduler and self.target and self.target.is_evict_only
         options = self.body.delete_options if is_background else None
         return HeldEvictionCall(self.review.user.name, self.now, options)
@@ -260,7 +260,7 @@ class Gate:
     def _is_retry_for_replaced_pod(self, call: _EvictionCall) -> bool:
         requests = self._cache.requests(call.review.namespace, call.review.name)
         return not call.precondition_uid and was_held_for_replaced_pod(
-            call.to_held_call, requests, call.pod.uid
+            call.held_call, requests, call.pod.uid
         )
 
     async def _recheck_pod_uncached(self, call: _EvictionCall) -> None:
@@ -289,7 +289,7 @@ class Gate:
         request = call.progress.own
         if request is None or not request.is_active_or_queued:
             return self._decide(call).answer is Answer.HOLD
-        return should_record_call(call.to_held_call, request)
+        return should_record_call(call.held_call, request)
 
     async def _record_call(self, call: _EvictionCall) -> None:
         """Record the eviction call in the EvictionRequest; await the write only before a 429."""
@@ -318,7 +318,7 @@ class Gate:
         document, patch = build_request_and_patch(
             review.namespace,
             call.pod,
-            call.to_held_call,
+            call.held_call,
             own,
             cordoned_node=node if facts.answers.get(cordon) is True else "",
             use_slots=self._settings.gate_slots,
