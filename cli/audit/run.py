@@ -15,7 +15,7 @@ from cli.progress import progress_counter, with_progress_bar
 from cli.settings.model import Option
 from cli.settings.values import Now
 from cli.validation.admission import ValidationSettings
-from cli.validation.findings import Report
+from cli.validation.findings import FileReport, Report
 from cli.validation.notices import notices
 from cli.validation.options import (
     GuardOptions,
@@ -58,7 +58,12 @@ def _audit_dump(options: AuditOptions) -> Report:
     report = Report(options.now or clock.now(), fails_on_warnings=options.fail_on_warnings)
     settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
     for source in with_progress_bar(find_sources(options.files), "Auditing"):
-        report.files.append(validate_file(source, settings, is_only=False))
+        file = validate_file(source, settings, is_only=False)
+        if options.namespace:
+            kept = (options.namespace, "")  # an unreadable document has no namespace
+            documents = tuple(each for each in file.documents if each.object.namespace in kept)
+            file = FileReport(file.name, documents)
+        report.files.append(file)
     report.notices += notices(report, [], expects_objects=True)
     return report
 

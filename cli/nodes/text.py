@@ -92,7 +92,7 @@ def _next_evictions(simulation: SimulationResult) -> Iterator[str]:
     for eviction in simulation.departures[:_MAX_LISTED]:
         yield f"  {_node_eviction_line(eviction, 'to evict')}"
     if len(simulation.departures) > _MAX_LISTED:
-        yield f"  and {len(simulation.departures) - _MAX_LISTED} more nodes"
+        yield f"  and {pluralize(len(simulation.departures) - _MAX_LISTED, 'more node')}"
 
 
 def _simulation_event_lines(simulation: SimulationResult) -> Iterator[str]:

@@ -48,8 +48,11 @@ def apply(
             (own if owner == (manager, "Apply", subresource) else others).append(entry["fieldsV1"])
     properties = {**schema.get("properties", {}), "metadata": _METADATA}
     result = _merge(stored, statement, {"properties": properties})
-    for fields in own:
-        result = _prune_omitted_fields(result, statement, fields, others)
+    try:
+        for fields in own:
+            result = _prune_omitted_fields(result, statement, fields, others)
+    except (ValueError, AttributeError, TypeError):
+        raise PatchError("the stored object's managedFields are malformed") from None
     return result
 
 

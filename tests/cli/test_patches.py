@@ -159,3 +159,16 @@ def test_items_of_others_stay_where_they_are() -> None:
         {"name": "b", "message": "y"},
         {"name": "c"},
     ]
+
+
+@pytest.mark.parametrize("fields", [{"v:oops": {}}, {"k:1": {}}, {'k:{"uid":"1"}': 5}])
+def test_malformed_managed_fields_are_bad_input(usher, fields):
+    metadata = {"name": "a", "ownerReferences": [{"uid": "1"}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
+    Path("new.json").write_text(json.dumps(pod))
+    tree = {"f:metadata": {"f:ownerReferences": fields}}
+    metadata["managedFields"] = [{"manager": "kubectl", "operation": "Apply", "fieldsV1": tree}]
+    Path("old.json").write_text(json.dumps(pod))
+    run = usher("validate", "--old", "old.json", "--patch", "apply", "new.json")
+    assert run.exit_code == 2
+    assert "managedFields are malformed" in run.stdout

@@ -444,3 +444,12 @@ def test_a_recording_needs_answers_to_be_compared(usher: Usher) -> None:
     run = usher("replay", "--diff", "-", stdin=_lines(_request("a")))
     assert run.exit_code == 2
     assert "<stdin>:1: must be an AdmissionReview with a response" in run.stderr
+
+
+@pytest.mark.parametrize("causes", [5, 0, "text", {"reason": "a"}])
+def test_recorded_causes_must_be_a_list(usher, causes):
+    response = {"allowed": False, "status": {"details": {"causes": causes}}}
+    Path("recording").write_text(json.dumps({"response": response}))
+    run = usher("replay", "--diff", "recording")
+    assert run.exit_code == 2
+    assert "causes must be a list" in run.stderr
