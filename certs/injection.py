@@ -15,11 +15,7 @@ from certs.contents import decode_bundle, encode_bundle
 from cluster.client import Cluster, Document
 from cluster.failures import NotFound
 from cluster.key import Key
-from cluster.resources import (
-    MUTATING_CONFIGURATIONS,
-    VALIDATING_CONFIGURATIONS,
-    Resource,
-)
+from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS, Resource
 
 _MANAGER: Final = "usher-certs"
 """The field manager. It owns only the caBundles, so installers keep all other fields."""

@@ -153,7 +153,7 @@ ALIASES |= {
     "cli.conformance.simulated_controller:declared": "cli.conformance.simulated_controller:responder_list",
     "cli.drain.as_json:left_json": "cli.drain.as_json:remaining_pods_json",
     "cli.validation.responder_declarations:at": "cli.validation.responder_declarations:pod_at_path",
-    "cli.validation.reporting:broken_at": "cli.validation.reporting:input_error_for_field",
+    "cli.validation.reporting:broken_at": "cli.validation.reporting:field_input_error",
     "cli.nodes.pdbs:GuardedObject": "cli.nodes.pdbs:PodWithReadiness",
     "cli.patching.json_patch:follow": "cli.patching.json_patch:apply_json_patch",
     "cli.supervision.restarts:fault": "cli.supervision.restarts:kill_reason",
@@ -286,16 +286,16 @@ ALIASES |= {
     "cli.nodes.live:read_live": "cli.nodes.live:read_live_cluster",
     "cli.drain.planning:progress_of": "cli.drain.planning:drain_progress",
     "cli.nodes.pdbs:LabelledMeta": "cli.nodes.pdbs:PodMetaWithLabels",
-    "cli.preflight.check:Effect": "cli.preflight.check:EffectOnDrain",
+    "cli.preflight.check:Effect": "cli.preflight.check:DrainEffect",
     "cli.preflight.pods:DrainedSpec": "cli.preflight.pods:DrainedPodSpec",
     "cli.progress:track": "cli.progress:with_progress_bar",
     "cli.recordings:differences": "cli.recordings:response_differences",
     "cli.status.formatting:message": "cli.status.formatting:status_message",
     "cli.status.leadership:leadership_of": "cli.status.leadership:read_leader_status",
     "cli.status.selecting:selection_of": "cli.status.selecting:resolve_pod_filter",
-    "cli.validation.reporting:finding_at": "cli.validation.reporting:finding_for_field",
+    "cli.validation.reporting:finding_at": "cli.validation.reporting:field_finding",
     "cli.validation.reporting:json_problems": "cli.validation.reporting:yaml_to_json_findings",
-    "cli.validation.run:read_stored": "cli.validation.run:read_stored_objects",
+    "cli.validation.run:read_stored": "cli.validation.run:read_old_objects",
 }
 
 install(ALIASES)

@@ -25,9 +25,7 @@ from cli.recordings import (
 )
 from cli.settings.model import Option
 from cli.settings.values import Now
-from cli.validation.options import (
-    GuardOptions,
-)
+from cli.validation.options import GuardOptions
 from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock
 from rules.decode import DecodeError

@@ -9,11 +9,7 @@ import aiohttp
 from msgspec import Raw, field
 
 from cluster.backoff import jittered
-from cluster.failures import (
-    NotFound,
-    ServerFailure,
-    Unreachable,
-)
+from cluster.failures import NotFound, ServerFailure, Unreachable
 from cluster.key import Key
 from cluster.resources import PODS, Resource
 from cluster.responses import RequestAttributes, decode, describe_error, raise_for_status

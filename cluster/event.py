@@ -11,7 +11,7 @@ ObjectReference: TypeAlias = Mapping[str, str]
 """The object that an Event is about: apiVersion, kind, namespace ("" for none), name and uid."""
 
 
-class EventVerbosity(IntEnum):
+class EventLevel(IntEnum):
     """The verbosity of Event recording. Each level includes the Events of lower levels."""
 
     NONE = 0
@@ -26,7 +26,7 @@ class Event:
     reason: str
     """In CamelCase, for machines."""
     message: str
-    level: EventVerbosity = EventVerbosity.NOTABLE
+    level: EventLevel = EventLevel.NOTABLE
     """The lowest level at which the Event is recorded."""
     is_warning: bool = False
 

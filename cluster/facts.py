@@ -36,7 +36,7 @@ from rules.facts import (
     Lookup,
     LookupResult,
     NamedPod,
-    NamespaceLabelsLookup,
+    NamespaceLabels,
     NativeApiLookup,
     Permission,
     PodLookup,
@@ -99,12 +99,7 @@ class _PodListKey(NamedTuple):
 
 
 _SharedLookup: TypeAlias = (
-    PodLookup
-    | PoliciesLookup
-    | NamespaceLabelsLookup
-    | NativeApiLookup
-    | PodToEvictLookup
-    | CordonLookup
+    PodLookup | PoliciesLookup | NamespaceLabels | NativeApiLookup | PodToEvictLookup | CordonLookup
 )
 """Lookups with the same result for every user. Each is its own cache key."""
 _Key: TypeAlias = _AccessReviewKey | _PodListKey | _SharedLookup
@@ -277,7 +272,7 @@ class CachingStateFinder:
             case PoliciesLookup(namespace):
                 model = ResponderPolicy if namespace else ClusterResponderPolicy
                 return read_policies(model, await self._cluster.list_policies(namespace))
-            case NamespaceLabelsLookup(namespace):
+            case NamespaceLabels(namespace):
                 return await self._cluster.find_labels(namespace)
             case NativeApiLookup():
                 return await self._cluster.has_native_responders()
@@ -427,7 +422,7 @@ def _not_found_if_name_invalid(lookup: Lookup) -> Any:
             return _UNKNOWN if is_valid else None
         case PoliciesLookup(namespace):
             return _UNKNOWN if not namespace or formats.is_dns_label(namespace) else ()
-        case NamespaceLabelsLookup(namespace):
+        case NamespaceLabels(namespace):
             return _UNKNOWN if formats.is_dns_label(namespace) else {}
         case _:
             return _UNKNOWN
@@ -451,7 +446,7 @@ def _describe_lookup(lookup: Lookup) -> str:  # noqa: PLR0911 - one case per loo
             return f"check permission {lookup.rbac_rule} in namespace {lookup.namespace}"
         case PoliciesLookup(namespace):
             return f"list policies in {f'namespace {namespace}' if namespace else 'the cluster'}"
-        case NamespaceLabelsLookup(namespace):
+        case NamespaceLabels(namespace):
             return f"get namespace {namespace}"
         case CordonLookup(node):
             return f"get node {node}"

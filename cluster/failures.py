@@ -9,7 +9,7 @@ _METRIC_LABELS: Final = {
     "NotFound": "Missing",
     "Forbidden": "Denied",
     "TooManyRequests": "Busy",
-    "RequestRejected": "Refused",
+    "Rejected": "Refused",
     "UntrustedCertificate": "Untrusted",
     "WatchStalled": "Silent",
 }
@@ -90,7 +90,7 @@ class TooManyRequests(ClusterFailure):
     source: TooManyRequestsCause = TooManyRequestsCause.SERVER
 
 
-class RequestRejected(ClusterFailure):
+class Rejected(ClusterFailure):
     """Any other 4xx, for which a retry is unlikely to help.
 
     This includes a 403 from a webhook, policy or quota, which no RBAC permission fixes.

@@ -150,8 +150,8 @@ def context_settings(contents: Mapping[Path, bytes | None], context: str) -> Set
     if context not in lists["contexts"]:
         raise ConfigurationError(f"the context {context!r} no longer exists")
     chosen = lists["contexts"][context]
-    cluster = _context_cluster_or_user(lists["clusters"], chosen, "cluster")
-    user = _context_cluster_or_user(lists["users"], chosen, "user")
+    cluster = _get_cluster_or_user(lists["clusters"], chosen, "cluster")
+    user = _get_cluster_or_user(lists["users"], chosen, "user")
     return {
         "current-context": context,
         "contexts": [{"name": context, "context": {"cluster": context, "user": context}}],
@@ -160,9 +160,7 @@ def context_settings(contents: Mapping[Path, bytes | None], context: str) -> Set
     }
 
 
-def _context_cluster_or_user(
-    items: Mapping[str, Settings], context: Settings, kind: str
-) -> Settings:
+def _get_cluster_or_user(items: Mapping[str, Settings], context: Settings, kind: str) -> Settings:
     """Return the cluster or user of ``context``. A context without a user is anonymous."""
     name = context.get(kind, "")
     if kind == "user" and not name:

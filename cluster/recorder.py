@@ -17,7 +17,7 @@ from prometheus_client import Counter
 
 from cluster import clock
 from cluster.client import Cluster, Document
-from cluster.event import Event, EventVerbosity, ObjectReference
+from cluster.event import Event, EventLevel, ObjectReference
 from cluster.failures import ClusterFailure, Forbidden
 from cluster.resources import EVENTS
 from rules.times import format_time
@@ -54,7 +54,7 @@ class EventRecorder:
     """Filters Events by level, deduplicates them and sends them."""
 
     def __init__(
-        self, cluster: Cluster, level: EventVerbosity, counter: Counter, component: str
+        self, cluster: Cluster, level: EventLevel, counter: Counter, component: str
     ) -> None:
         """Record Events from the source ``component``, counting them by result in ``counter``."""
         self._cluster = cluster
@@ -103,11 +103,8 @@ class EventRecorder:
         except ClusterFailure as failure:
             self._counter.labels("lost").inc()
             _log.debug("cannot create an Event", error=str(failure))
-            if (
-                isinstance(failure, Forbidden)
-                and not failure.is_terminating
-                and not self._is_denied
-            ):
+            lacks_permission = isinstance(failure, Forbidden) and not failure.is_terminating
+            if lacks_permission and not self._is_denied:
                 _log.warning(failure.explanation)
                 self._is_denied = True
         else:

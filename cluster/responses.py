@@ -16,7 +16,7 @@ from cluster.failures import (
     Forbidden,
     Gone,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
     TooManyRequestsCause,
@@ -111,7 +111,7 @@ def failure_from_status(
         return TooManyRequests(message, retry_after, reasons, _classify_429(message, causes))
     if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0:
         return ServerFailure(message, retry_after)
-    return _BY_CODE.get(code, RequestRejected)(message)
+    return _BY_CODE.get(code, Rejected)(message)
 
 
 def _classify_429(message: str, causes: Sequence[Mapping[str, Any]]) -> TooManyRequestsCause:

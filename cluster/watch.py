@@ -8,9 +8,7 @@ import aiohttp
 from msgspec import Raw
 
 from cluster.backoff import JITTER
-from cluster.failures import (
-    WatchStalled,
-)
+from cluster.failures import WatchStalled
 from cluster.responses import RequestAttributes, decode, failure_from_status
 from rules.api import ApiType
 from rules.decode import Encoded

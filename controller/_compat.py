@@ -45,7 +45,7 @@ ALIASES |= {
     "controller.planning.node_health:request_write": "controller.eviction.planning.writes:request_write",
     "controller.planning.node_pods": "controller.node_health.planning.pods",
     "controller.planning.occurrences": "controller.node_health.planning.events",
-    "controller.planning.occurrences:Level": "cluster.event:EventVerbosity",
+    "controller.planning.occurrences:Level": "cluster.event:EventLevel",
     "controller.planning.occurrences:refused": "controller.eviction.planning.events:eviction_denied_event",
     "controller.planning.occurrences:Occurrence": "cluster.event:Event",
     "controller.planning.occurrences:occurrences": "controller.eviction.planning.events:status_change_events",
@@ -97,7 +97,7 @@ ALIASES |= {
     "controller.gate.planning:look_at": "controller.gate.planning:plan_gate_request",
     "controller.node_health.planning.token_bucket:Waiting": "controller.node_health.planning.token_bucket:WaitingNode",
     "controller.node_health.planning.events:asked_to_leave": "controller.node_health.planning.events:eviction_requested_event",
-    "controller.node_health.planning.events:may_stay": "controller.node_health.planning.events:eviction_withdrawn_event",
+    "controller.node_health.planning.events:may_stay": "controller.node_health.planning.events:withdrawal_event",
     "controller.node_health.planning.pods:PodMeta": "controller.node_health.planning.pods:NodePodMeta",
     "controller.node_health.planning.pods:PodSpec": "controller.node_health.planning.pods:NodePodSpec",
     "controller.node_health.planning.pods:OwnRequest": "controller.node_health.planning.pods:NodeHealthRequest",
@@ -316,7 +316,7 @@ ALIASES |= {
     "controller.node_health.planning.pods:has_to_leave": "controller.node_health.planning.pods:needs_eviction",
     "controller.node_health.reconciler:requester_error": "controller.node_health.reconciler:validate_requester_name",
     "controller.surge.deployments:COST": "controller.surge.deployments:DELETION_COST",
-    "controller.surge.plan:Scale": "controller.surge.model:ScaleDeployment",
+    "controller.surge.plan:Scale": "controller.surge.model:SetReplicas",
 }
 
 install(ALIASES)

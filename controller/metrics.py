@@ -6,11 +6,7 @@ To bound the number of series, no label holds a user or object name other than a
 from datetime import datetime
 from typing import Final
 
-from prometheus_client import (
-    CollectorRegistry,
-    Counter,
-    disable_created_metrics,
-)
+from prometheus_client import CollectorRegistry, Counter, disable_created_metrics
 
 from cluster.metrics import MetricFactory, register_process_metrics
 from controller.eviction.planning import measurements

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from cluster.event import EventVerbosity
+from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.leader_election import ElectionTimings
@@ -36,7 +36,7 @@ class Settings:
     """Where pods list their responders. Auto reads the spec field, then the annotation."""
     workers: int = 10
     evictor: bool = True
-    events: EventVerbosity = EventVerbosity.NOTABLE
+    events: EventLevel = EventLevel.NOTABLE
     stand_down: bool = True
     """Whether to leave Evictions to Kubernetes' own controller if the cluster runs it."""
     extras: PlanningOptions = field(default_factory=PlanningOptions)

@@ -64,10 +64,8 @@ class StateCollector(Collector):
 
     def _queue_metrics(self) -> Iterator[Metric]:
         ready, delayed = self._queue()
-        yield _unlabeled_gauge("queue_depth", "Due work queue items; from the leader.", ready)
-        yield _unlabeled_gauge(
-            "queue_delayed", "Delayed work queue items; from the leader.", delayed
-        )
+        yield _plain_gauge("queue_depth", "Due work queue items; from the leader.", ready)
+        yield _plain_gauge("queue_delayed", "Delayed work queue items; from the leader.", delayed)
 
     def _cache_size_metric(self) -> Metric:
         caches = self._cache
@@ -120,7 +118,7 @@ class StateCollector(Collector):
         now = self._now()
         turns = (find_active_responder(eviction.status) for _, eviction in active)
         starts = (turn.start_time for turn in turns if turn and turn.start_time)
-        yield _unlabeled_gauge(
+        yield _plain_gauge(
             "oldest_active_responder_seconds",
             "Age of the longest-running responder turn; from the leader.",
             max(((now - start).total_seconds() for start in starts), default=0.0),
@@ -159,7 +157,7 @@ _OUTCOMES: Final = {
 """The ``state`` label for each final condition type."""
 
 
-def _unlabeled_gauge(name: str, text: str, value: float) -> Metric:
+def _plain_gauge(name: str, text: str, value: float) -> Metric:
     return GaugeMetricFamily(PREFIX + name, text, value=value)
 
 

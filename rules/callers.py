@@ -14,18 +14,16 @@ from rules.request import User
 SUPERUSERS: Final = "system:masters"
 """The group that bypasses authorization."""
 _MANAGER: Final = "system:kube-controller-manager"
-_KUBE_SYSTEM_ACCOUNTS: Final = "system:serviceaccount:kube-system:"
-CONTROLLERS: Final = frozenset({_MANAGER, f"{_KUBE_SYSTEM_ACCOUNTS}evictionrequest-controller"})
+_SA_PREFIX: Final = "system:serviceaccount:kube-system:"
+CONTROLLERS: Final = frozenset({_MANAGER, f"{_SA_PREFIX}evictionrequest-controller"})
 """Users that may write the controller's fields of an Eviction."""
-EVICTORS: Final = frozenset(
-    {_MANAGER, f"{_KUBE_SYSTEM_ACCOUNTS}imperative-eviction-responder-controller"}
-)
+EVICTORS: Final = frozenset({_MANAGER, f"{_SA_PREFIX}imperative-eviction-responder-controller"})
 """Users that may respond as the default evictor."""
 COLLECTORS: Final = frozenset(
     {
         _MANAGER,
-        f"{_KUBE_SYSTEM_ACCOUNTS}generic-garbage-collector",
-        f"{_KUBE_SYSTEM_ACCOUNTS}namespace-controller",
+        f"{_SA_PREFIX}generic-garbage-collector",
+        f"{_SA_PREFIX}namespace-controller",
     }
 )
 """Users that delete objects whose owner or namespace is gone."""

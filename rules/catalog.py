@@ -114,12 +114,12 @@ _RULES_BY_KIND: Final[dict[type[ValidatedObject], tuple[Rule[Any], ...]]] = {
     ResponderPolicy: POLICY,
     ClusterResponderPolicy: POLICY,
 }
-RuleChecks: TypeAlias = tuple[tuple[Rule[Any], Check[Any]], ...]
+Checks: TypeAlias = tuple[tuple[Rule[Any], Check[Any]], ...]
 """Rules, each with the check that is to be run."""
 
 
 @cache
-def checks(kind: type[ValidatedObject], slot: str) -> RuleChecks:
+def checks(kind: type[ValidatedObject], slot: str) -> Checks:
     """The (rule, check function) pairs for ``kind`` and the operation ``slot``, e.g. "create"."""
     return tuple(
         (rule, check) for rule in _RULES_BY_KIND[kind] if (check := getattr(rule, slot)) is not None
@@ -139,9 +139,7 @@ def top_level_fields_to_diff(kind: type[ValidatedObject], slot: str) -> tuple[st
 
 
 @lru_cache(maxsize=1024)
-def checks_of_update(
-    kind: type[ValidatedObject], slot: str, changed: AbstractSet[str]
-) -> RuleChecks:
+def checks_of_update(kind: type[ValidatedObject], slot: str, changed: AbstractSet[str]) -> Checks:
     """The (rule, check function) pairs to run for an update that changes the given fields.
 
     Few combinations of fields occur in practice, so the result is cached.

@@ -217,7 +217,7 @@ class Unique(Constraint):
 
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
         for position in duplicate_indexes([getattr(item, self.key) for item in value]):
-            yield duplicate(path.at_index(position), getattr(value[position], self.key))
+            yield duplicate(path.at(position), getattr(value[position], self.key))
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,12 +30,7 @@ from rules.api import (
 )
 from rules.field import Path
 from rules.field_validation import fields_of
-from rules.policies import (
-    POLICY_GROUP,
-    POLICY_VERSION,
-    ClusterResponderPolicy,
-    ResponderPolicy,
-)
+from rules.policies import POLICY_GROUP, POLICY_VERSION, ClusterResponderPolicy, ResponderPolicy
 from rules.request import ValidatedObject
 from rules.times import TIME_HELP, parse_time
 
@@ -137,18 +132,16 @@ KIND_SCHEMAS: Final[Mapping[tuple[str, str, str], KindSchema]] = MappingProxyTyp
 
 def read_object(shape: KindSchema, data: bytes | msgspec.Raw) -> ValidatedObject:
     """Decode JSON bytes into an API object, or a workload's pod template. Raises DecodeError."""
-    return _extract_object_to_validate(shape, read(_model_with_parent_fields(shape), data))
+    return _unwrap_template(shape, read(_wrap_in_parent_fields(shape), data))
 
 
 def decode_object(shape: KindSchema, document: Mapping[str, Any]) -> ValidatedObject:
     """Convert parsed JSON to an API object, or a workload's pod template. Raises DecodeError."""
-    return _extract_object_to_validate(
-        shape, decode_model(_model_with_parent_fields(shape), document)
-    )
+    return _unwrap_template(shape, decode_model(_wrap_in_parent_fields(shape), document))
 
 
 @cache
-def _model_with_parent_fields(schema: KindSchema) -> type[Any]:
+def _wrap_in_parent_fields(schema: KindSchema) -> type[Any]:
     """Wrap ``schema.model`` in one Struct per parent field, such as ``spec`` and ``template``."""
     model: type[Any] = schema.model
     for name in reversed(schema.pod_template_path):
@@ -156,7 +149,7 @@ def _model_with_parent_fields(schema: KindSchema) -> type[Any]:
     return model
 
 
-def _extract_object_to_validate(schema: KindSchema, document: Any) -> ValidatedObject:
+def _unwrap_template(schema: KindSchema, document: Any) -> ValidatedObject:
     decoded: ValidatedObject = attrgetter(schema.root)(document) if schema.root else document
     return decoded
 
@@ -241,7 +234,7 @@ def _type_error(message: str, document: Any, root: Path) -> DecodeError:
     path, value = root, document
     for name, position in _find_path_segments(location[1]) if location else ():
         step: str | int = int(position) if position else name or _key_with_non_string_value(value)
-        path = path.at_index(step) if isinstance(step, int) else path.child(step)
+        path = path.at(step) if isinstance(step, int) else path.child(step)
         value = value[step]
     if expected is None:
         return DecodeError(message[: location.start()] if location else message, path)
@@ -271,6 +264,6 @@ def unknown_fields(model: type[ApiType], document: Any, root: Path = Path()) -> 
             yield path
         elif inner is not None and isinstance(value, list):
             for position, item in enumerate(value):
-                yield from unknown_fields(inner, item, path.at_index(position))
+                yield from unknown_fields(inner, item, path.at(position))
         elif inner is not None:
             yield from unknown_fields(inner, value, path)

@@ -100,7 +100,7 @@ class Validation:
         self._request = request
         self._policy = policy
         self._user = request.user or User()
-        self._checks: catalog.RuleChecks = ()
+        self._checks: catalog.Checks = ()
         self._lookups_by_rule: dict[str, tuple[Lookup, ...]] = {}
         is_delete = request.operation == Operation.DELETE
         new, old = request.old_object if is_delete else request.object, request.old_object

@@ -178,7 +178,7 @@ CLUSTER_POLICIES: Final = PoliciesLookup()
 
 
 @dataclass(frozen=True, slots=True)
-class NamespaceLabelsLookup:
+class NamespaceLabels:
     namespace: str
 
 
@@ -196,7 +196,7 @@ Lookup: TypeAlias = (
     | EvictPermissionLookup
     | UserLookup
     | PoliciesLookup
-    | NamespaceLabelsLookup
+    | NamespaceLabels
     | NativeApiLookup
     | PodToEvictLookup
     | CordonLookup
@@ -237,7 +237,7 @@ class Facts(NamedTuple):
     def policies(self, question: PoliciesLookup) -> tuple[AnyPolicy, ...]:
         return cast("tuple[AnyPolicy, ...]", self.answers[question])
 
-    def labels(self, question: NamespaceLabelsLookup) -> Mapping[str, str]:
+    def labels(self, question: NamespaceLabels) -> Mapping[str, str]:
         return cast("Mapping[str, str]", self.answers[question])
 
     def has_native_api(self, question: NativeApiLookup) -> bool:

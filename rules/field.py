@@ -49,7 +49,7 @@ class Path(str):
     def child(self, name: str) -> "Path":
         return Path(f"{self}.{name}" if self else name)
 
-    def at_index(self, position: int) -> "Path":
+    def at(self, position: int) -> "Path":
         return Path(f"{self}[{position}]")
 
     def key(self, key: str) -> "Path":

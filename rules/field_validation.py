@@ -18,7 +18,7 @@ from rules.field import FieldError, Path
 
 # Most paths are built only to be discarded, and a lookup is cheaper. They hold no user's text.
 _child_path: Final = lru_cache(maxsize=1024)(Path.child)
-_item_path: Final = lru_cache(maxsize=1024)(Path.at_index)
+_item_path: Final = lru_cache(maxsize=1024)(Path.at)
 
 
 class ConstraintViolation(Struct, frozen=True, gc=False):

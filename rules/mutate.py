@@ -9,7 +9,7 @@ from rules.decode import decode_model
 from rules.facts import NO_FACTS, Facts, Lookup
 from rules.mutation import ApiMode, Mutation, MutationContext
 from rules.mutations import fill_target_uid, register_responders, trim_requesters
-from rules.patch import Document, PatchOperation, set_nested_field
+from rules.patch import Document, PatchOperation, set_field
 from rules.request import Request
 
 _IN_ORDER: Final[tuple[Mutation[Any], ...]] = (
@@ -83,7 +83,7 @@ class MutationRun:
                 continue
             change = mutation.amend(new, document, old=self._request.old_object, setting=context)
             if change is not None:
-                document, step = set_nested_field(document, change.way, change.value)
+                document, step = set_field(document, change.way, change.value)
                 new = decode_model(mutation.kind, document)
                 steps.append(step)
                 applied.append(AppliedMutation(mutation.name, change.note))

@@ -20,14 +20,14 @@ class PatchOperation(NamedTuple):
     value: Any
 
 
-def set_nested_field(
+def set_field(
     document: Document, way: Sequence[str], value: Any
 ) -> tuple[Document, PatchOperation]:
     """Set a nested field in a copy of ``document``; return the copy and the patch operation."""
     name, rest = way[0], way[1:]
     pointer = "/" + name.replace("~", "~0").replace("/", "~1")  # in this order: RFC 6901, 3
     if rest and name in document:
-        inner, step = set_nested_field(document[name], rest, value)
+        inner, step = set_field(document[name], rest, value)
         return {**document, name: inner}, PatchOperation(pointer + step.path, step.value)
     for missing in reversed(rest):
         value = {missing: value}

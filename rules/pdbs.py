@@ -83,9 +83,7 @@ def pdbs_for_pod(
     return tuple(sorted(found, key=lambda budget: budget.metadata.name))
 
 
-def predict_pdb_denial(
-    pod: PodForPdbCheck, guards: tuple[DisruptionBudget, ...]
-) -> PdbDenial | None:
+def find_pdb_denial(pod: PodForPdbCheck, guards: tuple[DisruptionBudget, ...]) -> PdbDenial | None:
     """Return why the pod's PDBs (:func:`pdbs_for_pod`) would deny its eviction now, or None.
 
     The API server answers 500 for a pod with more than one PDB.

@@ -31,7 +31,7 @@ class ResponderReport(Struct, frozen=True, gc=False):
 
     @property
     def path(self) -> Path:
-        return _FIELD.at_index(self.position)
+        return _FIELD.at(self.position)
 
 
 def responder_lists_match(status: EvictionStatus) -> bool:

@@ -14,7 +14,7 @@ from rules.pod.responder_lists import responder_lists
 from rules.request import Operation, Request
 
 
-def pod_with_effective_responders(pod: Pod, mode: ApiMode = ApiMode.AUTO) -> Pod:
+def effective_responders_pod(pod: Pod, mode: ApiMode = ApiMode.AUTO) -> Pod:
     """Return a Pod with only the responder list that counts: the spec field or the annotation."""
     if pod.spec.eviction_responders and mode is not ApiMode.CRD:
         return Pod(spec=PodSpec(eviction_responders=pod.spec.eviction_responders))

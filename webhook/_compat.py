@@ -114,11 +114,11 @@ ALIASES |= {
     "webhook.gate.endpoint:gate_for": "webhook.gate.endpoint:create_gate",
     "webhook.gate.holds:Look": "webhook.gate.holds:GetProgress",
     "webhook.gate.messages:OPENING": "webhook.gate.messages:MESSAGE_PREFIX",
-    "webhook.gate.progress:progress_of": "webhook.gate.progress:eviction_progress",
+    "webhook.gate.progress:progress_of": "webhook.gate.progress:gate_progress",
     "webhook.recording.entry:Exchange": "webhook.recording.entry:RequestAndResponse",
     "webhook.recording.entry:read_facts": "webhook.recording.entry:decode_recorded_lookups",
     "webhook.review:plural": "webhook.review:resource_plural",
-    "webhook.serving:serving": "webhook.serving:running_server",
+    "webhook.serving:serving": "webhook.serving:serve_app",
 }
 
 install(ALIASES)

@@ -23,7 +23,7 @@ from webhook.health import ReadinessChecks, SelfCheck, Status
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
 from webhook.recording.recorder import Recorder
-from webhook.serving import in_background, run_periodically, running_server
+from webhook.serving import in_background, run_periodically, serve_app
 from webhook.settings import (
     LINGER_SECONDS,
     REFRESH_SECONDS,
@@ -83,9 +83,7 @@ class Server:
         asyncio.get_running_loop().set_exception_handler(_log_event_loop_error)
         async with self._connect() as cluster:
             app = self._build_application(cluster)
-            async with running_server(
-                app, self._limiter, sockets, self.certificate.context
-            ) as stop:
+            async with serve_app(app, self._limiter, sockets, self.certificate.context) as stop:
                 self.status.is_serving = True
                 await shutdown.begun.wait()
                 await self._drain_connections(shutdown)
@@ -181,7 +179,7 @@ async def serve_health(
         not_ready=health.not_ready,
         registry=server.metrics.registry,
     )
-    async with running_server(app, ConnectionLimiter(server.settings), sockets):
+    async with serve_app(app, ConnectionLimiter(server.settings), sockets):
         await until
 
 

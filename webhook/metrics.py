@@ -7,12 +7,7 @@ from functools import cache
 from typing import Final, TypeVar
 
 from aiohttp.web import HTTPException
-from prometheus_client import (
-    CollectorRegistry,
-    Counter,
-    Histogram,
-    disable_created_metrics,
-)
+from prometheus_client import CollectorRegistry, Counter, Histogram, disable_created_metrics
 
 from cluster.metrics import MetricFactory, register_process_metrics
 from rules.decode import KIND_SCHEMAS

@@ -26,7 +26,7 @@ _log = structlog.get_logger()
 
 
 @asynccontextmanager
-async def running_server(
+async def serve_app(
     app: web.Application,
     bounds: ConnectionLimiter,
     sockets: Sequence[socket.socket],

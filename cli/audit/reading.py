@@ -52,7 +52,7 @@ class _Pod(ApiType):
     status: StatusWithPhase = StatusWithPhase()
 
 
-class _ObjectReportingEviction(NamedTuple):
+class _TargetEvictedObject(NamedTuple):
     """An Eviction or EvictionRequest whose TargetEvicted condition is True."""
 
     kind: _AuditedKind
@@ -73,7 +73,7 @@ class ClusterAudit:
         self._settings = terms
         self._count = count
         self._reports: defaultdict[_AuditedKind, list[DocumentReport]] = defaultdict(list)
-        self._reported_evicted: defaultdict[str, list[_ObjectReportingEviction]] = defaultdict(list)
+        self._reported_evicted: defaultdict[str, list[_TargetEvictedObject]] = defaultdict(list)
         """By pod UID. Pods are listed later, so a pod that still exists disproves the claim."""
 
     async def run(self) -> list[FileReport]:
@@ -109,7 +109,7 @@ class ClusterAudit:
         if uid := reported_evicted_uid(manifest):
             key = Key(manifest.name.namespace, manifest.name.name)
             self._reported_evicted[uid].append(
-                _ObjectReportingEviction(kind, key, len(self._reports[kind]))
+                _TargetEvictedObject(kind, key, len(self._reports[kind]))
             )
         self._reports[kind].append(report)
 

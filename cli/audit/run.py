@@ -3,11 +3,7 @@
 from collections.abc import Iterator
 from typing import Annotated
 
-from cli.clients import (
-    ClusterOptions,
-    connect,
-    run,
-)
+from cli.clients import ClusterOptions, connect, run
 from cli.exits import BAD_INPUT, CLEAN
 from cli.manifests.sources import find_sources
 from cli.output.destinations import ReportOptions, write_report
@@ -17,9 +13,7 @@ from cli.settings.values import Now
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import FileReport, Report
 from cli.validation.notices import notices
-from cli.validation.options import (
-    GuardOptions,
-)
+from cli.validation.options import GuardOptions
 from cli.validation.run import validate_file
 from cluster import clock
 from cluster.kubeconfig import Kubeconfig

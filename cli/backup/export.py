@@ -11,11 +11,7 @@ from typing import IO, Any, Final
 import click
 import msgspec
 
-from cli.clients import (
-    ClusterOptions,
-    connect,
-    run,
-)
+from cli.clients import ClusterOptions, connect, run
 from cli.exits import InputError
 from cli.progress import Count, progress_counter
 from cluster.kubeconfig import Kubeconfig

@@ -17,7 +17,7 @@ from cli.manifests.sources import Source
 from cli.progress import progress_bar_if_piped
 from cli.recordings import read_lines, warn_empty_file
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, RequestRejected
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_UNREADABLE
 from cluster.key import Key
@@ -124,7 +124,7 @@ async def _create_request(
     """Create one EvictionRequest. Raises ClusterFailure if a retry could succeed."""
     try:
         await cluster.create(EVICTION_REQUESTS, key.namespace, dict(document), dry_run=dry_run)
-    except (Conflict, RequestRejected, NotFound, Forbidden) as failure:
+    except (Conflict, Rejected, NotFound, Forbidden) as failure:
         if isinstance(failure, Forbidden) and not failure.is_terminating:
             raise
         # Admission runs before the name check, and denies an existing request whose pod is gone.

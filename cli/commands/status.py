@@ -6,11 +6,7 @@ from typing import Annotated, Final, Literal
 
 import click
 
-from cli.clients import (
-    AllNamespacesOptions,
-    connect,
-    run,
-)
+from cli.clients import AllNamespacesOptions, connect, run
 from cli.dumps import COMMAND
 from cli.exits import CLEAN, INTERNAL, InputError
 from cli.leases import LeaseOptions

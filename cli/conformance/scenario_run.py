@@ -158,11 +158,7 @@ class ScenarioRun:
 
     def protocol_violations(self) -> list[ProtocolViolation]:
         """Return the responder's protocol violations in this scenario, one per requirement."""
-        found = (
-            fault
-            for eviction in self._evictions
-            for fault in self._history.protocol_violations(eviction)
-        )
+        found = (each for key in self._evictions for each in self._history.protocol_violations(key))
         return list({fault.sentence: fault for fault in found}.values())
 
 

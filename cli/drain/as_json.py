@@ -4,15 +4,15 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from cli.drain.planning import RemainingPod
-from cli.preflight.check import EffectOnDrain
+from cli.preflight.check import DrainEffect
 from cli.preflight.results import PreflightResult
 
 
 def preflight_json(outlooks: Sequence[PreflightResult]) -> dict[str, Any]:
     """Build the JSON output of ``--dry-run``: the preflight result of each pod."""
     return {
-        "isRefused": any(result.has_effect(EffectOnDrain.REFUSE) for result in outlooks),
-        "isBlocked": any(result.has_effect(EffectOnDrain.BLOCK) for result in outlooks),
+        "isRefused": any(result.has_effect(DrainEffect.REFUSE) for result in outlooks),
+        "isBlocked": any(result.has_effect(DrainEffect.BLOCK) for result in outlooks),
         "pods": [_preflight_result_json(result) for result in outlooks],
     }
 

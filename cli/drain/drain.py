@@ -23,7 +23,7 @@ from cluster.failures import (
     Conflict,
     Forbidden,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
     TooManyRequestsCause,
@@ -221,7 +221,7 @@ class Drain:
                 continue
             history.attempts[uid] = now
             with (
-                suppress(Conflict, NotFound, RequestRejected, *TRANSIENT),
+                suppress(Conflict, NotFound, Rejected, *TRANSIENT),
                 _ignoring_terminating_namespace(),
             ):
                 await self._cluster.evict(pod.key, uid, spec.delete_options)

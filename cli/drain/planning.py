@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import Final, NamedTuple, Self
 
 from cli.drain.spec import DrainSpec
-from cli.preflight.check import EffectOnDrain
+from cli.preflight.check import DrainEffect
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult
 from cli.status import formatting
@@ -157,7 +157,7 @@ def _reasons_not_evictable(
     history: DrainHistory,
 ) -> Iterator[str]:
     uid = result.pod.metadata.uid
-    yield from (each.text for each in result.remarks if each.effect is EffectOnDrain.REFUSE)
+    yield from (each.text for each in result.remarks if each.effect is DrainEffect.REFUSE)
     if spec.is_node_drain and _pod_ignores_cordon(result.pod, history):
         yield "started on the cordoned node; its replacement would probably do the same"
     if uid in history.refusals:
@@ -200,9 +200,7 @@ def drain_progress(overview: Overview, standing: DrainState) -> DrainProgress:
         known.get(pod.metadata.uid) or _status_of_unrequested_pod(pod, standing, overview.now)
         for pod in standing.unfinished
     ]
-    evictions.sort(
-        key=lambda eviction: (eviction.waiting_since == ZERO, eviction.waiting_since, eviction.pod)
-    )
+    evictions.sort(key=lambda each: (each.waiting_since == ZERO, each.waiting_since, each.pod))
     staying = standing.skipped | {left.uid for left in standing.left}
     return DrainProgress(overview._replace(evictions=evictions, present=staying), standing)
 

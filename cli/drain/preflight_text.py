@@ -9,16 +9,16 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from cli.preflight.check import EffectOnDrain
+from cli.preflight.check import DrainEffect
 from cli.preflight.results import PreflightResult
 from cluster.key import Key
 from rules.texts import pluralize, printable
 from rules.times import format_duration
 
 _HEADINGS: Final = {
-    EffectOnDrain.WARN: ("Warnings:", "bold"),
-    EffectOnDrain.BLOCK: ("Blocked:", "bold yellow"),
-    EffectOnDrain.REFUSE: ("Cannot drain:", "bold red"),
+    DrainEffect.WARN: ("Warnings:", "bold"),
+    DrainEffect.BLOCK: ("Blocked:", "bold yellow"),
+    DrainEffect.REFUSE: ("Cannot drain:", "bold red"),
 }
 """The most severe findings come last, next to the prompt."""
 _MAX_NAMES: Final = 5

@@ -14,13 +14,13 @@ from cli.drain.spec import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError
-from cli.preflight.check import EffectOnDrain, PreflightContext
+from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.live import StatusCache
 from cli.status.overview import PodSummary
 from cluster.client import Cluster
-from cluster.failures import RequestRejected
+from cluster.failures import Rejected
 from cluster.resources import EVICTIONS
 from rules.decode import decode
 from rules.mutation import ApiMode
@@ -58,8 +58,8 @@ class DrainRun:
         drain = Drain(cluster, observer, spec, await self._preflight_context(cluster, observer))
         await drain.select_pods()
         results = drain.preflight_results()
-        is_refused = any(result.has_effect(EffectOnDrain.REFUSE) for result in results)
-        is_blocked = is_refused or any(result.has_effect(EffectOnDrain.BLOCK) for result in results)
+        is_refused = any(result.has_effect(DrainEffect.REFUSE) for result in results)
+        is_blocked = is_refused or any(result.has_effect(DrainEffect.BLOCK) for result in results)
         dry_run = self._settings.dry_run
         if is_refused or dry_run is not DryRun.NONE:
             self._printer.print_preflight(results, drain.progress().overview)
@@ -131,6 +131,6 @@ async def _server_dry_run(drain: Drain, *, is_complete: bool) -> None:
     """Send the drain's writes as dry runs. Raise ClusterError if admission denies one."""
     try:
         await drain.server_dry_run(is_complete=is_complete)
-    except RequestRejected as refused:
+    except Rejected as refused:
         message = f"nothing was changed, because the API server rejected a dry run: {refused}"
         raise ClusterError(printable(message)) from None

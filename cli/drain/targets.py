@@ -8,7 +8,7 @@ from typing import NamedTuple
 from cli.exits import InputError
 from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound, RequestRejected
+from cluster.failures import NotFound, Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
 from rules.decode import decode
@@ -63,7 +63,7 @@ async def list_pods(
 def _translate_selector_error(selector: str) -> Iterator[None]:
     try:
         yield
-    except RequestRejected as refused:
+    except Rejected as refused:
         raise InputError(printable(f"invalid label selector '{selector}': {refused}")) from None
 
 

@@ -8,7 +8,7 @@ from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
 from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound, RequestRejected
+from cluster.failures import NotFound, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from controller.eviction.planning.request import is_done
@@ -54,7 +54,7 @@ async def withdraw_requests(
             await _patch(cluster, EVICTION_REQUESTS, key, withdrawal_patch(), dry_run)
         except NotFound:
             continue
-        except RequestRejected as refused:  # usually the requester-identity guard
+        except Rejected as refused:  # usually the requester-identity guard
             result.left.append(RemainingPod.from_pod(pod, f"{remains}: {refused}"))
         else:
             result.count += 1

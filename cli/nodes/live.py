@@ -17,13 +17,7 @@ from cluster.controller_lease import RATE_LIMITS_ANNOTATION
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
-from cluster.resources import (
-    DISRUPTION_BUDGETS,
-    EVICTION_REQUESTS,
-    NODES,
-    PODS,
-    Resource,
-)
+from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
 from controller.node_health.planning.token_bucket import StoredBuckets
 from rules.api import API_VERSION
 from rules.decode import DecodeError, decode_model, load

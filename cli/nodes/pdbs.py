@@ -6,7 +6,7 @@ from typing import NamedTuple
 from cluster.key import Key
 from controller.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
 from controller.node_health.planning.zones import Node
-from rules.pdbs import READY, DisruptionBudget, PodForPdbCheck, pdbs_for_pod, predict_pdb_denial
+from rules.pdbs import READY, DisruptionBudget, PodForPdbCheck, find_pdb_denial, pdbs_for_pod
 from rules.pod_parts import StatusWithConditions
 from rules.states import is_condition_true
 
@@ -48,7 +48,7 @@ def find_blocked_pods(
         node = nodes.get(node_pod.node)
         if node is None or GRACE[node.health](node_pod) is None:
             continue
-        refusal = predict_pdb_denial(pod, pdbs_for_pod(pod, known))
+        refusal = find_pdb_denial(pod, pdbs_for_pod(pod, known))
         if refusal is not None:
             names = ", ".join(budget.metadata.name for budget in refusal.budgets)
             yield PdbBlockedPod(node_pod.key, node.name, names, refusal.reason)

@@ -15,11 +15,7 @@ from cli.nodes.forecast import NodeForecast
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.nodes.reading import ClusterState, read_dump
 from cli.nodes.timeline import read_timeline
-from cli.options import (
-    PATH,
-    deprecation_notice,
-    is_on_command_line,
-)
+from cli.options import PATH, deprecation_notice, is_on_command_line
 from cli.progress import progress_counter
 from cli.settings.model import Option
 from cli.settings.values import Now

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from cli.preflight.check import EffectOnDrain, PreflightContext
+from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import check_pod
 from cluster.key import Key
@@ -86,7 +86,7 @@ def _eviction_blockers(
         reference = PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
         if pod.metadata.namespace == given.key.namespace and reference == given.target:
             for finding in check_pod(pod, context).remarks:
-                if finding.effect is EffectOnDrain.BLOCK:
+                if finding.effect is DrainEffect.BLOCK:
                     yield {"reason": finding.reason, "message": f"The pod {finding.text}."}
 
 

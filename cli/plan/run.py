@@ -26,7 +26,7 @@ from rules.field import Path
 from rules.texts import pluralize, printable
 
 
-class _SnapshotJsonLine(Snapshot):
+class _SnapshotLine(Snapshot):
     now: Time | None = None
     sync: str = ""
     key: str = ""
@@ -34,10 +34,7 @@ class _SnapshotJsonLine(Snapshot):
 
 
 _BUDGETS: Final = "podDisruptionBudgets"
-_KEYS: Final = {
-    _BUDGETS,
-    *(field.encode_name for field in msgspec.structs.fields(_SnapshotJsonLine)),
-}
+_KEYS: Final = {_BUDGETS, *(field.encode_name for field in msgspec.structs.fields(_SnapshotLine))}
 
 
 def print_plans(source: Source, now: datetime) -> int:
@@ -97,7 +94,7 @@ def _plan_from_json_line(line: JsonLine) -> dict[str, Any]:
         # Extra keys are allowed, but a misspelled one would silently change the plan.
         if name not in _KEYS and (hint := did_you_mean(name, _KEYS)):
             raise DecodeError(f"no such key{hint}", Path(name))
-    snapshot = decode_model(_SnapshotJsonLine, value)
+    snapshot = decode_model(_SnapshotLine, value)
     if snapshot.now is None:
         raise DecodeError("now: must be the timestamp to plan at")
     if snapshot.sync not in (*ReconcileKind, EVICTOR):

@@ -11,7 +11,7 @@ from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget
 
 
-class EffectOnDrain(StrEnum):
+class DrainEffect(StrEnum):
     """How the result of a check affects the drain."""
 
     LEAVE = "leave"
@@ -50,7 +50,7 @@ class PreflightContext:
 
 
 class CheckFinding(NamedTuple):
-    effect: EffectOnDrain
+    effect: DrainEffect
     text: str
     """The problem and its remedy, worded to follow the pod's name."""
 
@@ -60,7 +60,7 @@ class PreflightCheck:
     name: str
     doc: str
     """The text for ``usher explain``, in the format of a rule's docstring."""
-    effects: tuple[EffectOnDrain, ...]
+    effects: tuple[DrainEffect, ...]
     """Every effect that the check can report."""
     look: Callable[[DrainedPod, PreflightContext], CheckFinding | None]
     """The check itself, which returns None if it finds nothing."""

@@ -6,7 +6,7 @@ from cluster.key import Key
 from rules.api import TERMINAL_PHASES, ApiType, OwnerReference, Pod
 from rules.pdbs import READY, PodForPdbCheck
 from rules.pod_parts import ScheduledPodSpec, StatusWithConditions
-from rules.responders import pod_with_effective_responders, responders_of
+from rules.responders import effective_responders_pod, responders_of
 from rules.states import is_condition_true
 
 
@@ -45,9 +45,7 @@ class DrainedPod(Pod):
     @property
     def responders(self) -> tuple[str, ...]:
         """The names of the pod's responders, in the order of their declaration."""
-        return tuple(
-            responder.name for responder in responders_of(pod_with_effective_responders(self))
-        )
+        return tuple(each.name for each in responders_of(effective_responders_pod(self)))
 
     @property
     def pdb_check_input(self) -> PodForPdbCheck:

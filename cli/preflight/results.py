@@ -5,17 +5,17 @@ from datetime import timedelta
 from typing import NamedTuple
 
 from cli.preflight.catalog import REASONS
-from cli.preflight.check import EffectOnDrain, PreflightContext
+from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import Eviction, TargetResponder
 from rules.pdbs import DisruptionBudget, pdbs_for_pod
-from rules.responders import pod_with_effective_responders, responders_of
+from rules.responders import effective_responders_pod, responders_of
 from rules.states import HEARTBEAT_DEADLINE, sort_responders
 
 
 class PreflightFinding(NamedTuple):
     reason: str
-    effect: EffectOnDrain
+    effect: DrainEffect
     text: str
 
 
@@ -29,9 +29,9 @@ class PreflightResult(NamedTuple):
 
     @property
     def is_skipped(self) -> bool:
-        return self.has_effect(EffectOnDrain.LEAVE)
+        return self.has_effect(DrainEffect.LEAVE)
 
-    def has_effect(self, effect: EffectOnDrain) -> bool:
+    def has_effect(self, effect: DrainEffect) -> bool:
         return any(finding.effect is effect for finding in self.remarks)
 
     @property
@@ -47,7 +47,7 @@ def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResul
         return result
     responders = sort_responders(
         TargetResponder(name=each.name, priority=each.priority)
-        for each in responders_of(pod_with_effective_responders(pod))
+        for each in responders_of(effective_responders_pod(pod))
     )
     names = tuple(responder.name for responder in responders)
     budgets = pdbs_for_pod(pod.pdb_check_input, surroundings.budgets)

@@ -9,20 +9,13 @@ from msgspec.structs import replace
 from cli.manifests.objects import Manifest, read_manifest_file
 from cli.manifests.sources import Source
 from cli.rbac.authorizer import Authorizer
-from cli.rbac.models import (
-    GROUP,
-    KINDS,
-    NAMESPACED,
-    VERSION,
-    Binding,
-    RbacObject,
-)
+from cli.rbac.models import GROUP, KINDS, NAMESPACED, VERSION, Binding, RbacObject
 from cli.rbac.validation import validation_errors
 from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import DocumentReport, FileReport, Finding
 from cli.validation.reporting import (
-    input_error_for_field,
+    field_input_error,
     manifest_report,
     report_unreadable,
     yaml_to_json_findings,
@@ -101,11 +94,11 @@ class RbacManifests:
         try:
             item = decode_model(kind, manifest.value)
         except DecodeError as error:
-            yield input_error_for_field(manifest, checks.FIELD_TYPES, error.detail, error.path)
+            yield field_input_error(manifest, checks.FIELD_TYPES, error.detail, error.path)
             return
         if errors := list(validation_errors(item)):
             for path, text in errors:
-                yield input_error_for_field(manifest, checks.SOUND_RBAC, text, path)
+                yield field_input_error(manifest, checks.SOUND_RBAC, text, path)
             return
         entry = _ParsedRbacObject(_with_default_namespace(item, self._namespace), manifest, file)
         meta = entry.object.metadata
@@ -114,7 +107,7 @@ class RbacManifests:
         if first is not entry:
             place = f"{first.file}:{first.manifest.field_position('metadata.name').line}"
             message = f"is already defined in {place}; keep one"
-            yield input_error_for_field(manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
+            yield field_input_error(manifest, checks.SOUND_RBAC, message, Path("metadata.name"))
 
 
 def _with_default_namespace(item: RbacObject, namespace: str) -> RbacObject:
@@ -128,9 +121,9 @@ def _wrong_kind_finding(manifest: Manifest) -> Finding:
     kind = manifest.name.kind
     if kind in KINDS:
         message = f"must be '{GROUP}/{VERSION}', the only supported version"
-        return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        return field_input_error(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     message = f"must be one of {', '.join(KINDS)}; not '{kind}'{did_you_mean(kind, KINDS)}"
-    return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("kind"))
+    return field_input_error(manifest, checks.KNOWN_KIND, message, Path("kind"))
 
 
 def _missing_role_message(manifest: Manifest, binding: Binding) -> str:

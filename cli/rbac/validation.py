@@ -33,17 +33,17 @@ def validation_errors(item: RbacObject) -> Iterator[Flaw]:
     namespaced = isinstance(item, NAMESPACED)
     if isinstance(item, Role | ClusterRole):
         for position, rule in enumerate(item.rules):
-            yield from _rule_errors(rule, Path("rules").at_index(position), namespaced=namespaced)
+            yield from _rule_errors(rule, Path("rules").at(position), namespaced=namespaced)
         if isinstance(item, ClusterRole) and item.aggregation_rule is not None:
             path = Path("aggregationRule.clusterRoleSelectors")
             if not item.aggregation_rule.cluster_role_selectors:
                 yield path, "must have at least one selector"
             for position, selector in enumerate(item.aggregation_rule.cluster_role_selectors):
-                yield from _selector_errors(selector, path.at_index(position))
+                yield from _selector_errors(selector, path.at(position))
         return
     yield from _role_ref_errors(item, Path("roleRef"))
     for position, subject in enumerate(item.subjects):
-        path = Path("subjects").at_index(position)
+        path = Path("subjects").at(position)
         yield from _subject_errors(subject, path, namespaced=namespaced)
 
 
@@ -64,7 +64,7 @@ def _rule_errors(rule: PolicyRule, path: Path, *, namespaced: bool) -> Iterator[
 
 def _selector_errors(selector: LabelSelector, path: Path) -> Iterator[Flaw]:
     for position, requirement in enumerate(selector.match_expressions):
-        field = path.child("matchExpressions").at_index(position)
+        field = path.child("matchExpressions").at(position)
         takes_values = requirement.operator in COMPARING
         if requirement.operator not in tuple(Operator):
             yield field.child("operator"), f"must be one of {', '.join(Operator)}"

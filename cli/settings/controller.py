@@ -16,7 +16,7 @@ from cli.leases import LeaseHolderOptions
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.settings.model import Option, Options
 from cli.settings.values import HealthBind, HealthPort, Labels
-from cluster.event import EventVerbosity
+from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from controller.eviction.planning.extensions import PlanningOptions
@@ -239,7 +239,7 @@ class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, Cluste
             mode=self.mode,
             workers=self.concurrency,
             evictor=self.evictor,
-            events=EventVerbosity[self.events.upper()],
+            events=EventLevel[self.events.upper()],
             stand_down=self.stand_down,
             extras=PlanningOptions(
                 damping=self.damping,

@@ -15,10 +15,10 @@ from cli.validation import checks
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.kinds import check_kind
 from cli.validation.reporting import (
-    finding_for_field,
-    input_error_for_field,
+    field_finding,
+    field_input_error,
+    field_warning,
     manifest_report,
-    warning_for_field,
     yaml_to_json_findings,
 )
 from cli.validation.responder_declarations import (
@@ -34,13 +34,7 @@ from cli.validation.skipped_guards import NEEDS, RBAC, USER
 from cli.validation.stored_status import validate_stored_status
 from cli.validation.suppressions import suppress
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
-from rules.decode import (
-    DecodeError,
-    KindSchema,
-    decode_model,
-    decode_object,
-    unknown_fields,
-)
+from rules.decode import DecodeError, KindSchema, decode_model, decode_object, unknown_fields
 from rules.evaluate import Policy, Validation, Violation
 from rules.facts import NO_FACTS
 from rules.field import Path
@@ -110,9 +104,9 @@ def validate_manifest(
             )
         return _validate(manifest, terms, alone=alone)
     except NoSingleMatch as error:
-        finding = input_error_for_field(manifest, checks.STORED_OBJECT, str(error))
+        finding = field_input_error(manifest, checks.STORED_OBJECT, str(error))
     except PatchError as error:
-        finding = input_error_for_field(manifest, checks.FITTING_PATCH, str(error))
+        finding = field_input_error(manifest, checks.FITTING_PATCH, str(error))
     return manifest_report(manifest, [finding])
 
 
@@ -122,7 +116,7 @@ def _validate(manifest: Manifest, settings: ValidationSettings, *, alone: bool) 
     if settings.is_namespace_given and manifest.name.namespace not in ("", settings.namespace):
         message = f"must be '{settings.namespace}' to match --namespace"
         path = Path("metadata.namespace")
-        findings.append(input_error_for_field(manifest, checks.GIVEN_NAMESPACE, message, path))
+        findings.append(field_input_error(manifest, checks.GIVEN_NAMESPACE, message, path))
     if findings:
         return manifest_report(manifest, findings)
     if manifest.kind_schema is None:
@@ -164,7 +158,7 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
     findings = list(find_misplaced(manifest, mode=settings.mode, strict=settings.strict))
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
         message = "skipped: a manifest is an object, not a single value"
-        findings.append(warning_for_field(manifest, checks.JSON_VALUES, message))
+        findings.append(field_warning(manifest, checks.JSON_VALUES, message))
     is_validated = False
     for root in pod_template_paths(manifest) if find_responder_like_keys(manifest.value) else ():
         try:
@@ -229,7 +223,7 @@ def _type_error_finding(manifest: Manifest, error: DecodeError) -> Finding:
         hint = ' that holds the list as JSON: \'[{"name": …, "priority": …}]\''
     elif "string" in error.detail:
         hint = "; put values such as numbers, yes and no in quotes"
-    return input_error_for_field(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
+    return field_input_error(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)
 
 
 def _has_responders(decoded: ValidatedObject) -> bool:
@@ -245,13 +239,13 @@ def _unknown_fields(manifest: Manifest, schema: KindSchema, *, strict: bool) -> 
     if schema.model is Pod:
         for path, responders in declared_responders(manifest.value, schema.root):
             for position, responder in enumerate(responders):
-                paths += unknown_fields(EvictionResponder, responder, path.at_index(position))
+                paths += unknown_fields(EvictionResponder, responder, path.at(position))
     else:
         paths += unknown_fields(schema.model, manifest.value)
     severity = Severity.ERROR if strict else Severity.WARNING
     for path in paths:
         message = "unknown field; API servers drop it"
-        yield finding_for_field(manifest, checks.KNOWN_FIELDS, message, path, severity=severity)
+        yield field_finding(manifest, checks.KNOWN_FIELDS, message, path, severity=severity)
 
 
 def _admission_request(
@@ -308,7 +302,7 @@ def _run_rules(
 def violation_finding(manifest: Manifest, violation: Violation, path: Path) -> Finding:
     """Convert a rule violation to a finding at the field ``path``."""
     error, severity = violation.error, SEVERITIES[violation.enforcement]
-    return finding_for_field(
+    return field_finding(
         manifest, violation.rule, error.message, path, severity=severity, type_=error.type
     )
 
@@ -321,7 +315,7 @@ def _to_finding(
     if settings.fills_uids and is_new_request and error.field == _UID and rule == "required-fields":
         rule, severity = fill_target_uid.MUTATION.name, Severity.NOTE
         message = "not set: Usher fills it in if the pod exists, other API servers refuse this"
-        return finding_for_field(
+        return field_finding(
             manifest, rule, message, error.field, severity=severity, type_=error.type
         )
     return violation_finding(manifest, violation, error.field)

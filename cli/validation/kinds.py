@@ -8,7 +8,7 @@ from cli.manifests.objects import Manifest
 from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import Finding
-from cli.validation.reporting import input_error_for_field
+from cli.validation.reporting import field_input_error
 from rules.api import API_VERSION, GROUP
 from rules.decode import KIND_SCHEMAS
 from rules.field import Path
@@ -31,31 +31,31 @@ def check_kind(manifest: Manifest) -> Iterator[Finding]:
         yield from _report_non_object_document(manifest)
     elif kind == "List" and manifest.item is not None:
         message = "must be an object: kubectl does not support nested Lists"
-        yield input_error_for_field(manifest, checks.JSON_VALUES, message)
+        yield field_input_error(manifest, checks.JSON_VALUES, message)
     elif not manifest.name.api_version:
         versions = [f"{g}/{v}".removeprefix("/") for g, v, k in KIND_SCHEMAS if k == kind]
         # Helm values often have a bare "kind: DaemonSet".
         if versions and ("metadata" in manifest.value or "spec" in manifest.value):
             message = f"apiVersion must be set, for example to '{versions[0]}'"
-            yield input_error_for_field(manifest, checks.KNOWN_KIND, message)
+            yield field_input_error(manifest, checks.KNOWN_KIND, message)
     elif group in _API_VERSIONS:
         yield _unknown_version_or_kind(manifest, group)
     elif meant := _suggest_api_group(group, kind):
         message = f"must be '{_API_VERSIONS[meant]}' for {kind}, which no other group has"
-        yield input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        yield field_input_error(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
 
 
 def _unknown_version_or_kind(manifest: Manifest, group: str) -> Finding:
     if manifest.name.api_version != _API_VERSIONS[group]:
         message = f"must be '{_API_VERSIONS[group]}', the only supported version"
-        return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
+        return field_input_error(manifest, checks.KNOWN_KIND, message, Path("apiVersion"))
     kind = manifest.name.kind
     kinds = [known for of, _, known in KIND_SCHEMAS if of == group]
     if not kind:
         message = f"must be set: to one of {', '.join(kinds)}"
     else:
         message = f"must be one of {', '.join(kinds)}; not '{kind}'{did_you_mean(kind, kinds)}"
-    return input_error_for_field(manifest, checks.KNOWN_KIND, message, Path("kind"))
+    return field_input_error(manifest, checks.KNOWN_KIND, message, Path("kind"))
 
 
 def _suggest_api_group(group: str, kind: str) -> str:
@@ -69,10 +69,10 @@ def _suggest_api_group(group: str, kind: str) -> str:
 def _report_non_object_document(manifest: Manifest) -> Iterator[Finding]:
     """Report a List item that is not an object, or a bare YAML array of Kubernetes objects."""
     if manifest.item is not None:
-        yield input_error_for_field(manifest, checks.JSON_VALUES, "must be an object")
+        yield field_input_error(manifest, checks.JSON_VALUES, "must be an object")
     elif isinstance(manifest.value, list) and any(map(_is_kubernetes_object, manifest.value)):
         message = "must be an object, not a list; write {kind: List, apiVersion: v1, items: […]}"
-        yield input_error_for_field(
+        yield field_input_error(
             manifest, checks.JSON_VALUES, f"{message}, or a document for each item"
         )
 

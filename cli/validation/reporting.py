@@ -59,18 +59,16 @@ def yaml_to_json_findings(manifest: Manifest) -> Iterator[Finding]:
         )
 
 
-def input_error_for_field(
-    manifest: Manifest, rule: str, message: str, path: Path = Path()
-) -> Finding:
+def field_input_error(manifest: Manifest, rule: str, message: str, path: Path = Path()) -> Finding:
     """Build an error finding for input that cannot be validated at all (exit code 2)."""
-    return finding_for_field(manifest, rule, message, path, severity=Severity.ERROR, broken=True)
+    return field_finding(manifest, rule, message, path, severity=Severity.ERROR, broken=True)
 
 
-def warning_for_field(manifest: Manifest, rule: str, message: str, path: Path = Path()) -> Finding:
-    return finding_for_field(manifest, rule, message, path, severity=Severity.WARNING)
+def field_warning(manifest: Manifest, rule: str, message: str, path: Path = Path()) -> Finding:
+    return field_finding(manifest, rule, message, path, severity=Severity.WARNING)
 
 
-def finding_for_field(
+def field_finding(
     manifest: Manifest,
     rule: str,
     message: str,

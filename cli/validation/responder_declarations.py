@@ -13,7 +13,7 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import Finding, Severity
-from cli.validation.reporting import finding_for_field, warning_for_field
+from cli.validation.reporting import field_finding, field_warning
 from cluster.files.positions import Step, format_field_path
 from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.decode import DecodeError, load
@@ -107,7 +107,7 @@ def _has_responder_like_key(value: Any) -> bool:
 def _walk_responder_like_keys(value: Any, path: Path) -> Iterator[ManifestKey]:
     if isinstance(value, list):
         for position, item in enumerate(value):
-            yield from _walk_responder_like_keys(item, path.at_index(position))
+            yield from _walk_responder_like_keys(item, path.at(position))
     elif isinstance(value, dict):
         for key, item in value.items():
             if _is_candidate_key(key):
@@ -175,7 +175,7 @@ def _warn_if_ignored_by_api(manifest: Manifest, root: Path, mode: str) -> Iterat
         message = f"has no effect: API servers read {native} only; add it"
     else:
         return
-    yield warning_for_field(manifest, checks.EFFECTIVE_RESPONDERS, message, paths[0])
+    yield field_warning(manifest, checks.EFFECTIVE_RESPONDERS, message, paths[0])
 
 
 def _check_spelling_and_location(
@@ -191,7 +191,7 @@ def _check_spelling_and_location(
             severity = Severity.ERROR if strict and not mention.is_annotation else Severity.WARNING
             meant = RESPONDERS_ANNOTATION if mention.is_annotation else FIELD
             message = f"has no effect: unknown key; did you mean '{meant}'?"
-            yield finding_for_field(
+            yield field_finding(
                 manifest, checks.KNOWN_FIELDS, message, mention.path, severity=severity
             )
         elif mention.key in (RESPONDERS_ANNOTATION, FIELD):
@@ -201,7 +201,7 @@ def _check_spelling_and_location(
             names = [name.removeprefix(ANNOTATION_PREFIX) for name in _ANNOTATIONS]
             hint = did_you_mean(mention.key.removeprefix(ANNOTATION_PREFIX), names)
             message = f"has no effect: Usher has no such annotation{hint}"
-            yield warning_for_field(manifest, checks.KNOWN_FIELDS, message, mention.path)
+            yield field_warning(manifest, checks.KNOWN_FIELDS, message, mention.path)
 
 
 def _is_typo(mention: ManifestKey, roots: tuple[Path, ...]) -> bool:
@@ -243,7 +243,7 @@ def _report_responders_outside_pod(
         message = "has no effect by itself: only pods have responders"
     else:
         return  # Probably an operator's own form of pod template.
-    yield finding_for_field(
+    yield field_finding(
         manifest, checks.EFFECTIVE_RESPONDERS, message, mention.path, severity=severity
     )
 

@@ -28,9 +28,7 @@ def validate_file(source: Source, terms: ValidationSettings, *, is_only: bool) -
     return FileReport(source.name, documents)
 
 
-def read_stored_objects(
-    sources: Iterable[Source], report: Report, *, is_file: bool
-) -> StoredObjects:
+def read_old_objects(sources: Iterable[Source], report: Report, *, is_file: bool) -> StoredObjects:
     """Read the existing objects that ``--old`` names, and add their errors to ``report``.
 
     ``is_file`` means that --old named one file, whose single object may then have any name.

@@ -45,7 +45,7 @@ def _timestamp_order_errors(status: EvictionStatus) -> Iterator[tuple[str, Field
             ("expectedCompletionTime", expected_completion_times, report.expected_completion_time),
         ):
             rule = module.RULE.name
-            path = _STATUS.child("responders").at_index(position).child(field)
+            path = _STATUS.child("responders").at(position).child(field)
             if time is None:
                 continue
             if report.start_time is None:

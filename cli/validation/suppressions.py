@@ -12,7 +12,7 @@ from cli.manifests.objects import Manifest
 from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import Finding
-from cli.validation.reporting import warning_for_field
+from cli.validation.reporting import field_warning
 from rules.catalog import GUARDS
 from rules.field import Path
 from rules.texts import printable
@@ -33,7 +33,7 @@ def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Findin
             hint = did_you_mean(rule, _SUPPRESSIBLE)
             message = f"'{rule}' is not a guard that can be ignored{hint}"
             path = Path("metadata.annotations").key(PREFIX + rule)
-            yield warning_for_field(manifest, checks.KNOWN_FIELDS, message, path)
+            yield field_warning(manifest, checks.KNOWN_FIELDS, message, path)
 
 
 def _ignored_rules(manifest: Manifest) -> dict[str, str]:

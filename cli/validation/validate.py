@@ -22,7 +22,7 @@ from cli.settings.validate import ValidateOptions
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import Notice, Report
 from cli.validation.notices import notices
-from cli.validation.run import read_stored_objects, validate_file
+from cli.validation.run import read_old_objects, validate_file
 from cluster import clock
 from rules.mutations import fill_target_uid
 from rules.request import User
@@ -106,7 +106,7 @@ def _read_old_objects(old: str | None, report: Report, *, only_files: bool) -> S
         message = f"{old} contains no manifests, so every object is validated as new"
         report.notices.append(Notice(message))
         return StoredObjects(())
-    return read_stored_objects(sources, report, is_file=is_file)
+    return read_old_objects(sources, report, is_file=is_file)
 
 
 def _log_skipped_objects(report: Report, options: ValidateOptions) -> None:

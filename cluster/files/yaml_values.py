@@ -57,7 +57,7 @@ class YamlDocument:
 
 
 @dataclass(slots=True)
-class _UnclosedMapOrList:
+class _OpenMapOrList:
     """A mapping or sequence that is still being parsed."""
 
     value: Any
@@ -119,7 +119,7 @@ class _DocumentBuilder:
         self.value: Any = None
         self.place = SourcePosition(1, 1)
         self.problems: list[DocumentError] = []
-        self._frames: list[_UnclosedMapOrList] = []
+        self._frames: list[_OpenMapOrList] = []
         self._anchors: dict[str, _AnchoredValue] = {}
         self.expanded = 0
         self._abandoned = False
@@ -165,7 +165,7 @@ class _DocumentBuilder:
         if self._expects_key:
             raise _InvalidDocument("a key must be a string; render templates in '{{ }}' first")
         place.members = members
-        self._frames.append(_UnclosedMapOrList(value, members, place, event.anchor))
+        self._frames.append(_OpenMapOrList(value, members, place, event.anchor))
 
     @property
     def _expects_key(self) -> bool:
@@ -247,9 +247,7 @@ class _DocumentBuilder:
             frame.value.append(value)
             frame.members.append(place)
 
-    def _apply_merge_key(
-        self, frame: _UnclosedMapOrList, value: Any, place: SourcePosition
-    ) -> None:
+    def _apply_merge_key(self, frame: _OpenMapOrList, value: Any, place: SourcePosition) -> None:
         # As kubectl does: keys that follow win over merged ones, merged ones over those before;
         # in a list of mappings the first one wins.
         sources = [(value, place)] if isinstance(value, dict) else []
@@ -263,7 +261,7 @@ class _DocumentBuilder:
                 self._set_field(frame, key, item, source_place.members[key])  # type: ignore[index]
 
     def _set_field(
-        self, frame: _UnclosedMapOrList, key: str, value: Any, place: SourcePosition
+        self, frame: _OpenMapOrList, key: str, value: Any, place: SourcePosition
     ) -> None:
         frame.members[key] = place
         if value is None and not self._nulls:

@@ -178,18 +178,16 @@ def read_eviction(document: Encoded) -> Eviction:
     metadata, status = watched.metadata, watched.status
     labels = drop_unowned_requester_labels(metadata.labels, metadata.managed_fields)
     return Eviction(
-        api_version=_share_equal_value(watched.api_version),
-        kind=_share_equal_value(watched.kind),
-        metadata=_slim_metadata(
-            metadata, labels={k: _share_equal_value(v) for k, v in labels.items()}
-        ),
+        api_version=_deduplicate(watched.api_version),
+        kind=_deduplicate(watched.kind),
+        metadata=_slim_metadata(metadata, labels={k: _deduplicate(v) for k, v in labels.items()}),
         spec=watched.spec,
         status=replace(
             status,
-            conditions=_share_equal_value(status.conditions),
-            requesters=_share_equal_value(status.requesters),
-            target_responders=_share_equal_value(status.target_responders),
-            responders=tuple(map(_share_equal_value, status.responders)),
+            conditions=_deduplicate(status.conditions),
+            requesters=_deduplicate(status.requesters),
+            target_responders=_deduplicate(status.target_responders),
+            responders=tuple(map(_deduplicate, status.responders)),
         ),
     )
 
@@ -200,16 +198,16 @@ def read_request(document: Encoded) -> EvictionRequest:
     annotations = request.metadata.annotations
     relevant = {name: annotations[name] for name in CACHED_ANNOTATIONS if name in annotations}
     return EvictionRequest(
-        api_version=_share_equal_value(request.api_version),
-        kind=_share_equal_value(request.kind),
+        api_version=_deduplicate(request.api_version),
+        kind=_deduplicate(request.kind),
         metadata=_slim_metadata(request.metadata, annotations=relevant),
         spec=request.spec,
-        status=_share_equal_value(request.status),
+        status=_deduplicate(request.status),
     )
 
 
 @lru_cache(maxsize=256)
-def _share_equal_value(value: Hashable) -> Any:
+def _deduplicate(value: Hashable) -> Any:
     """Deduplicate equal values to save memory: one drain's objects share most of their status."""
     return value
 

@@ -13,7 +13,7 @@ from cluster.failures import (
     Conflict,
     Forbidden,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
 )
@@ -68,7 +68,7 @@ _RETRY_POLICIES: Final = {
     Conflict: RetryPolicy(level="debug"),
     # A deleted object also leaves the cache. A repeated 404 means that the API is not served.
     NotFound: RetryPolicy(at_least=_ERROR_RETRY_SECONDS, level="info"),
-    RequestRejected: RetryPolicy(
+    Rejected: RetryPolicy(
         at_least=REJECTED_RETRY_SECONDS,
         level="error",
         event="the API server rejected a write",

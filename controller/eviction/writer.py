@@ -7,7 +7,7 @@ from typing import Any
 import structlog
 
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Conflict, RequestRejected
+from cluster.failures import ClusterFailure, Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import BY_NAME, PODS
 from controller.eviction.planning.writes import EVICTIONS, Write
@@ -56,7 +56,7 @@ class Writer:
         jumps = self._cluster.time.jumps
         try:
             response = await self._apply(write, document, manager)
-        except RequestRejected:
+        except Rejected:
             if self._cluster.time.jumps != jumps:
                 # The response revealed a clock jump, so the planned timestamps are wrong.
                 raise Conflict("the API server's time has jumped") from None

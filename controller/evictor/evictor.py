@@ -14,7 +14,7 @@ from cluster.failures import (
     Conflict,
     Forbidden,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
     TooManyRequestsCause,
@@ -44,7 +44,7 @@ from controller.evictor.planning import (
 from controller.metrics import Metrics
 from rules.api import Eviction, PodReference
 from rules.delete_options import DeleteOptions, requested_options
-from rules.pdbs import PdbDenial, pdbs_for_pod, predict_pdb_denial
+from rules.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
 
 _log = structlog.get_logger()
 
@@ -134,7 +134,7 @@ class Evictor:
             return None
         pod = pod_for_pdb_check(entry)
         pdbs = pdbs_for_pod(pod, pdbs_in_namespace(self._cache, pod.namespace))
-        denial = predict_pdb_denial(pod, pdbs)
+        denial = find_pdb_denial(pod, pdbs)
         stored = (self._cache.budgets.get(Key(pod.namespace, each.metadata.name)) for each in pdbs)
         state = [(each.version, pod.is_ready) for each in stored if each] or None
         seen, attempts = self._seen[uid], self._attempts[uid]
@@ -164,14 +164,7 @@ class Evictor:
             )
         except Unauthenticated:
             raise  # not specific to this pod
-        except (
-            TooManyRequests,
-            Conflict,
-            Forbidden,
-            NotFound,
-            RequestRejected,
-            ServerFailure,
-        ) as failure:
+        except (TooManyRequests, Conflict, Forbidden, NotFound, Rejected, ServerFailure) as failure:
             result, message = _classify_failure(failure), _error_message(failure)
             if isinstance(failure, (TooManyRequests, ServerFailure)):
                 retry_after = jittered(failure.retry_after or 0.0)

@@ -12,8 +12,8 @@ from controller.node_health.index import NodeHealthIndex
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.events import (
     eviction_requested_event,
-    eviction_withdrawn_event,
     taint_event,
+    withdrawal_event,
     zone_changed,
 )
 from controller.node_health.planning.plan import NodeHealthPlan
@@ -58,9 +58,7 @@ class NodeRecorder:
         nodes = (self._nodes.node_of_pod(request.pod_uid) for request in withdrawals)
         withdrawn = Counter(node.name for node in nodes if node is not None)
         for name, count in withdrawn.items():
-            self._record_node_event(
-                name, eviction_withdrawn_event(count, is_down=plan.status.is_down)
-            )
+            self._record_node_event(name, withdrawal_event(count, is_down=plan.status.is_down))
 
     def _record_zone_changes(self, plan: NodeHealthPlan) -> None:
         before, self._zone_states = self._zone_states, {}

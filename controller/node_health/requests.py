@@ -14,7 +14,7 @@ from cluster.failures import (
     ClusterFailure,
     Forbidden,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     Unreachable,
 )
@@ -201,7 +201,7 @@ class NodeRequestWriter:
             await self._apply(item, write.pod_name, Intent.EVICTION)
         except (ClusterFailure, InvalidWriteError) as failure:
             self._end_write(item, has_arrived=isinstance(failure, _AMBIGUOUS_FAILURES))
-            if isinstance(failure, (Forbidden, RequestRejected, InvalidWriteError)):
+            if isinstance(failure, (Forbidden, Rejected, InvalidWriteError)):
                 self._retry_creation_later(item, write)
             raise
         finally:

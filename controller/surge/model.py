@@ -203,7 +203,7 @@ class SaveSurgeState(NamedTuple):
     surge: Surge | None
 
 
-class ScaleDeployment(NamedTuple):
+class SetReplicas(NamedTuple):
     replicas: int
 
 
@@ -221,7 +221,7 @@ class SetDeletionCost(NamedTuple):
     cost: str | None
 
 
-Write: TypeAlias = SaveSurgeState | ScaleDeployment | SetMinReplicas | SetDeletionCost
+Write: TypeAlias = SaveSurgeState | SetReplicas | SetMinReplicas | SetDeletionCost
 
 
 class SurgePlan(NamedTuple):

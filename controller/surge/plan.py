@@ -30,9 +30,9 @@ from controller.surge.model import (
     Replica,
     ReplicaOverride,
     SaveSurgeState,
-    ScaleDeployment,
     SetDeletionCost,
     SetMinReplicas,
+    SetReplicas,
     Surge,
     SurgePlan,
     Write,
@@ -331,7 +331,7 @@ def _scaling_writes(surge: Surge, deployment: Deployment) -> Iterator[Write]:
     if autoscaler and minimum and autoscaler.minimum != minimum.wanted:
         yield SetMinReplicas(minimum.wanted)
     if deployment.replicas != surge.replicas.wanted:
-        yield ScaleDeployment(surge.replicas.wanted)
+        yield SetReplicas(surge.replicas.wanted)
 
 
 _PHASE_MESSAGES: Final = {

@@ -36,7 +36,7 @@ from controller.surge.model import (
     ReplacementPhase,
     ReplacementProblem,
     SaveSurgeState,
-    ScaleDeployment,
+    SetReplicas,
     Surge,
 )
 from controller.surge.ownership import replicas_field_manager
@@ -268,7 +268,7 @@ class SurgeReconciler:
             await self._save_surge(item, surge, write.surge)
         elif observed:
             await self._writer.write(item.key, write, observed)
-            if isinstance(write, ScaleDeployment) and not self._settings.releases_replicas:
+            if isinstance(write, SetReplicas) and not self._settings.releases_replicas:
                 self._warn_of_apply_conflict(item, observed)
         return True
 

@@ -5,11 +5,11 @@ from typing import Final
 import structlog
 
 from cluster.client import Cluster, Document
-from cluster.failures import Forbidden, RequestRejected
+from cluster.failures import Forbidden, Rejected
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
 from controller.surge.deployments import DELETION_COST
-from controller.surge.model import ScaleDeployment, SetDeletionCost, SetMinReplicas
+from controller.surge.model import SetDeletionCost, SetMinReplicas, SetReplicas
 from controller.surge.ownership import metadata_without_own_manager
 from controller.surge.reader import ObservedDeployment
 
@@ -28,7 +28,7 @@ class SurgeWriter:
     async def write(
         self,
         key: Key,
-        write: ScaleDeployment | SetMinReplicas | SetDeletionCost,
+        write: SetReplicas | SetMinReplicas | SetDeletionCost,
         seen: ObservedDeployment,
     ) -> None:
         """Scale the Deployment, set its HPA's ``minReplicas``, or set a pod's deletion cost.
@@ -36,7 +36,7 @@ class SurgeWriter:
         Raises ClusterFailure, including Conflict if the object has changed since.
         """
         match write:
-            case ScaleDeployment(replicas):
+            case SetReplicas(replicas):
                 await self._scale(key, replicas, seen.version)
             case SetMinReplicas(replicas):
                 await self._set_min_replicas(key.namespace, replicas, seen.autoscaler or {})
@@ -62,7 +62,7 @@ class SurgeWriter:
             deployment = seen.document if replicas else None
             if deployment and (released := metadata_without_own_manager(deployment)):
                 await self._cluster.merge(DEPLOYMENTS, key, {"metadata": released})
-        except (Forbidden, RequestRejected) as failure:
+        except (Forbidden, Rejected) as failure:
             _log.warning(
                 "cannot release field ownership after a surge",
                 namespace=key.namespace,

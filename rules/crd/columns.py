@@ -2,11 +2,7 @@
 
 from typing import Final
 
-from rules.api import (
-    ConditionType,
-    Intent,
-    ResponderState,
-)
+from rules.api import ConditionType, Intent, ResponderState
 from rules.crd.type_hints import Schema
 
 

@@ -28,9 +28,7 @@ from rules.api import (
     Target,
     TargetResponder,
 )
-from rules.constraints import (
-    RESERVED_PRIORITY_END,
-)
+from rules.constraints import RESERVED_PRIORITY_END
 from rules.policies import (
     POLICY_API_VERSION,
     ClusterResponderPolicy,

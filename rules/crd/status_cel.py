@@ -20,9 +20,7 @@ from rules.api import (
     TargetResponder,
     Time,
 )
-from rules.constraints import (
-    RESERVED_PRIORITY_END,
-)
+from rules.constraints import RESERVED_PRIORITY_END
 from rules.crd.cel import CelRule, self_and_old_self_expressions
 from rules.crd.type_hints import unwrap_annotation
 from rules.states import FINAL_CONDITIONS, PROCESSED, TRANSITIONS

@@ -30,7 +30,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
         else:
             is_valid, detail = priority >= RESERVED_PRIORITY_END, RESERVED_PRIORITY_DETAIL
         if not is_valid:
-            yield invalid(_FIELD.at_index(step.place).child("priority"), priority, detail)
+            yield invalid(_FIELD.at(step.place).child("priority"), priority, detail)
 
 
 RULE: Rule[Eviction] = Rule(

@@ -32,7 +32,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
         last = states.last_activity_time(report)
         if last is not None and context.now < states.heartbeat_deadline(last):
             yield forbidden(
-                _FIELD.at_index(step.place).child("state"),
+                _FIELD.at(step.place).child("state"),
                 f"may not leave 'Active' before {format_time(states.heartbeat_deadline(last))} "
                 "unless its entry in status.responders reports a completionTime",
             )

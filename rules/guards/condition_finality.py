@@ -23,7 +23,7 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
             and condition.type in states.FINAL_CONDITIONS
             and states.is_condition_true(old.status.conditions, condition.type)
         ):
-            field = _FIELD.at_index(position).child("status")
+            field = _FIELD.at(position).child("status")
             detail = f"condition '{condition.type}' must stay True once it is True"
             yield invalid(field, condition.status, detail)
 

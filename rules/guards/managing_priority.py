@@ -24,7 +24,7 @@ def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldErro
             manages = responder.name.partition("/")[0] in groups
             if manages and responder.priority not in (None, MANAGING_PRIORITY):
                 yield invalid(
-                    declared.path.at_index(position).child("priority"),
+                    declared.path.at(position).child("priority"),
                     responder.priority,
                     f"should be {MANAGING_PRIORITY} for the controller that manages the pod",
                 )

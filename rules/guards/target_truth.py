@@ -44,7 +44,7 @@ def _check(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldErr
         types = [condition.type for condition in new.status.conditions]
         index = types.index(ConditionType.TARGET_EVICTED)
         yield forbidden(
-            _FIELD.at_index(index).child("status"),
+            _FIELD.at(index).child("status"),
             f"may not be True while pod '{by_uid.name}' with UID '{pod.uid}' exists and its phase "
             "is neither Succeeded nor Failed",
         )

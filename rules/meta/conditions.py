@@ -31,7 +31,7 @@ def _check(
 ) -> Iterator[FieldError]:
     conditions = new.status.conditions
     for position in duplicate_indexes([condition.type for condition in conditions]):
-        yield duplicate(_FIELD.at_index(position), conditions[position].type)
+        yield duplicate(_FIELD.at(position), conditions[position].type)
     for position, condition in enumerate(conditions):
         yield from _validate_condition(position, condition)
 
@@ -66,7 +66,7 @@ def _validate_reason(position: int, reason: str) -> Iterator[FieldError]:
 
 
 def _field_path(position: int, field: str) -> Path:
-    return _FIELD.at_index(position).child(field)
+    return _FIELD.at(position).child(field)
 
 
 RULE: Rule[Eviction | EvictionRequest] = Rule(

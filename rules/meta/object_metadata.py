@@ -100,7 +100,7 @@ def _validate_annotations(path: Path, annotations: dict[str, str]) -> Iterator[F
 
 def _validate_owners(path: Path, owners: tuple[OwnerReference, ...]) -> Iterator[FieldError]:
     for position, owner in enumerate(owners):
-        item = path.at_index(position)
+        item = path.at(position)
         if not owner.api_version:
             yield required(item.child("apiVersion"), "must not be empty")
         elif owner.api_version.count("/") > 1 or not owner.api_version.rpartition("/")[2]:
@@ -121,7 +121,7 @@ def _validate_finalizers(path: Path, finalizers: tuple[str, ...]) -> Iterator[Fi
             yield invalid(path, finalizer, formats.QUALIFIED_NAME_HELP)
         if "/" not in finalizer and finalizer not in _STANDARD_FINALIZERS:
             detail = "must be '<domain>/<name>' (for example 'acme.io/cleanup')"
-            yield invalid(path.at_index(position), finalizer, detail)
+            yield invalid(path.at(position), finalizer, detail)
     if _ORPHAN in finalizers and _FOREGROUND in finalizers:
         detail = f"may not contain both '{_ORPHAN}' and '{_FOREGROUND}'"
         yield invalid(path, list(finalizers), detail)

@@ -15,13 +15,7 @@ from typing import Any, Final
 
 from rules.api import MAX_POD_RESPONDERS, MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Pod
 from rules.decode import load
-from rules.facts import (
-    CLUSTER_POLICIES,
-    NATIVE_RESPONDERS,
-    Lookup,
-    NamespaceLabelsLookup,
-    PoliciesLookup,
-)
+from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS, Lookup, NamespaceLabels, PoliciesLookup
 from rules.field import Path
 from rules.mutation import ApiMode, FieldChange, Mutation, MutationContext
 from rules.patch import Document, compact_json
@@ -38,7 +32,7 @@ def _lookups(new: Pod, *, setting: MutationContext) -> Iterator[Lookup]:
         return
     yield PoliciesLookup(setting.namespace)
     yield CLUSTER_POLICIES
-    yield NamespaceLabelsLookup(setting.namespace)
+    yield NamespaceLabels(setting.namespace)
     if setting.mode == ApiMode.AUTO and not new.spec.eviction_responders:
         yield NATIVE_RESPONDERS
 
@@ -79,7 +73,7 @@ def _responders_from_policies(
 ) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield (policy, responder) for each responder that the matching policies add to ``pod``."""
     facts, taken = context.facts, set(own_names)
-    namespace_labels = facts.labels(NamespaceLabelsLookup(context.namespace))
+    namespace_labels = facts.labels(NamespaceLabels(context.namespace))
     policies = facts.policies(PoliciesLookup(context.namespace)) + facts.policies(CLUSTER_POLICIES)
     for policy in policies:
         if not policy_selects_pod(policy, pod.metadata.labels, namespace_labels):

@@ -39,9 +39,7 @@ def validate_selector(path: Path, selector: LabelSelector) -> Iterator[FieldErro
         if not formats.is_label_value(value):
             yield invalid(labels.key(key), value, formats.LABEL_VALUE_HELP)
     for position, requirement in enumerate(selector.match_expressions):
-        yield from _validate_requirement(
-            path.child("matchExpressions").at_index(position), requirement
-        )
+        yield from _validate_requirement(path.child("matchExpressions").at(position), requirement)
 
 
 def _validate_requirement(path: Path, requirement: LabelRequirement) -> Iterator[FieldError]:
@@ -55,7 +53,7 @@ def _validate_requirement(path: Path, requirement: LabelRequirement) -> Iterator
         yield forbidden(values, f"may not be set where operator is '{requirement.operator}'")
     for position, value in enumerate(requirement.values):
         if not formats.is_label_value(value):
-            yield invalid(values.at_index(position), value, formats.LABEL_VALUE_HELP)
+            yield invalid(values.at(position), value, formats.LABEL_VALUE_HELP)
 
 
 RULE: Rule[AnyPolicy] = Rule(

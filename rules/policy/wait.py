@@ -38,13 +38,13 @@ def validate_wait(wait: WaitSpec) -> Iterator[FieldError]:
     if wait.while_ is not None:
         yield from validate_selector(WAIT_FIELD.child("while"), wait.while_)
     for index, window in enumerate(wait.windows):
-        yield from _validate_window(WAIT_FIELD.child("windows").at_index(index), window)
+        yield from _validate_window(WAIT_FIELD.child("windows").at(index), window)
 
 
 def _validate_window(path: Path, window: MaintenanceWindow) -> Iterator[FieldError]:
     for index, day in enumerate(window.days):
         if day not in WEEKDAYS:
-            yield not_supported(path.child("days").at_index(index), day, WEEKDAYS)
+            yield not_supported(path.child("days").at(index), day, WEEKDAYS)
     if window.start and not _is_time_of_day(window.start):
         yield invalid(path.child("from"), window.start, "must be a time from '00:00' to '23:59'")
     yield from _validate_duration(path.child("for"), window.duration, _MAX_WINDOW_HOURS)

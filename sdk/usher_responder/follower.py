@@ -135,9 +135,8 @@ class ResponderRunner:
         responder = self._responder
         if has_condition(eviction, "TargetEvicted"):
             return None
-        if responder.undo_completed and "completionTime" in responder_status(
-            eviction, responder.name
-        ):
+        status = responder_status(eviction, responder.name)
+        if responder.undo_completed and "completionTime" in status:
             return responder.undo_completed
         return None if state_of(eviction, responder.name) is State.OVER else responder.undo
 

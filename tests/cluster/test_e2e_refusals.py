@@ -19,7 +19,7 @@ from cluster.client import Cluster as Client
 from cluster.failures import (
     ClusterFailure,
     Forbidden,
-    RequestRejected,
+    Rejected,
     TooManyRequests,
     TooManyRequestsCause,
     Unauthenticated,
@@ -192,7 +192,7 @@ async def test_a_quota(cluster: Cluster, namespace: str) -> None:
     assert cluster.api("PATCH", f"{quotas}/q/status", status, content_type=MERGE_PATCH).ok
     async with client_of(cluster.plane.kubeconfig(USER)) as client:
         failure = await first_failure(client, namespace)
-    assert type(failure) is RequestRejected
+    assert type(failure) is Rejected
     assert "quota" in str(failure)
 
 
@@ -232,7 +232,7 @@ async def test_a_policy(cluster: Cluster, namespace: str) -> None:
     put(cluster, f"{ADMISSION}/validatingadmissionpolicybindings", binding)
     async with client_of(cluster.plane.kubeconfig(USER)) as client:
         failure = await first_failure(client, namespace)
-    assert type(failure) is RequestRejected
+    assert type(failure) is Rejected
     assert "nothing cannot change before Monday" in str(failure)
 
 
@@ -250,7 +250,7 @@ async def first_failure(client: Client, namespace: str) -> ClusterFailure:
 @pytest.mark.parametrize(
     ("code", "message", "kind"),
     [
-        (403, "this pod cannot be evicted now, the operator will move it", RequestRejected),
+        (403, "this pod cannot be evicted now, the operator will move it", Rejected),
         (429, "the migration has begun", TooManyRequests),
         (429, "", TooManyRequests),
     ],

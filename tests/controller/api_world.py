@@ -22,7 +22,7 @@ from cluster.client import Page, WatchEvent
 from cluster.failures import (
     Conflict,
     NotFound,
-    RequestRejected,
+    Rejected,
     TooManyRequests,
     TooManyRequestsCause,
     Unreachable,
@@ -171,7 +171,7 @@ class World:
                 verdict = store.apply(bare)
         if not verdict.allowed:
             self.refused(write, [f"{each.rule}: {each.error}" for each in verdict.denied])
-            raise RequestRejected("admission refuses it")
+            raise Rejected("admission refuses it")
         return self.find(write.resource, write.key.name)
 
     def evict(self, pod: Key, uid: str) -> None:

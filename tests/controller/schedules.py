@@ -17,7 +17,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from cluster import backoff
-from cluster.event import EventVerbosity
+from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
@@ -82,7 +82,7 @@ class Process:
             lease=_LEASE,
             terms=_TERMS,
             workers=3,
-            events=EventVerbosity.NONE,
+            events=EventLevel.NONE,
             stand_down=False,
             extras=self._extras,
         )

@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 
-from cluster.event import EventVerbosity
+from cluster.event import EventLevel
 from cluster.failures import Unreachable
 from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES
@@ -74,7 +74,7 @@ class Probe(AddOn):
 def play(scenario):
     async def main():
         probe = Probe()
-        settings = app.Settings(None, "me", Key("usher", "lease"), events=EventVerbosity.NONE)
+        settings = app.Settings(None, "me", Key("usher", "lease"), events=EventLevel.NONE)
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(app, "WorkQueue", partial(WorkQueue, asyncio.get_running_loop().time))
             patch.setattr(app, "create_enabled_add_ons", probe.attach)

@@ -9,7 +9,7 @@ import pytest
 
 from cluster import clock
 from cluster import leader_election as lease_module
-from cluster.failures import RequestRejected
+from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings, Elector
 from cluster.resources import Resource
@@ -50,7 +50,7 @@ class Judge(Model):
                 resource, key, document, subresource=subresource, manager=manager
             )
         except AssertionError:
-            raise RequestRejected("not at this time") from None
+            raise Rejected("not at this time") from None
 
 
 @pytest.mark.parametrize("jump", JUMPS)

@@ -5,7 +5,7 @@ from typing import Final
 
 import pytest
 
-from cluster.event import Event, EventVerbosity
+from cluster.event import Event, EventLevel
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.events import status_change_events
@@ -59,7 +59,7 @@ def test_turns_of_responders() -> None:
     scene.complete(FIRST)
     completed, active = scene.write()
     assert completed == Event("ResponderCompleted", f"Responder {FIRST} has completed.")
-    assert (active.level, active.message) == (EventVerbosity.ALL, f"Responder {EVICTOR} is active.")
+    assert (active.level, active.message) == (EventLevel.ALL, f"Responder {EVICTOR} is active.")
 
 
 def test_silence_is_a_warning_whoever_keeps_it() -> None:

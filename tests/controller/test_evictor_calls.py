@@ -13,7 +13,7 @@ from cluster.failures import (
     Conflict,
     Forbidden,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
     TooManyRequestsCause,
@@ -128,7 +128,7 @@ class Trial:
 
 @pytest.mark.parametrize(
     "failure",
-    [BUDGET, Forbidden("no", "create pods/eviction"), RequestRejected("no"), ServerFailure("two")],
+    [BUDGET, Forbidden("no", "create pods/eviction"), Rejected("no"), ServerFailure("two")],
 )
 async def test_a_refusal_is_told_reported_and_counted_once(failure: ClusterFailure) -> None:
     trial = Trial(failure, failure)

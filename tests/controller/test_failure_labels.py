@@ -23,7 +23,7 @@ from controller.metrics import Metrics
         (failures.Forbidden("", "get pods"), "Denied"),
         (failures.Unauthenticated("", "get pods"), "Unauthenticated"),
         (failures.TooManyRequests(""), "Busy"),
-        (failures.RequestRejected(""), "Refused"),
+        (failures.Rejected(""), "Refused"),
         (failures.ServerFailure(""), "ServerFailure"),
         (failures.Unreachable(""), "Unreachable"),
         (failures.UntrustedCertificate(""), "Untrusted"),

@@ -15,7 +15,7 @@ from cluster.failures import (
     Forbidden,
     Gone,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
     TooManyRequestsCause,
@@ -38,13 +38,13 @@ CALL = RequestAttributes("patch", EVICTIONS, "default", "status")
 @pytest.mark.parametrize(
     ("code", "kind"),
     [
-        (400, RequestRejected),
+        (400, Rejected),
         (401, Unauthenticated),
-        (403, RequestRejected),
+        (403, Rejected),
         (404, NotFound),
         (409, Conflict),
         (410, Gone),
-        (422, RequestRejected),
+        (422, Rejected),
         (429, TooManyRequests),
         (500, ServerFailure),
         (503, ServerFailure),
@@ -110,7 +110,7 @@ def test_what_the_authorizer_refuses_is_a_missing_permission(message: str) -> No
     ],
 )
 def test_what_admission_refuses_is_no_missing_permission(message: str) -> None:
-    assert type(failure_from_status(403, {"message": message}, None, CALL)) is RequestRejected
+    assert type(failure_from_status(403, {"message": message}, None, CALL)) is Rejected
 
 
 def test_who_is_not_known_lacks_no_permission() -> None:
@@ -182,7 +182,7 @@ def test_who_is_busy_is_told_apart(status: dict[str, Any], source: TooManyReques
 
 
 def test_a_refusal_is_not_repeated_hotly() -> None:
-    reaction = retry_policy_for(RequestRejected("spec is wrong"))
+    reaction = retry_policy_for(Rejected("spec is wrong"))
     assert (reaction.level, reaction.at_least) == ("error", REJECTED_RETRY_SECONDS)
 
 

@@ -19,7 +19,7 @@ from cluster.failures import (
     Forbidden,
     Gone,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
     Unreachable,
@@ -54,7 +54,7 @@ FAILURES: Final[tuple[ClusterFailure, ...]] = (
     Gone("too old"),
     Forbidden("no", "patch evictions"),
     TooManyRequests("later", 0.001),
-    RequestRejected("no"),
+    Rejected("no"),
     ServerFailure("broken", 0.001),
     Unreachable("no answer"),
 )

@@ -15,7 +15,7 @@ from cluster.failures import (
     Conflict,
     Forbidden,
     NotFound,
-    RequestRejected,
+    Rejected,
     ServerFailure,
     TooManyRequests,
     Unreachable,
@@ -50,7 +50,7 @@ FAILURES: Final[tuple[ClusterFailure, ...]] = (
     Forbidden("no", "patch evictionrequests"),
     Forbidden("ending", "patch evictionrequests", is_terminating=True),
     TooManyRequests("later", 1),
-    RequestRejected("no"),
+    Rejected("no"),
     ServerFailure("broken"),
     Unreachable("no answer"),
 )
@@ -258,7 +258,7 @@ def test_no_turn_without_the_lease() -> None:
 
 @pytest.mark.parametrize(
     "failure",
-    [each for each in FAILURES if isinstance(each, RequestRejected | Forbidden)],
+    [each for each in FAILURES if isinstance(each, Rejected | Forbidden)],
     ids=repr,
 )
 def test_a_refused_request_holds_up_nobody_and_is_left_alone(failure: ClusterFailure) -> None:

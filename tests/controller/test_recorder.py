@@ -7,7 +7,7 @@ import pytest
 from prometheus_client import CollectorRegistry, Counter
 
 from cluster import recorder as recorder_module
-from cluster.event import Event, EventVerbosity
+from cluster.event import Event, EventLevel
 from cluster.failures import ClusterFailure, Forbidden, Unreachable
 from cluster.recorder import MAX_MESSAGE, MAX_WAITING, REPEAT_SECONDS, EventRecorder
 from cluster.resources import EVENTS, Resource
@@ -18,7 +18,7 @@ from tests.controller import objects
 from tests.controller.objects import Document
 
 REFUSED = Event("EvictionRefused", "The disruption budget b needs 1", is_warning=True)
-QUIET = Event("EvictionSucceeded", "PodDeleted", EventVerbosity.ALL)
+QUIET = Event("EvictionSucceeded", "PodDeleted", EventLevel.ALL)
 
 
 def eviction(number: int = 7) -> Eviction:
@@ -46,7 +46,7 @@ class Cluster:
 class Bench:
     """A recorder, its cluster, and a steady clock that stands still."""
 
-    def __init__(self, level: EventVerbosity, failure: ClusterFailure | None = None) -> None:
+    def __init__(self, level: EventLevel, failure: ClusterFailure | None = None) -> None:
         self.cluster = Cluster(failure)
         self.counter = Counter("events", "", ("result",), registry=CollectorRegistry())
         cluster: Any = self.cluster
@@ -69,7 +69,7 @@ class Bench:
 
 @pytest.fixture
 def bench(monkeypatch: pytest.MonkeyPatch) -> Bench:
-    bench = Bench(EventVerbosity.NOTABLE)
+    bench = Bench(EventLevel.NOTABLE)
     monkeypatch.setattr(recorder_module, "monotonic", lambda: bench.seconds)
     return bench
 
@@ -108,9 +108,9 @@ async def test_another_eviction_of_the_pod_is_another_object(bench: Bench) -> No
 
 @pytest.mark.parametrize(
     ("level", "types"),
-    [(EventVerbosity.NONE, []), (EventVerbosity.NOTABLE, ["Warning"]), (EventVerbosity.ALL, None)],
+    [(EventLevel.NONE, []), (EventLevel.NOTABLE, ["Warning"]), (EventLevel.ALL, None)],
 )
-async def test_levels(level: EventVerbosity, types: list[str] | None) -> None:
+async def test_levels(level: EventLevel, types: list[str] | None) -> None:
     bench = Bench(level)
     bench.recorder.record(QUIET, involved_objects(eviction()))
     bench.recorder.record(REFUSED, involved_objects(eviction()))
@@ -131,14 +131,14 @@ async def test_more_than_can_wait_are_dropped(bench: Bench) -> None:
 
 @pytest.mark.parametrize("failure", [Unreachable("no"), Forbidden("no", "create events")])
 async def test_an_event_that_can_not_be_sent_is_lost(failure: ClusterFailure) -> None:
-    bench = Bench(EventVerbosity.NOTABLE, failure)
+    bench = Bench(EventLevel.NOTABLE, failure)
     bench.recorder.record(REFUSED, involved_objects(eviction()))
     assert await bench.send() == []
     assert bench.count("lost") == 2
 
 
 async def test_events_of_what_has_no_namespace_are_in_the_default_one() -> None:
-    bench = Bench(EventVerbosity.NOTABLE)
+    bench = Bench(EventLevel.NOTABLE)
     node = {"apiVersion": "v1", "kind": "Node", "namespace": "", "name": "n", "uid": "u"}
     bench.recorder.record(REFUSED, [node])
     bench.recorder.record(QUIET, [node])

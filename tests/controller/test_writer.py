@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import pytest
 
-from cluster.failures import ClusterFailure, Conflict, NotFound, RequestRejected
+from cluster.failures import ClusterFailure, Conflict, NotFound, Rejected
 from cluster.key import Key
 from cluster.server_time import ServerTime
 from controller.eviction.planning.writes import EVICTIONS, Write
@@ -64,9 +64,9 @@ async def test_a_change_of_what_exists_makes_nothing_new(
     assert "uid" not in _EVICTION["metadata"]
 
 
-@pytest.mark.parametrize("second", [Conflict("modified"), RequestRejected("invalid")])
+@pytest.mark.parametrize("second", [Conflict("modified"), Rejected("invalid")])
 async def test_a_refusal_counts_for_the_version_that_was_judged(second: ClusterFailure) -> None:
-    cluster = _Cluster(RequestRejected("invalid"), second)
+    cluster = _Cluster(Rejected("invalid"), second)
     with pytest.raises(type(second)):
         await _apply(cluster, "", exists=True)
     first, again = cluster.sent
@@ -75,8 +75,8 @@ async def test_a_refusal_counts_for_the_version_that_was_judged(second: ClusterF
 
 
 async def test_the_status_of_an_eviction_is_for_the_version_that_was_judged() -> None:
-    cluster = _Cluster(RequestRejected("invalid"))
-    with pytest.raises(RequestRejected):
+    cluster = _Cluster(Rejected("invalid"))
+    with pytest.raises(Rejected):
         await _apply(cluster, "status", exists=True)
     (sent,) = cluster.sent
     assert sent["metadata"]["resourceVersion"] == "7"
@@ -91,8 +91,8 @@ async def test_what_has_come_between_is_learned_from_a_conflict() -> None:
 
 
 async def test_a_refused_creation_is_refused() -> None:
-    cluster = _Cluster(RequestRejected("invalid"), is_there=False)
-    with pytest.raises(RequestRejected):
+    cluster = _Cluster(Rejected("invalid"), is_there=False)
+    with pytest.raises(Rejected):
         await _apply(cluster, "", exists=False)
     assert len(cluster.sent) == 1
 
@@ -104,7 +104,7 @@ async def test_what_was_planned_before_a_jump_is_planned_again_at_once() -> None
     async def jump(*given: Any, **more: Any) -> Any:
         await refuse(*given, **more)
         cluster.time.jumps += 1
-        raise RequestRejected("status.responders[0].startTime: must be the present time")
+        raise Rejected("status.responders[0].startTime: must be the present time")
 
     cluster.apply = jump  # type: ignore[method-assign]
     with pytest.raises(Conflict):
@@ -113,7 +113,7 @@ async def test_what_was_planned_before_a_jump_is_planned_again_at_once() -> None
 
 async def test_a_creation_under_a_name_that_was_taken_meanwhile_is_a_conflict() -> None:
     """Which is looked at again at once, with what has been learned."""
-    cluster, learned = _Cluster(RequestRejected("field is immutable")), []
+    cluster, learned = _Cluster(Rejected("field is immutable")), []
     with pytest.raises(Conflict):
         await _apply(cluster, "", exists=False, learn=learned.append)
     assert learned == [_NEWER]

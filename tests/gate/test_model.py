@@ -13,7 +13,7 @@ from functools import partial
 
 import pytest
 
-from cluster.event import EventVerbosity
+from cluster.event import EventLevel
 from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
@@ -65,7 +65,7 @@ class Model:
                 f"c{number}",
                 LEASE,
                 workers=2,
-                events=EventVerbosity.NONE,
+                events=EventLevel.NONE,
                 stand_down=False,
                 gate_patience=self.patience,
             )

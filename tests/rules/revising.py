@@ -14,7 +14,7 @@ from rules.facts import (
     LivePod,
     Lookup,
     LookupResult,
-    NamespaceLabelsLookup,
+    NamespaceLabels,
     PodLookup,
     PoliciesLookup,
 )
@@ -98,7 +98,7 @@ def facts(
     answers: dict[Lookup, LookupResult] = {
         PoliciesLookup(NAMESPACE): read_policies(ResponderPolicy, own),
         CLUSTER_POLICIES: read_policies(ClusterResponderPolicy, wide),
-        NamespaceLabelsLookup(NAMESPACE): dict(labels),
+        NamespaceLabels(NAMESPACE): dict(labels),
         NATIVE_RESPONDERS: native,
         **{PodLookup(NAMESPACE, name): pod for name, pod in pods.items()},
     }

@@ -11,8 +11,8 @@ from rules.pdbs import (
     MOST_DISRUPTED,
     DisruptionBudget,
     PodForPdbCheck,
+    find_pdb_denial,
     pdbs_for_pod,
-    predict_pdb_denial,
 )
 
 POD: Final = PodForPdbCheck("db", {"app": "db"}, "Running", is_ready=True)
@@ -36,7 +36,7 @@ def budget(name: str = "db", policy: str = "", **status: Any) -> DisruptionBudge
 
 
 def reason(pod: PodForPdbCheck, *budgets: DisruptionBudget) -> str | None:
-    refusal = predict_pdb_denial(pod, pdbs_for_pod(pod, budgets))
+    refusal = find_pdb_denial(pod, pdbs_for_pod(pod, budgets))
     return refusal.reason if refusal else None
 
 
@@ -120,7 +120,7 @@ def test_what_a_budget_says_to_a_pod_that_is_not_ready(
 
 def test_two_budgets_refuse_whatever_they_allow() -> None:
     generous = (budget("b", disruptionsAllowed=5), budget("a", "AlwaysAllow"))
-    refusal = predict_pdb_denial(POD, pdbs_for_pod(POD, generous))
+    refusal = find_pdb_denial(POD, pdbs_for_pod(POD, generous))
     assert refusal is not None
     assert [each.metadata.name for each in refusal.budgets] == ["a", "b"]
     assert refusal.reason == "a pod with more than one PDB cannot be evicted"

@@ -15,7 +15,7 @@ from rules.field import (
 )
 from rules.times import parse_time
 
-FIELD = Path("status").child("responders").at_index(0)
+FIELD = Path("status").child("responders").at(0)
 
 
 def test_paths_render_themselves() -> None:

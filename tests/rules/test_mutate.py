@@ -16,7 +16,7 @@ from rules.facts import (
     Facts,
     LivePod,
     Lookup,
-    NamespaceLabelsLookup,
+    NamespaceLabels,
     PodLookup,
     PoliciesLookup,
 )
@@ -371,7 +371,7 @@ def test_the_policies_are_named() -> None:
 ASKED: dict[Lookup, bool] = {
     PoliciesLookup(NAMESPACE): True,
     CLUSTER_POLICIES: True,
-    NamespaceLabelsLookup(NAMESPACE): True,
+    NamespaceLabels(NAMESPACE): True,
 }
 
 

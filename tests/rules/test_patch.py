@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules.patch import PatchOperation, render, set_nested_field
+from rules.patch import PatchOperation, render, set_field
 from tests.rules.json_patch import PatchError, apply_patch
 
 NAMES = st.text(st.sampled_from("a/~01-"), max_size=4)
@@ -34,7 +34,7 @@ DOCUMENTS = st.recursive(
 def test_a_step_names_the_highest_parent_that_is_missing(
     document: dict[str, object], way: list[str], step: PatchOperation
 ) -> None:
-    assert set_nested_field(document, way, 7)[1] == step
+    assert set_field(document, way, 7)[1] == step
 
 
 @given(DOCUMENTS, st.lists(NAMES, min_size=1, max_size=4), st.integers() | st.lists(NAMES))
@@ -43,7 +43,7 @@ def test_the_step_does_what_was_done_here_once_or_twice(
 ) -> None:
     before = json.dumps(document)
     try:
-        changed, step = set_nested_field(document, way, value)
+        changed, step = set_field(document, way, value)
     except TypeError:
         return  # the way leads through a number, which no shape lets pass
     patch = render([step])

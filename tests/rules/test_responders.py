@@ -5,7 +5,7 @@ import pytest
 from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
 from rules.facts import Facts, LivePod, PodToEvict, PodToEvictLookup
 from rules.mutation import ApiMode
-from rules.responders import pod_with_effective_responders, responder_list_error, responders_of
+from rules.responders import effective_responders_pod, responder_list_error, responders_of
 from rules.times import parse_time
 
 NOW = parse_time("2026-07-01T12:00:00Z")
@@ -27,29 +27,29 @@ BOTH = pod(FIELD, text='[{"name": "mesh.acme.io/drain", "priority": 4000}]')
     [(ApiMode.AUTO, (FIELD,)), (ApiMode.NATIVE, (FIELD,)), (ApiMode.CRD, (ANNOTATED,))],
 )
 def test_one_place_counts(mode: ApiMode, responders: tuple[EvictionResponder, ...]) -> None:
-    declaration = pod_with_effective_responders(BOTH, mode)
+    declaration = effective_responders_pod(BOTH, mode)
     assert responders_of(declaration) == responders
     assert responder_list_error(declaration, NOW) is None
 
 
 @pytest.mark.parametrize("mode", ApiMode)
 def test_most_pods_have_none(mode: ApiMode) -> None:
-    assert pod_with_effective_responders(pod(), mode) == Pod()
+    assert effective_responders_pod(pod(), mode) == Pod()
     assert responders_of(Pod()) == ()
     assert responder_list_error(Pod(), NOW) is None
 
 
 def test_the_annotation_counts_where_there_is_no_field() -> None:
     text = BOTH.metadata.annotations[RESPONDERS_ANNOTATION]
-    assert responders_of(pod_with_effective_responders(pod(text=text))) == (ANNOTATED,)
-    assert responders_of(pod_with_effective_responders(pod(text=text), ApiMode.NATIVE)) == ()
+    assert responders_of(effective_responders_pod(pod(text=text))) == (ANNOTATED,)
+    assert responders_of(effective_responders_pod(pod(text=text), ApiMode.NATIVE)) == ()
 
 
 @pytest.mark.parametrize(
     ("text", "problem"), [("{", "annotations"), ('[{"name": "drain"}]', "annotations")]
 )
 def test_what_the_rules_would_refuse_is_broken(text: str, problem: str) -> None:
-    assert problem in str(responder_list_error(pod_with_effective_responders(pod(text=text)), NOW))
+    assert problem in str(responder_list_error(effective_responders_pod(pod(text=text)), NOW))
 
 
 def test_facts_tell_of_the_pod_that_was_asked_about() -> None:

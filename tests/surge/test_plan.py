@@ -17,9 +17,9 @@ from controller.surge.model import (
     ReplacementProblem,
     Replica,
     SaveSurgeState,
-    ScaleDeployment,
     SetDeletionCost,
     SetMinReplicas,
+    SetReplicas,
     Surge,
     SurgePlan,
 )
@@ -99,7 +99,7 @@ class World:
         match planned.write:
             case SaveSurgeState(surge):
                 self.surge = surge
-            case ScaleDeployment(replicas):
+            case SetReplicas(replicas):
                 self.replicas = replicas
             case SetMinReplicas(replicas):
                 assert self.autoscaler is not None

@@ -117,7 +117,7 @@ def test_a_cut_is_visible() -> None:
 
 def test_long_texts_are_cut() -> None:
     endless = "x" * 1_000_000
-    errors = [invalid(Path(endless).at_index(number), endless, endless) for number in range(200)]
+    errors = [invalid(Path(endless).at(number), endless, endless) for number in range(200)]
     answer = encode(read(creation(name=endless)), broken(*errors))
     assert len(answer) < 500_000
     response = json.loads(answer)["response"]
@@ -131,9 +131,7 @@ def test_control_characters_are_written_out() -> None:
 
 @given(st.integers(1, 400), st.text(max_size=300))
 def test_audit_annotations_keep_every_limit(count: int, detail: str) -> None:
-    errors = [
-        invalid(Path("spec.field").at_index(number), "SECRET", detail) for number in range(count)
-    ]
+    errors = [invalid(Path("spec.field").at(number), "SECRET", detail) for number in range(count)]
     verdict = broken(*errors)
     annotations = respond(read(creation()), verdict)["response"]["auditAnnotations"]
     assert all(len(key) <= 63 and "/" not in key for key in annotations)

@@ -19,7 +19,7 @@ from webhook.gate.decision import EvictionState
 from webhook.gate.progress import (
     GateEvictionRequest,
     GateProgress,
-    eviction_progress,
+    gate_progress,
     read_gate_request,
 )
 
@@ -87,7 +87,7 @@ class GateCache:
             if request.is_active_or_queued and uid in ("", request.pod.uid):
                 eviction = self._find_eviction(namespace, request.pod.uid)
                 if eviction is not None or request.blocker:
-                    return RequestWithProgress(request, eviction_progress(eviction, request))
+                    return RequestWithProgress(request, gate_progress(eviction, request))
         return None
 
     def requests(self, namespace: str, name: str) -> list[GateEvictionRequest]:
@@ -99,7 +99,7 @@ class GateCache:
             return GateProgress(EvictionState.UNSERVED)
         named = self._requests.store.find("name", (namespace, pod.name))
         entry = next((each for each in named if each.value.pod.uid == pod.uid), None)
-        return eviction_progress(
+        return gate_progress(
             self._find_eviction(namespace, pod.uid),
             entry.value if entry is not None else None,
             is_complete=entry is None or entry.version <= self._evictions.store.synced_version,

@@ -137,9 +137,8 @@ def should_record_call(call: HeldEvictionCall, own: GateEvictionRequest) -> bool
 def has_recent_call(own: GateEvictionRequest, now: datetime, user: str | None = None) -> bool:
     """Whether the EvictionRequest has a recent eviction call by ``user`` (None: by anyone)."""
     fraction = crc32(own.pod.uid.encode()) / 2**32
-    return _is_recent(
-        _RECORD_INTERVAL + fraction * _RECORD_JITTER, own.last_eviction_call_time(user), now
-    )
+    interval = _RECORD_INTERVAL + fraction * _RECORD_JITTER
+    return _is_recent(interval, own.last_eviction_call_time(user), now)
 
 
 def can_skip_pod_lookup(own: GateEvictionRequest, now: datetime, user: str | None = None) -> bool:

@@ -15,7 +15,7 @@ from rules.evaluate import Policy
 from rules.facts import PodToEvict
 from rules.mutation import ApiMode
 from rules.request import User
-from rules.responders import pod_with_effective_responders, responder_list_error, responders_of
+from rules.responders import effective_responders_pod, responder_list_error, responders_of
 
 
 class GateMode(StrEnum):
@@ -174,7 +174,7 @@ def classify_pod(
         return ClassifiedPod(PodState.MIRROR)
     if pod.is_terminal or evictee.is_terminating:
         return ClassifiedPod(PodState.TERMINAL if pod.is_terminal else PodState.TERMINATING)
-    declaration = pod_with_effective_responders(evictee.declared, mode)
+    declaration = effective_responders_pod(evictee.declared, mode)
     problem = responder_list_error(declaration, now)
     responders = responders_of(declaration)
     if responders and pod.is_grouped:

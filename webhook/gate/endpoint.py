@@ -14,7 +14,7 @@ from typing import Final
 import structlog
 
 from cluster.client import Cluster
-from cluster.event import Event, EventVerbosity, pod_reference
+from cluster.event import Event, EventLevel, pod_reference
 from cluster.facts import ClusterLookupError, ClusterStateFinder
 from cluster.failures import ClusterFailure
 from cluster.lookups import LookupClient
@@ -164,7 +164,7 @@ class Gate:
         self._now = now = cluster.time.now
         self._gate_metrics = GateMetrics(metrics.registry)
         self._recorder = EventRecorder(
-            cluster, EventVerbosity.NOTABLE, self._gate_metrics.events, _COMPONENT
+            cluster, EventLevel.NOTABLE, self._gate_metrics.events, _COMPONENT
         )
         self._uncached = UncachedReader(cluster, settings.leases)
         self._writes = BackgroundWrites()

@@ -15,9 +15,7 @@ from webhook.gate.progress import GateProgress
 
 GetProgress: TypeAlias = Callable[[str, PodReference], GateProgress]
 
-_HELD_STATES: Final = frozenset(
-    {EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING}
-)
+_HELD: Final = frozenset({EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING})
 
 
 @dataclass(slots=True)
@@ -50,7 +48,7 @@ class HoldTracker:
     def update_hold(self, namespace: str, pod: PodReference) -> None:
         """Start or stop tracking ``pod``, depending on whether its eviction is still delayed."""
         progress = self._get_progress(namespace, pod)
-        if progress.is_requested and progress.state in _HELD_STATES:
+        if progress.is_requested and progress.state in _HELD:
             self._held.setdefault(pod.uid, _HeldEviction(self._now()))
             return
         hold = self._held.pop(pod.uid, None)

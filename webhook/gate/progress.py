@@ -115,7 +115,7 @@ _RESTART_REASONS: Final = ("", CANCELED)
 """Reasons after which an active request gets a new Eviction."""
 
 
-def eviction_progress(
+def gate_progress(
     eviction: Eviction | None, own: GateEvictionRequest | None, *, is_complete: bool = True
 ) -> GateProgress:
     """Derive a pod's eviction state from its unfinished Eviction and the gate's EvictionRequest.

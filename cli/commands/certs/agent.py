@@ -12,11 +12,7 @@ from pydantic import Field
 from certs.agent import Agent, AgentSettings
 from certs.handshake import Address
 from certs.store import DirectoryStore
-from cli.certs.options import (
-    ADDRESS,
-    LifetimeOptions,
-    SubjectNameOptions,
-)
+from cli.certs.options import ADDRESS, LifetimeOptions, SubjectNameOptions
 from cli.certs.running import run
 from cli.certs.storage import StorageOptions
 from cli.settings.model import Option, typed_command

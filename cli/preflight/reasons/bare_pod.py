@@ -6,7 +6,7 @@ Admitted: a pod of a StatefulSet
 Refused: a pod created by kubectl run, without --force
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -14,11 +14,11 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     if pod.controller is not None:
         return None
     if context.permits.force:
-        return CheckFinding(EffectOnDrain.WARN, "has no controller and will not be recreated")
+        return CheckFinding(DrainEffect.WARN, "has no controller and will not be recreated")
     return CheckFinding(
-        EffectOnDrain.REFUSE,
+        DrainEffect.REFUSE,
         "has no controller and would not be recreated; use --force to evict it",
     )
 
 
-REASON = PreflightCheck("bare-pod", __doc__, (EffectOnDrain.WARN, EffectOnDrain.REFUSE), _check)
+REASON = PreflightCheck("bare-pod", __doc__, (DrainEffect.WARN, DrainEffect.REFUSE), _check)

@@ -9,7 +9,7 @@ Admitted: a pod of a Deployment
 Refused: a pod of a DaemonSet, without --ignore-daemonsets
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -18,14 +18,14 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     if owner is None or (owner.kind, owner.api_version) != ("DaemonSet", "apps/v1"):
         return None
     if context.permits.ignore_daemonsets:
-        return CheckFinding(EffectOnDrain.LEAVE, f"belongs to the DaemonSet {owner.name}")
+        return CheckFinding(DrainEffect.LEAVE, f"belongs to the DaemonSet {owner.name}")
     return CheckFinding(
-        EffectOnDrain.REFUSE,
+        DrainEffect.REFUSE,
         f"belongs to the DaemonSet {owner.name}, which would recreate it; "
         "use --ignore-daemonsets to skip it",
     )
 
 
 REASON = PreflightCheck(
-    "daemon-set-pod", __doc__, (EffectOnDrain.LEAVE, EffectOnDrain.REFUSE), _check, ends_look=True
+    "daemon-set-pod", __doc__, (DrainEffect.LEAVE, DrainEffect.REFUSE), _check, ends_look=True
 )

@@ -10,12 +10,12 @@ Admitted: {status: {phase: Running}}
 Refused: {status: {phase: Succeeded}}, which is skipped
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
 def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
-    return CheckFinding(EffectOnDrain.LEAVE, "has ended") if pod.has_ended else None
+    return CheckFinding(DrainEffect.LEAVE, "has ended") if pod.has_ended else None
 
 
-REASON = PreflightCheck("ended-pod", __doc__, (EffectOnDrain.LEAVE,), _check, ends_look=True)
+REASON = PreflightCheck("ended-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)

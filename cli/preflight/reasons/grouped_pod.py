@@ -9,7 +9,7 @@ Admitted: a pod without schedulingGroup
 Refused: {schedulingGroup: {podGroupName: training}}
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -17,10 +17,10 @@ def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
     if pod.spec.scheduling_group is None:
         return None
     return CheckFinding(
-        EffectOnDrain.REFUSE,
+        DrainEffect.REFUSE,
         "belongs to a PodGroup, which EvictionRequests do not support; exclude it with "
         "--pod-selector and evict it with 'kubectl drain'",
     )
 
 
-REASON = PreflightCheck("grouped-pod", __doc__, (EffectOnDrain.REFUSE,), _check)
+REASON = PreflightCheck("grouped-pod", __doc__, (DrainEffect.REFUSE,), _check)

@@ -6,7 +6,7 @@ Admitted: {volumes: [{name: data, persistentVolumeClaim: {claimName: db-0}}]}
 Refused: {volumes: [{name: data, emptyDir: {}}]}, without --delete-emptydir-data
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -14,11 +14,11 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     if all(volume.empty_dir is None for volume in pod.spec.volumes):
         return None
     if context.permits.delete_emptydir_data:
-        return CheckFinding(EffectOnDrain.WARN, "will lose its emptyDir data")
+        return CheckFinding(DrainEffect.WARN, "will lose its emptyDir data")
     return CheckFinding(
-        EffectOnDrain.REFUSE,
+        DrainEffect.REFUSE,
         "would lose its emptyDir data; use --delete-emptydir-data to evict it",
     )
 
 
-REASON = PreflightCheck("local-data", __doc__, (EffectOnDrain.WARN, EffectOnDrain.REFUSE), _check)
+REASON = PreflightCheck("local-data", __doc__, (DrainEffect.WARN, DrainEffect.REFUSE), _check)

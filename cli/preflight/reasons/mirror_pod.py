@@ -6,7 +6,7 @@ Admitted: a pod created through the API
 Refused: a pod with the annotation kubernetes.io/config.mirror, which is skipped
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import MIRROR_ANNOTATION
 
@@ -14,7 +14,7 @@ from rules.api import MIRROR_ANNOTATION
 def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
     if MIRROR_ANNOTATION not in pod.metadata.annotations:
         return None
-    return CheckFinding(EffectOnDrain.LEAVE, "is a static pod")
+    return CheckFinding(DrainEffect.LEAVE, "is a static pod")
 
 
-REASON = PreflightCheck("mirror-pod", __doc__, (EffectOnDrain.LEAVE,), _check, ends_look=True)
+REASON = PreflightCheck("mirror-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)

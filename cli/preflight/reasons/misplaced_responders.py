@@ -10,11 +10,11 @@ Admitted: spec.evictionResponders in native mode
 Refused: only the annotation in native mode
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import RESPONDERS_ANNOTATION
 from rules.mutation import ApiMode
-from rules.responders import pod_with_effective_responders, responders_of
+from rules.responders import effective_responders_pod, responders_of
 
 _FIELD = "spec.evictionResponders"
 _PLACES = {
@@ -26,17 +26,15 @@ _PLACES = {
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     mode = context.mode
-    if (
-        mode is ApiMode.AUTO
-        or responders_of(pod_with_effective_responders(pod, mode))
-        or not pod.responders
-    ):
+    if mode is ApiMode.AUTO or not pod.responders:
+        return None
+    if responders_of(effective_responders_pod(pod, mode)):
         return None
     right, wrong = _PLACES[mode]
     return CheckFinding(
-        EffectOnDrain.BLOCK,
+        DrainEffect.BLOCK,
         f"lists its responders in {wrong}, which this cluster may ignore; recreate it with {right}",
     )
 
 
-REASON = PreflightCheck("misplaced-responders", __doc__, (EffectOnDrain.BLOCK,), _check)
+REASON = PreflightCheck("misplaced-responders", __doc__, (DrainEffect.BLOCK,), _check)

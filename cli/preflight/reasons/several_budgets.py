@@ -6,7 +6,7 @@ Admitted: one PDB for {app: db}
 Refused: one for {app: db} and one for {tier: data}, and a pod with both labels
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.pdbs import pdbs_for_pod
 
@@ -17,10 +17,10 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         return None
     names = " and ".join(budget.metadata.name for budget in budgets)
     return CheckFinding(
-        EffectOnDrain.BLOCK,
+        DrainEffect.BLOCK,
         f"has the PodDisruptionBudgets {names}: a pod with more than one cannot be evicted; "
         "delete one or change its selector",
     )
 
 
-REASON = PreflightCheck("several-budgets", __doc__, (EffectOnDrain.BLOCK,), _check)
+REASON = PreflightCheck("several-budgets", __doc__, (DrainEffect.BLOCK,), _check)

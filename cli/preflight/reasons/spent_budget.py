@@ -10,27 +10,27 @@ Admitted: {disruptionsAllowed: 1}
 Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules.pdbs import DisruptionBudget, pdbs_for_pod, predict_pdb_denial
+from rules.pdbs import DisruptionBudget, find_pdb_denial, pdbs_for_pod
 from rules.policies import SURGE_RESPONDER
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     pdb_input = pod.pdb_check_input
     budgets = pdbs_for_pod(pdb_input, context.budgets)
-    if len(budgets) != 1 or (refusal := predict_pdb_denial(pdb_input, budgets)) is None:
+    if len(budgets) != 1 or (refusal := find_pdb_denial(pdb_input, budgets)) is None:
         return None
     (budget,) = budgets
     problem = f"is held by the PodDisruptionBudget {budget.metadata.name}: {refusal.reason}"
     if _surge_can_unblock_pdb(pod, budget):
         return CheckFinding(
-            EffectOnDrain.WARN, f"{problem}; surge will try to start a replacement first"
+            DrainEffect.WARN, f"{problem}; surge will try to start a replacement first"
         )
     if budget.never_allows_disruption:
-        return CheckFinding(EffectOnDrain.BLOCK, f"{problem}; add a replica or change the PDB")
+        return CheckFinding(DrainEffect.BLOCK, f"{problem}; add a replica or change the PDB")
     return CheckFinding(
-        EffectOnDrain.BLOCK, f"{problem}; the drain waits until it allows a disruption"
+        DrainEffect.BLOCK, f"{problem}; the drain waits until it allows a disruption"
     )
 
 
@@ -45,4 +45,4 @@ def _surge_can_unblock_pdb(pod: DrainedPod, budget: DisruptionBudget) -> bool:
     )
 
 
-REASON = PreflightCheck("spent-budget", __doc__, (EffectOnDrain.WARN, EffectOnDrain.BLOCK), _check)
+REASON = PreflightCheck("spent-budget", __doc__, (DrainEffect.WARN, DrainEffect.BLOCK), _check)

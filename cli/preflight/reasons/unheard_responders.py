@@ -9,7 +9,7 @@ Admitted: a responder that has completed an eviction
 Refused: a responder whose name is misspelled
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.states import HEARTBEAT_DEADLINE
@@ -25,10 +25,10 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         return None
     cost = format_duration(len(unheard) * HEARTBEAT_DEADLINE)
     return CheckFinding(
-        EffectOnDrain.WARN,
+        DrainEffect.WARN,
         f"has responders with no earlier report in this cluster ({', '.join(unheard)}); "
         f"it waits {cost} if they are not running",
     )
 
 
-REASON = PreflightCheck("unheard-responders", __doc__, (EffectOnDrain.WARN,), _check)
+REASON = PreflightCheck("unheard-responders", __doc__, (DrainEffect.WARN,), _check)

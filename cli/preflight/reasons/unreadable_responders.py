@@ -8,20 +8,20 @@ Admitted: [{name: db.acme.io/failover, priority: 10000}]
 Refused: [{name: failover}]
 """
 
-from cli.preflight.check import CheckFinding, EffectOnDrain, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules.responders import pod_with_effective_responders, responder_list_error
+from rules.responders import effective_responders_pod, responder_list_error
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
-    problem = responder_list_error(pod_with_effective_responders(pod), context.now)
+    problem = responder_list_error(effective_responders_pod(pod), context.now)
     if problem is None:
         return None
     return CheckFinding(
-        EffectOnDrain.REFUSE,
+        DrainEffect.REFUSE,
         f"has an invalid responder list ({problem}); recreate it with a valid list, "
         "or exclude it with --pod-selector",
     )
 
 
-REASON = PreflightCheck("unreadable-responders", __doc__, (EffectOnDrain.REFUSE,), _check)
+REASON = PreflightCheck("unreadable-responders", __doc__, (DrainEffect.REFUSE,), _check)

@@ -55,13 +55,11 @@ def assumptions_to_verify(
     if reason in _POD_GONE_REASONS and target.pod is None and target.uid_mismatch is None:
         return (PodIsGone(pod),)
     if reason == _CANCELED_REASON and isinstance(about, Eviction):
-        return _assumptions_for_cancellation(
-            about, pod, snapshot.requests_of(write.key.namespace, pod)
-        )
+        return _cancel_assumptions(about, pod, snapshot.requests_of(write.key.namespace, pod))
     return ()
 
 
-def _assumptions_for_cancellation(
+def _cancel_assumptions(
     eviction: Eviction, pod: PodReference, requests: Sequence[EvictionRequest]
 ) -> tuple[Assumption, ...]:
     """Return the facts to verify before canceling an Eviction: its requests are all inactive."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from cluster.event import Event, EventVerbosity, ObjectReference, pod_reference
+from cluster.event import Event, EventLevel, ObjectReference, pod_reference
 from cluster.key import Key
 from controller.eviction.planning.conditions import CANCELED
 from rules.api import (
@@ -47,7 +47,7 @@ def status_change_events(before: EvictionStatus, after: EvictionStatus) -> Itera
 
 def _responder_events(responder: TargetResponder, *, has_ended: bool) -> Iterator[Event]:
     name = responder.name
-    level = EventVerbosity.ALL if name == EVICTOR else EventVerbosity.NOTABLE
+    level = EventLevel.ALL if name == EVICTOR else EventLevel.NOTABLE
     if responder.state == ResponderState.ACTIVE:
         yield Event("ResponderActive", f"Responder {name} is active.", level)
     elif responder.state == ResponderState.COMPLETED:
@@ -63,7 +63,7 @@ def _responder_events(responder: TargetResponder, *, has_ended: bool) -> Iterato
 
 def _outcome_events(after: EvictionStatus) -> Iterator[Event]:
     """Yield the Event for an Eviction that succeeded, was canceled or failed."""
-    level = EventVerbosity.NOTABLE if has_responders(after) else EventVerbosity.ALL
+    level = EventLevel.NOTABLE if has_responders(after) else EventLevel.ALL
     for condition in after.conditions:
         message = f"{condition.reason}: {condition.message}"
         if condition.status != ConditionStatus.TRUE:

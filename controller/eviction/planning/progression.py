@@ -68,7 +68,7 @@ def next_responder_states(
         return NextResponderStates(responders, is_exhausted=True)
     if situation == TargetState.OPEN:
         return _keep_or_advance_responder(responders, reports, now, counts_silence=counts_silence)
-    active = _first_responder_in_state(responders, ResponderState.ACTIVE)
+    active = _first_in_state(responders, ResponderState.ACTIVE)
     if active is None:
         return NextResponderStates(responders)  # inactive responders are no longer needed
     if situation == TargetState.CANCELED:
@@ -92,9 +92,9 @@ def _keep_or_advance_responder(
     counts_silence: bool,
 ) -> NextResponderStates:
     """Keep the current responder Active, or hand over to the next."""
-    index = _first_responder_in_state(responders, ResponderState.ACTIVE)
+    index = _first_in_state(responders, ResponderState.ACTIVE)
     if index is None:
-        index = _first_responder_in_state(responders, ResponderState.INACTIVE)
+        index = _first_in_state(responders, ResponderState.INACTIVE)
     if index is None:
         return NextResponderStates(responders)  # an invalid list: any update would be rejected
     report = reports.get(responders[index].name)
@@ -123,7 +123,7 @@ def end_active_turn(
 ) -> tuple[TargetResponder, ...]:
     """End the active responder's turn with ``state``, or Completed if it has reported that."""
     responders = tuple(ordered)
-    active = _first_responder_in_state(responders, ResponderState.ACTIVE)
+    active = _first_in_state(responders, ResponderState.ACTIVE)
     if active is None:
         return responders
     name = responders[active].name
@@ -144,9 +144,7 @@ def active_evictor_status(eviction: Eviction | None) -> ResponderStatus | None:
     return stored if stored and stored.completion_time is None and stored.start_time else None
 
 
-def _first_responder_in_state(
-    responders: Sequence[TargetResponder], state: ResponderState
-) -> int | None:
+def _first_in_state(responders: Sequence[TargetResponder], state: ResponderState) -> int | None:
     for position, responder in enumerate(responders):
         if responder.state == state:
             return position

@@ -21,12 +21,7 @@ from controller.eviction.planning.writes import (
     request_status_write,
 )
 from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
-from rules.current_eviction import (
-    has_ended,
-    has_succeeded,
-    new_eviction_name,
-    relevant_eviction,
-)
+from rules.current_eviction import has_ended, has_succeeded, new_eviction_name, relevant_eviction
 from rules.request_metadata import is_queued, queued_reason, wants_eviction
 from rules.states import EVICTION_INVALID, condition_of, is_condition_true
 from rules.times import ZERO

@@ -14,14 +14,7 @@ from rules.api import API_VERSION, Eviction, EvictionRequest, Intent, ResponderS
 from rules.current_eviction import has_ended
 from rules.decode import DecodeError, decode_model
 
-_RESTORED_METADATA: Final = (
-    "name",
-    "namespace",
-    "labels",
-    "annotations",
-    "ownerReferences",
-    "finalizers",
-)
+_KEPT: Final = ("name", "namespace", "labels", "annotations", "ownerReferences", "finalizers")
 """The metadata that clients own. The API server sets the rest."""
 _MODELS: Final[Mapping[str, type[EvictionRequest] | type[Eviction]]] = {
     "EvictionRequest": EvictionRequest,
@@ -101,9 +94,7 @@ def _target_pod_key(each: EvictionRequest | Eviction) -> _Target | None:
 
 
 def _new_request(document: Mapping[str, Any]) -> dict[str, Any]:
-    metadata = {
-        name: value for name, value in document["metadata"].items() if name in _RESTORED_METADATA
-    }
+    metadata = {name: value for name, value in document["metadata"].items() if name in _KEPT}
     return {
         "apiVersion": API_VERSION,
         "kind": "EvictionRequest",

@@ -8,14 +8,7 @@ from datetime import datetime
 from typing import Any, TypeVar
 
 from cluster.key import Key
-from rules.api import (
-    ApiType,
-    Eviction,
-    EvictionRequest,
-    EvictionResponder,
-    PodReference,
-    Time,
-)
+from rules.api import ApiType, Eviction, EvictionRequest, EvictionResponder, PodReference, Time
 from rules.pod_parts import BasePodMeta, StatusWithPhase
 
 

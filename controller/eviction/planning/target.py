@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from controller.eviction.planning.snapshot import ContainerStatus, Snapshot, TargetPod
 from rules import api
 from rules.api import EVICTOR, EVICTOR_PRIORITY, TERMINAL_PHASES, EvictionResponder, PodReference
-from rules.responders import pod_with_effective_responders, responder_list_error, responders_of
+from rules.responders import effective_responders_pod, responder_list_error, responders_of
 from rules.times import ZERO
 
 UNSUPPORTED: Final = "Unsupported target type."
@@ -95,7 +95,7 @@ def _responder_declaration(pod: TargetPod | None) -> api.Pod:
         return api.Pod()
     metadata = api.ObjectMeta(annotations=pod.metadata.annotations)
     spec = api.PodSpec(eviction_responders=pod.spec.eviction_responders)
-    return pod_with_effective_responders(api.Pod(metadata=metadata, spec=spec))
+    return effective_responders_pod(api.Pod(metadata=metadata, spec=spec))
 
 
 def _pod_finish_time(pod: TargetPod) -> datetime | None:

@@ -24,7 +24,7 @@ def overdue_deletion_event(node: Node) -> Event:
     return Event("DeletedOverdue", message, is_warning=True)
 
 
-def eviction_withdrawn_event(pods: int, *, is_down: bool) -> Event:
+def withdrawal_event(pods: int, *, is_down: bool) -> Event:
     why = "No node of the cluster is healthy" if is_down else "The node has recovered"
     return Event("EvictionsWithdrawn", f"{why}: withdrawing eviction of {pluralize(pods, 'pod')}.")
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from cli.preflight import reasons
 from cli.preflight.catalog import REASONS
-from cli.preflight.check import AcceptedRisks, EffectOnDrain, PreflightContext
+from cli.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod, responders_that_reported
 from rules.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
@@ -130,7 +130,7 @@ def test_budgets() -> None:
 
     assert remarks(looked(budget(allowed=1))) == []
     (spent,) = looked(budget()).remarks
-    assert (spent.reason, spent.effect) == ("spent-budget", EffectOnDrain.BLOCK)
+    assert (spent.reason, spent.effect) == ("spent-budget", DrainEffect.BLOCK)
     assert spent.text == (
         "is held by the PodDisruptionBudget web: it needs 1 healthy pods and has 1; the drain "
         "waits until it allows a disruption"
@@ -148,7 +148,7 @@ def test_responders_that_nobody_has_heard_from() -> None:
     assert remarks(check_pod(one, STRICT)) == []
     known = replace(STRICT, heard=frozenset({PROXY}))
     (remark,) = check_pod(one, known).remarks
-    assert (remark.reason, remark.effect) == ("unheard-responders", EffectOnDrain.WARN)
+    assert (remark.reason, remark.effect) == ("unheard-responders", DrainEffect.WARN)
     assert remark.text == (
         f"has responders with no earlier report in this cluster ({FAILOVER}); "
         "it waits 20m if they are not running"
@@ -213,8 +213,8 @@ def test_flags_only_ever_permit_more(
     surroundings = PreflightContext(NOW, permits, tuple(budgets), ApiMode.NATIVE, frozenset())
     outlook = check_pod(one, surroundings)
     lenient = check_pod(one, replace(surroundings, permits=LENIENT.permits))
-    assert {r.reason for r in lenient.remarks if r.effect is EffectOnDrain.REFUSE} <= {
-        r.reason for r in outlook.remarks if r.effect is EffectOnDrain.REFUSE
+    assert {r.reason for r in lenient.remarks if r.effect is DrainEffect.REFUSE} <= {
+        r.reason for r in outlook.remarks if r.effect is DrainEffect.REFUSE
     }
     if outlook.is_skipped:
         assert len(outlook.remarks) == 1

@@ -23,7 +23,7 @@ from rules.turns import ActiveResponder
 from tests.webhook.reviews import NOW, POD_UID
 from webhook.gate.decision import ClassifiedPod, EvictionState, PodState
 from webhook.gate.messages import held_event_message, skipped_responders_warning, waiting_message
-from webhook.gate.progress import GateProgress, eviction_progress, read_gate_request
+from webhook.gate.progress import GateProgress, gate_progress, read_gate_request
 
 POD = PodReference(name="web-0", uid=POD_UID)
 
@@ -63,12 +63,12 @@ def request(
 def test_without_an_eviction_the_request_tells(made: EvictionRequest, state: EvictionState) -> None:
     own = read_gate_request(made)
     assert (own.pod, own.call_time) == (POD, NOW)
-    assert eviction_progress(None, own).state is state
+    assert gate_progress(None, own).state is state
 
 
 def test_a_failure_is_believed_when_no_newer_eviction_can_be_unknown() -> None:
     own = read_gate_request(request(observed=2, Failed="DeadlineExceeded"))
-    assert eviction_progress(None, own, is_complete=False).state is EvictionState.REQUESTED
+    assert gate_progress(None, own, is_complete=False).state is EvictionState.REQUESTED
 
 
 TURN = ActiveResponder("db.acme.io/failover", 1, 2, start_time=NOW - timedelta(seconds=130))
