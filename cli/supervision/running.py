@@ -39,7 +39,7 @@ def supervise(command: tuple[str, ...], health_port: int, report: Report) -> int
         started = time.monotonic()
         child = _ChildProcess(command)
         code = child.wait(probe)
-        if child.is_stopped:
+        if child.is_stopped or signal.sigpending().intersection(_STOP_SIGNALS):
             return code if code >= 0 else 128 - code  # as shells and kubelets count signals
         lifetime = time.monotonic() - started
         crashes = consecutive_crashes(lifetime, crashes)

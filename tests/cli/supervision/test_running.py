@@ -172,3 +172,16 @@ def test_sigterm_is_not_lost_when_the_child_exits_at_the_same_time(begin):
     supervised.process.send_signal(signal.SIGCONT)
     assert supervised.process.stdout.readline() == ""
     assert supervised.process.wait() == 7
+
+
+def test_sigterm_just_before_the_child_is_reaped_keeps_its_exit_code():
+    late_signal = """
+import os, signal
+def waitpid(pid, _options, real=os.waitpid):
+    os.kill(os.getpid(), signal.SIGTERM)
+    return real(pid, 0)
+os.waitpid = waitpid
+"""
+    command = [sys.executable, "-c", late_signal + _SUPERVISOR, "0", "3600", "no-limit", "exit(7)"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (7, "")
