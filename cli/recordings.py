@@ -159,14 +159,12 @@ def summarize_response(value: Any) -> ResponseSummary:
     if not isinstance(response, dict) or not isinstance(response.get("allowed"), bool):
         raise DecodeError("must be an AdmissionReview with a response")
     causes = nested_value(response, "status", "details", "causes")
-    if not isinstance(causes, list | None):
-        raise DecodeError("the response's causes must be a list")
     return ResponseSummary(
         uid=str(response.get("uid", "")),
         allowed=response["allowed"],
         causes=frozenset(
             (str(cause.get("reason", "")), str(cause.get("field", "")))
-            for cause in causes or ()
+            for cause in (causes if isinstance(causes, list) else ())
             if isinstance(cause, dict)
         ),
     )

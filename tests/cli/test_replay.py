@@ -446,10 +446,7 @@ def test_a_recording_needs_answers_to_be_compared(usher: Usher) -> None:
     assert "<stdin>:1: must be an AdmissionReview with a response" in run.stderr
 
 
-@pytest.mark.parametrize("causes", [5, 0, "text", {"reason": "a"}])
-def test_recorded_causes_must_be_a_list(usher, causes):
-    response = {"allowed": False, "status": {"details": {"causes": causes}}}
-    Path("recording").write_text(json.dumps({"response": response}))
-    run = usher("replay", "--diff", "recording")
-    assert run.exit_code == 2
-    assert "causes must be a list" in run.stderr
+@pytest.mark.parametrize("causes", [5, 0, True])
+def test_recorded_causes_that_are_not_a_list_count_as_none(usher, causes):
+    recorded = {"response": {"allowed": True, "status": {"details": {"causes": causes}}}}
+    assert _compared(usher, _lines(_request("a")), _lines(recorded))[:2] == (0, [])
