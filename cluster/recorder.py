@@ -64,7 +64,7 @@ class EventRecorder:
         self._series: dict[tuple[str, str, str], _EventSeries] = {}
         """By the object's UID, reason and message."""
         self._waiting: asyncio.Queue[Document] = asyncio.Queue(MAX_WAITING)
-        self._is_denied = False
+        self._warned = False
 
     def record(self, event: Event, regarding: Iterable[ObjectReference]) -> None:
         """Queue ``event`` for each object. Never blocks or raises."""
@@ -103,10 +103,9 @@ class EventRecorder:
         except ClusterFailure as failure:
             self._counter.labels("lost").inc()
             _log.debug("cannot create an Event", error=str(failure))
-            lacks_permission = isinstance(failure, Forbidden) and not failure.is_terminating
-            if lacks_permission and not self._is_denied:
+            if isinstance(failure, Forbidden) and not failure.is_terminating and not self._warned:
                 _log.warning(failure.explanation)
-                self._is_denied = True
+                self._warned = True
         else:
             self._counter.labels("ok").inc()
 

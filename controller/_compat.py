@@ -317,6 +317,7 @@ ALIASES |= {
     "controller.node_health.reconciler:requester_error": "controller.node_health.reconciler:validate_requester_name",
     "controller.surge.deployments:COST": "controller.surge.deployments:DELETION_COST",
     "controller.surge.plan:Scale": "controller.surge.model:SetReplicas",
+    "controller.eviction.planning.restoration:read_exported": "controller.eviction.planning.restoration:decode_backup_object",
 }
 
 install(ALIASES)

@@ -25,8 +25,8 @@ from cluster.kubeconfig import Kubeconfig
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.planning.restoration import (
     RestoreDecision,
+    decode_backup_object,
     plan_restoration,
-    read_exported,
 )
 from rules.decode import DecodeError
 from rules.texts import printable
@@ -79,7 +79,7 @@ def _read_export(source: Source) -> list[_ExportedLine]:
     for line in read_lines(source.name, BytesIO(source.read(MAX_DUMP_BYTES))):
         try:
             document = line.load()
-            read_exported(document)
+            decode_backup_object(document)
         except DecodeError as error:
             errors.append(printable(f"{line}: {error}"))
             if len(errors) == MAX_UNREADABLE:

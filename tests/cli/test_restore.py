@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from cli.main import usher as group
-from controller.eviction.planning.restoration import plan_restoration, read_exported
+from controller.eviction.planning.restoration import decode_backup_object, plan_restoration
 from rules.decode import DecodeError
 from tests.cli.conftest import Usher, usher
 
@@ -142,7 +142,7 @@ def test_an_eviction_in_progress_depends_on_its_requests(
 )
 def test_anything_else_is_no_export(document: Any) -> None:
     with pytest.raises(DecodeError):
-        read_exported(document)
+        decode_backup_object(document)
 
 
 # --- the commands -------------------------------------------------------------------------------

@@ -146,7 +146,7 @@ def can_skip_pod_lookup(own: GateEvictionRequest, now: datetime, user: str | Non
     return _is_recent(_POD_CHECK_INTERVAL, own.last_eviction_call_time(user), now)
 
 
-def was_held_for_replaced_pod(
+def retries_for_replaced_pod(
     call: HeldEvictionCall, requests: Iterable[GateEvictionRequest], current_uid: str
 ) -> bool:
     """Whether this user recently tried to evict a pod with the same name but another UID."""

@@ -32,8 +32,8 @@ from webhook.gate.calls import (
     HeldEvictionCall,
     build_request_and_patch,
     can_skip_pod_lookup,
+    retries_for_replaced_pod,
     should_record_call,
-    was_held_for_replaced_pod,
 )
 from webhook.gate.decision import (
     Answer,
@@ -259,7 +259,7 @@ class Gate:
 
     def _is_retry_for_replaced_pod(self, call: _EvictionCall) -> bool:
         requests = self._cache.requests(call.review.namespace, call.review.name)
-        return not call.precondition_uid and was_held_for_replaced_pod(
+        return not call.precondition_uid and retries_for_replaced_pod(
             call.held_call, requests, call.pod.uid
         )
 

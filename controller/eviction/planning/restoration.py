@@ -34,7 +34,7 @@ class RestoreDecision(NamedTuple):
     """Why it is skipped, or ""."""
 
 
-def read_exported(document: Any) -> EvictionRequest | Eviction:
+def decode_backup_object(document: Any) -> EvictionRequest | Eviction:
     """Decode an exported EvictionRequest or Eviction. Raises DecodeError for anything else."""
     has_api_version = isinstance(document, dict) and document.get("apiVersion") == API_VERSION
     model = _MODELS.get(str(document.get("kind"))) if has_api_version else None
@@ -48,7 +48,7 @@ def read_exported(document: Any) -> EvictionRequest | Eviction:
 
 def plan_restoration(documents: Sequence[Mapping[str, Any]]) -> Iterator[RestoreDecision]:
     """Decide for each exported object, in order, whether to recreate it. Raises DecodeError."""
-    objects = [read_exported(document) for document in documents]
+    objects = [decode_backup_object(document) for document in documents]
     wanted = {
         target
         for each in objects
