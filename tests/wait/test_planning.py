@@ -5,7 +5,13 @@ from itertools import pairwise
 
 import pytest
 
-from controller.wait.planning import WaitDecision, WaitingPod, decide_wait, next_responder_status
+from controller.wait.planning import (
+    WaitDecision,
+    WaitingPod,
+    decide_wait,
+    hold_pod_until_timeout,
+    next_responder_status,
+)
 from controller.wait.windows import next_open_time
 from rules.api import ResponderStatus
 from rules.decode import decode_model
@@ -123,3 +129,9 @@ def test_window_opens_once_for_its_duration(day, start, opens):
 def test_earliest_window_counts():
     windows = [MaintenanceWindow(("Sat",), "02:00", "1h"), MaintenanceWindow((), "13:00", "1h")]
     assert next_open_time(windows, START) == START + 60 * MINUTE
+
+
+def test_start_time_in_the_year_9999_does_not_overflow():
+    last = parse_time("9999-12-31T23:59:59Z")
+    expected = WaitDecision("busy; waiting until 9999-12-31T23:59:59Z at most", last)
+    assert hold_pod_until_timeout("busy", last, CAP, START) == expected

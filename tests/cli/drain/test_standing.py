@@ -285,3 +285,10 @@ def test_queued_pod_starts_after_the_deadline_only_to_be_evicted(then_evict) -> 
     outlooks = [check_pod(WEB, PreflightContext(NOW))]
     state = plan_drain(outlooks, {}, {}, order, DrainHistory(NOW), now=DEADLINE)
     assert (len(state.due), len(state.left)) == ((1, 0) if then_evict else (0, 1))
+
+
+def test_estimate_does_not_overflow_in_the_year_9999():
+    last = "9999-12-31T23:59:59Z"
+    status = at_work("Active", "Inactive", "Inactive", startTime=START, expectedCompletionTime=last)
+    estimate = estimate_time_left(eviction_of(WEB, status).values(), NOW)
+    assert (NOW + estimate.left).year == 9999
