@@ -52,7 +52,7 @@ def apply(
         for fields in own:
             result = _prune_omitted_fields(result, statement, fields, others)
     except (ValueError, AttributeError, TypeError):
-        raise PatchError("the stored object's managedFields are malformed") from None
+        raise PatchError("managedFields are malformed in --old; fetch the object again") from None
     return result
 
 
