@@ -25,6 +25,21 @@ patches:
       - get
       - list
     - apiGroups:
+      - usher.dev
+      resources:
+      - responderpolicies
+      - clusterresponderpolicies
+      verbs:
+      - list
+      - watch
+    - apiGroups:
+      - ''
+      resources:
+      - namespaces
+      verbs:
+      - list
+      - watch
+    - apiGroups:
       - lifecycle.k8s.io
       resources:
       - evictions
@@ -45,6 +60,18 @@ patches:
       - events
       verbs:
       - create
+    - apiGroups:
+      - ''
+      resources:
+      - nodes
+      verbs:
+      - get
+    - apiGroups:
+      - policy
+      resources:
+      - poddisruptionbudgets
+      verbs:
+      - list
     - apiGroups:
       - lifecycle.k8s.io
       resources:
@@ -77,18 +104,20 @@ patches:
       - list
       - watch
     - apiGroups:
-      - ''
-      resources:
-      - namespaces
-      verbs:
-      - list
-    - apiGroups:
       - usher.dev
       resources:
       - responderpolicies
       - clusterresponderpolicies
       verbs:
       - list
+      - watch
+    - apiGroups:
+      - ''
+      resources:
+      - namespaces
+      verbs:
+      - list
+      - watch
     - apiGroups:
       - usher.dev
       resources:

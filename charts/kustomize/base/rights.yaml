@@ -36,6 +36,21 @@ rules:
   - get
   - list
 - apiGroups:
+  - usher.dev
+  resources:
+  - responderpolicies
+  - clusterresponderpolicies
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - ''
+  resources:
+  - namespaces
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - lifecycle.k8s.io
   resources:
   - evictions
@@ -57,18 +72,24 @@ rules:
   verbs:
   - create
 - apiGroups:
+  - ''
+  resources:
+  - nodes
+  verbs:
+  - get
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - list
+- apiGroups:
   - lifecycle.k8s.io
   resources:
   - evictionrequests
   verbs:
   - create
   - patch
-- apiGroups:
-  - ''
-  resources:
-  - nodes
-  verbs:
-  - get
 - apiGroups:
   - lifecycle.k8s.io
   resources:
@@ -101,18 +122,20 @@ rules:
   - list
   - watch
 - apiGroups:
-  - ''
-  resources:
-  - namespaces
-  verbs:
-  - list
-- apiGroups:
   - usher.dev
   resources:
   - responderpolicies
   - clusterresponderpolicies
   verbs:
   - list
+  - watch
+- apiGroups:
+  - ''
+  resources:
+  - namespaces
+  verbs:
+  - list
+  - watch
 - apiGroups:
   - usher.dev
   resources:

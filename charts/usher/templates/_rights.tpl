@@ -1,6 +1,16 @@
 {{/* RBAC rules of each component, cluster-wide and in the release namespace. Each rule is
      granted only when a feature needs it. `make kustomize` generates docs/rbac.md from them. */}}
 
+{{- define "usher.policyCacheRules" -}}
+# The cache of policies, and of the labels that they select namespaces by.
+- apiGroups: [usher.dev]
+  resources: [responderpolicies, clusterresponderpolicies]
+  verbs: [list, watch]
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [list, watch]
+{{- end -}}
+
 {{- define "usher.webhookClusterRules" -}}
 {{- $enforce := .Values.enforce -}}
 {{- $mutations := .Values.webhook.mutations -}}
@@ -21,14 +31,15 @@
   resources: [pods]
   verbs: [get]
 {{- end }}
+{{- $gate := include "usher.gate" . }}
+{{- if or (ne $gate "off") (include "usher.registersResponders" .) }}
+{{ include "usher.policyCacheRules" . }}
+{{- end }}
 {{- if include "usher.registersResponders" . }}
-# register-responders reads policies, and the labels that they select namespaces by.
+# register-responders reads the labels of a namespace that is too new for the cache.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
-- apiGroups: [usher.dev]
-  resources: [responderpolicies, clusterresponderpolicies]
-  verbs: [list]
 {{- if eq .Values.mode "auto" }}
 # Detects CRD or native mode from the error response. No such Eviction exists.
 - apiGroups: [lifecycle.k8s.io]
@@ -37,7 +48,6 @@
   verbs: [get]
 {{- end }}
 {{- end }}
-{{- $gate := include "usher.gate" . }}
 {{- if ne $gate "off" }}
 # The gate watches evictions and reads the pods being evicted, a node at a time in a drain.
 - apiGroups: [lifecycle.k8s.io]
@@ -49,15 +59,19 @@
 - apiGroups: [""]
   resources: [events]
   verbs: [create]
-{{- end }}
-{{- if eq $gate "hold" }}
-# The gate creates EvictionRequests and checks whether the pod's node is cordoned.
-- apiGroups: [lifecycle.k8s.io]
-  resources: [evictionrequests]
-  verbs: [create, patch]
+# It checks whether a pod's node is cordoned, and whether the pod shares a PDB with a started pod.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get]
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [list]
+{{- end }}
+{{- if eq $gate "hold" }}
+# The gate records each hold in an EvictionRequest.
+- apiGroups: [lifecycle.k8s.io]
+  resources: [evictionrequests]
+  verbs: [create, patch]
 {{- if ne (include "usher.accountOf" (list . "webhook")) (include "usher.accountOf" (list . "controller")) }}
 # The gate's own writes go through the identity guards, which check these permissions.
 - apiGroups: [lifecycle.k8s.io]
@@ -84,12 +98,7 @@
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch]
-- apiGroups: [""]
-  resources: [namespaces]
-  verbs: [list]
-- apiGroups: [usher.dev]
-  resources: [responderpolicies, clusterresponderpolicies]
-  verbs: [list]
+{{ include "usher.policyCacheRules" . }}
 - apiGroups: [usher.dev]
   resources: [responderpolicies/status, clusterresponderpolicies/status]
   verbs: [patch]
