@@ -1,15 +1,12 @@
 """Durations on the command line: Go's syntax (``1h30m``), plus days and bare seconds."""
 
-import re
 from datetime import timedelta
 from typing import Any
 
 import click
 
-from rules.times import duration_seconds, format_duration
-
-# Helm renders large numbers with an exponent, such as 2.592e+06.
-_is_number = re.compile(r"(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?", re.ASCII).fullmatch
+from rules._durations import DURATION_EXAMPLES, to_timedelta
+from rules.times import format_duration
 
 
 class Duration(click.ParamType[timedelta]):
@@ -39,7 +36,6 @@ class Duration(click.ParamType[timedelta]):
 
 def parse_duration(text: str) -> timedelta:
     """Parse a flag's duration. Raises ValueError."""
-    seconds = float(text) if _is_number(text) else duration_seconds(text, days=True)
-    if seconds is None or seconds >= timedelta.max.total_seconds():
-        raise ValueError("must be a duration such as 90 (seconds), 90s, 15m, 1h30m or 7d")
-    return timedelta(seconds=seconds)
+    if (span := to_timedelta(text)) is None:
+        raise ValueError(f"must be a duration such as {DURATION_EXAMPLES}")
+    return span

@@ -216,6 +216,7 @@ def decode_responders(text: str) -> tuple[EvictionResponder, ...]:
 _TYPE_MESSAGES: Final = {
     "str": "must be a string",
     "int": "must be an integer",
+    "int | str": "must be an integer or a string",
     "bool": "must be true or false",
     "float": "must be a number",
     "array": "must be a list",
@@ -224,7 +225,9 @@ _TYPE_MESSAGES: Final = {
 """Error messages by the type that msgspec expected."""
 _INTEGER_RANGE: Final = "must fit the integer type of the field"
 _BOUNDS: Final = {"<=": "at most", ">=": "at least"}
-_match_expected_type = re.compile(r"Expected `(\w+)(?: \| null)?`(?: ([<>]=) (\S+))?").match
+_match_expected_type = re.compile(
+    r"Expected `(\w+(?: \| str)?)(?: \| null)?`(?: ([<>]=) (\S+))?"
+).match
 _find_path = re.compile(r" - at `\$(.*)`$").search
 _find_path_segments = re.compile(r"\.([^.\[]+)|\[(\d+)\]|\[\.\.\.\]").findall
 

@@ -71,6 +71,21 @@ class MaintenanceWindow(ApiType):
     time_zone: str = ""
 
 
+class HttpGet(ApiType):
+    """An endpoint on the pod's own IP. It has no host, scheme or headers, by design."""
+
+    port: Annotated[Int32 | str | None, Required()] = None
+    """The name or number of a port that the pod declares."""
+    path: str = ""
+    """The path, with an optional query. Empty means ``/``."""
+
+
+class WaitUntil(ApiType):
+    """A question to the pod, which is held until it answers yes."""
+
+    http_get: Annotated[HttpGet | None, Required()] = None
+
+
 class WaitSpec(ApiType):
     """A policy's ``spec.wait``: when, and for how long, to delay a pod's eviction."""
 
@@ -78,6 +93,8 @@ class WaitSpec(ApiType):
     while_: LabelSelector | None = field(name="while", default=None)
     min_age: str = ""
     windows: Annotated[tuple[MaintenanceWindow, ...], MaxItems(MAX_WINDOWS)] = ()
+    while_annotated: bool = False
+    until: WaitUntil | None = None
 
 
 class _PolicySpecBase(ApiType, kw_only=True):

@@ -2,6 +2,7 @@
 
 import ssl
 from dataclasses import dataclass, field
+from datetime import timedelta
 from pathlib import Path
 from typing import Final
 
@@ -99,3 +100,9 @@ class WebhookSettings:
     """Whether the gate's requests wait for a slot from Usher's controller."""
     leases: tuple[Key, ...] = ()
     """Where the gate looks for the controller's Lease, to see a pause."""
+    wait_limit: timedelta = timedelta(hours=24)
+    """The cap on every policy's ``wait.atMost``, as in the controller."""
+    gate_mutating: bool = False
+    """Whether the gate is registered as a mutating webhook, and so may return a patch."""
+    wait_probes: bool = False
+    """Whether the controller calls the endpoints of ``wait.until.httpGet``."""

@@ -14,6 +14,7 @@ from cli.durations import Duration
 from cli.exits import InputError
 from cli.leases import LeaseHolderOptions
 from cli.nodes.rates import NodeEvictionRateOptions
+from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option, Options
 from cli.settings.values import HealthBind, HealthPort, Labels
 from cluster.event import EventLevel
@@ -168,7 +169,9 @@ def _check_gate_idle_timeout(timeout: timedelta) -> timedelta:
     return timeout
 
 
-class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, ClusterOptions):
+class ControllerOptions(
+    ResponderPolicyOptions, ElectionOptions, NodeHealthOptions, SurgeOptions, ClusterOptions
+):
     mode: Annotated[
         ApiMode,
         Option(
@@ -219,13 +222,17 @@ class ControllerOptions(ElectionOptions, NodeHealthOptions, SurgeOptions, Cluste
             type=_DURATION,
         ),
     ] = Settings.gate_patience
-    wait_limit: Annotated[
-        timedelta,
+    gate: Annotated[
+        Literal["hold", "warn", "off"],
+        Option("The webhook's --gate. Unless it is hold, the status of each policy says so."),
+    ] = "hold"
+    gate_exclude_namespace: Annotated[
+        tuple[str, ...],
         Option(
-            "Upper limit for a policy's wait.atMost. With 0, policies hold no pod.",
-            type=Duration(most="365d"),
+            "The webhook's --gate-exclude-namespace, for the status of policies. May be repeated.",
+            metavar="NAMESPACE",
         ),
-    ] = WaitSettings.limit
+    ] = ()
     health_bind: HealthBind = Settings.health_bind
     health_port: HealthPort = Settings.health_port
 

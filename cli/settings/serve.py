@@ -11,6 +11,7 @@ from pydantic import Field
 from cli.clients import ClusterOptions
 from cli.durations import Duration
 from cli.leases import LeaseOptions
+from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option
 from cli.settings.values import HealthBind, HealthPort, Port, Size
 from cli.validation.options import Mutations, PolicyOptions
@@ -22,7 +23,7 @@ from webhook.settings import WebhookSettings
 _TLS_VERSIONS: Final = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLSv1_3}
 
 
-class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
+class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyOptions):
     bind: Annotated[
         tuple[str, ...], Option("Address to listen on. May be repeated.", metavar="ADDRESS")
     ] = WebhookSettings.bind
@@ -72,7 +73,7 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
     gate: Annotated[
         GateMode | None,
         Option(
-            "How to answer pods/eviction for a pod with responders: deny it until they finish "
+            "How to answer pods/eviction for a protected pod: deny it until the pod is released "
             "(hold), or allow it with a warning (warn) or silently (off).  "
             "[default: hold; off with --offline]"
         ),
@@ -98,6 +99,14 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
             "Turn this off if that controller does not run."
         ),
     ] = WebhookSettings.gate_slots
+    gate_mutating: Annotated[
+        bool,
+        Option(
+            "Annotate the admitted evictions of held pods. Set this only if /gate is registered "
+            "as a mutating webhook.",
+            "--gate-mutating/--no-gate-mutating",
+        ),
+    ] = WebhookSettings.gate_mutating
     record: Annotated[
         Path | None,
         Option(
@@ -146,4 +155,7 @@ class ServeOptions(LeaseOptions, ClusterOptions, PolicyOptions):
             leases=self.leases(),
             gate_secret=self.gate_secret,
             gate_excluded_namespaces=self.gate_exclude_namespace,
+            wait_limit=self.wait_limit,
+            gate_mutating=self.gate_mutating,
+            wait_probes=self.wait_probes,
         )

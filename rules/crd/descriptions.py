@@ -33,6 +33,7 @@ from rules.policies import (
     POLICY_API_VERSION,
     ClusterResponderPolicy,
     ClusterResponderPolicySpec,
+    HttpGet,
     LabelRequirement,
     LabelSelector,
     MaintenanceWindow,
@@ -40,6 +41,7 @@ from rules.policies import (
     ResponderPolicy,
     ResponderPolicySpec,
     WaitSpec,
+    WaitUntil,
 )
 
 _API_VERSION: Final = f"The version of the API: {GROUP}/{VERSION}."
@@ -61,7 +63,7 @@ _POLICY_SPEC: Final = {
     "podSelector": "Selects pods by label; {} selects every pod. Required.",
     "responders": f"Responders to add to new pods, up to {MAX_POD_RESPONDERS} per pod. An entry "
     f"with the same name in the pod or in an earlier policy takes precedence.",
-    "wait": "Delays the eviction of the selected pods with Usher's built-in wait responder.",
+    "wait": "Delays the eviction of the selected pods, including those that already run.",
 }
 _KEY_FORM: Final = "of the form <domain>/<name>, such as db.acme.io/failover"
 
@@ -170,13 +172,26 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "namespaceSelector": "Selects namespaces by label. Defaults to all namespaces.",
     },
     WaitSpec: {
-        "": "A pod is held while any of while, minAge and windows holds it. If none of them is "
-        "set, it is held until it ends.",
-        "atMost": "Longest wait, such as 4h, counted from the start of the responder's turn. The "
+        "": "A pod is held while any condition holds it. Without conditions, it is held until it "
+        "ends.",
+        "atMost": "Longest wait, such as 4h, counted from the first attempt to evict the pod. The "
         "cluster's administrator can set a lower limit. Required.",
         "while": "Hold the pod while its current labels match; {} holds it until it ends.",
         "minAge": "Hold the pod until it is this old, such as 30m.",
         "windows": "Hold the pod until one of these maintenance windows is open.",
+        "whileAnnotated": "Hold the pod while its annotation karpenter.sh/do-not-disrupt or "
+        "cluster-autoscaler.kubernetes.io/safe-to-evict asks for it.",
+        "until": "Hold the pod until it answers that it is safe to evict.",
+    },
+    WaitUntil: {
+        "": "A question to the pod. It may be asked at any time, and repeatedly.",
+        "httpGet": "Hold the pod until this endpoint on its own IP answers 200. The cluster's "
+        "administrator must enable probes. Required.",
+    },
+    HttpGet: {
+        "": "A plain HTTP GET to the pod's own IP. Redirects are not followed.",
+        "port": "Name or number of a port that a container of the pod declares. Required.",
+        "path": "The path, such as /safe-to-evict, with an optional query. Defaults to /.",
     },
     MaintenanceWindow: {
         "": "A recurring period in which pods may be evicted.",

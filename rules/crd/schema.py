@@ -83,7 +83,7 @@ def _field_schema(model: type[ApiType], name: str, info: FieldInfo) -> Schema:
         schema |= _CONDITION.get(name, {})
     if Condition in get_args(annotation):
         schema |= _list_map_keywords(key="type")
-    if schema["type"] == "array":
+    if schema.get("type") == "array":
         schema.setdefault("x-kubernetes-list-type", "atomic")
     rules = (rule for constraint in constraints for rule in rules_of_field(constraint))
     return with_cel_rules(schema, [*rules, *LIST_BEHAVIOURS.get((model, name), ())])
@@ -96,10 +96,8 @@ def _type_schema(annotation: Any, markers: Sequence[Any]) -> Schema:
         return {"type": "object", "additionalProperties": _type_schema(get_args(annotation)[1], ())}
     if isinstance(annotation, type) and issubclass(annotation, ApiType):
         return object_schema(annotation)
-    if annotation is str:
-        return {"type": "string"}
-    if annotation is Time:
-        return {"type": "string", "format": "date-time", "pattern": _TIME_PATTERN}
+    if annotation in _SCALARS:
+        return dict(_SCALARS[annotation])
     if annotation is int:
         (largest,) = (marker.le for marker in markers if isinstance(marker, Meta))
         return {"type": "integer", "format": _INTEGERS[largest]}
@@ -112,6 +110,12 @@ _TIME_PATTERN: Final = (
     "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?"
     "(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$"
 )
+_SCALARS: Final[Mapping[Any, Schema]] = {
+    str: {"type": "string"},
+    bool: {"type": "boolean"},
+    int | str: {"x-kubernetes-int-or-string": True},
+    Time: {"type": "string", "format": "date-time", "pattern": _TIME_PATTERN},
+}
 _INTEGERS: Final[Mapping[Any, str]] = {2**31 - 1: "int32", 2**63 - 1: "int64"}
 """OpenAPI integer formats by maximum value."""
 

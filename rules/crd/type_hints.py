@@ -19,6 +19,8 @@ def unwrap_annotation(info: FieldInfo) -> tuple[Any, tuple[Any, ...]]:
             annotation, *more = get_args(annotation)
             markers += more
         elif origin in (Union, UnionType):
-            (annotation,) = (inner for inner in get_args(annotation) if inner is not NoneType)
+            annotation, *others = (inner for inner in get_args(annotation) if inner is not NoneType)
+            if others:  # Kubernetes' only union is IntOrString
+                return int | str, tuple(markers)
         else:
             return annotation, tuple(markers)

@@ -1,8 +1,9 @@
 """A policy's ``wait`` must have valid durations, days, times of day, time zones and selectors.
 
-Durations use Go's syntax, such as ``90s`` or ``1h30m``.
+Durations are written like ``90s``, ``1h30m`` or ``7d``. ``until.httpGet`` needs the name or number
+of a port, and its path must start with a single '/'.
 
-Why: the wait responder cannot tell from an invalid value when to release a pod.
+Why: Usher cannot tell from an invalid value when to release a pod.
 Source: Usher's own API; see docs/policies.md.
 Admitted: {atMost: 4h, windows: [{days: [Sat], from: "02:00", for: 3h, timeZone: Europe/Berlin}]}
 Refused: {atMost: 4 hours}
@@ -10,20 +11,27 @@ Refused: {atMost: 4 hours}
 
 import re
 from collections.abc import Iterator
+from datetime import timedelta
 from functools import cache
 from typing import Final
 from zoneinfo import available_timezones
 
-from rules.field import FieldError, Path, invalid, not_supported
-from rules.policies import WEEKDAYS, AnyPolicy, MaintenanceWindow, WaitSpec
+from rules._durations import to_timedelta
+from rules.field import FieldError, Path, invalid, not_supported, too_long
+from rules.policies import WEEKDAYS, AnyPolicy, HttpGet, MaintenanceWindow, WaitSpec
 from rules.policy.selectors import validate_selector
 from rules.rule import Context, Rule
-from rules.times import parse_duration
 
 WAIT_FIELD: Final = Path("spec.wait")
 MAX_WAIT_HOURS: Final = 365 * 24
 _MAX_WINDOW_HOURS: Final = 7 * 24
 _is_time_of_day = re.compile(r"([01][0-9]|2[0-3]):[0-5][0-9]").fullmatch
+_MAX_PORT: Final = 65535
+_MAX_PATH: Final = 1024
+# apimachinery's ``IsValidPortName``.
+_is_port_name = re.compile(r"(?=.{1,15}\Z)(?=.*[a-z])[a-z0-9]+(-[a-z0-9]+)*").fullmatch
+# The path and query of RFC 3986. A second leading slash would start a host name.
+_is_path = re.compile(r"/(?!/)([-A-Za-z0-9._~!$&'()*+,;=:@/?]|%[0-9A-Fa-f]{2})*").fullmatch
 
 
 def _check(new: AnyPolicy, *, old: AnyPolicy | None, context: Context) -> Iterator[FieldError]:
@@ -39,6 +47,25 @@ def validate_wait(wait: WaitSpec) -> Iterator[FieldError]:
         yield from validate_selector(WAIT_FIELD.child("while"), wait.while_)
     for index, window in enumerate(wait.windows):
         yield from _validate_window(WAIT_FIELD.child("windows").at(index), window)
+    if wait.until and wait.until.http_get:
+        yield from _validate_http_get(WAIT_FIELD.child("until.httpGet"), wait.until.http_get)
+
+
+def _validate_http_get(path: Path, endpoint: HttpGet) -> Iterator[FieldError]:
+    port = endpoint.port
+    if isinstance(port, int) and not 1 <= port <= _MAX_PORT:
+        yield invalid(path.child("port"), port, f"must be from 1 to {_MAX_PORT}")
+    elif isinstance(port, str) and port and not _is_port_name(port):
+        detail = "must be the name of a container port, such as 'admin', or an unquoted number"
+        yield invalid(path.child("port"), port, detail)
+    if len(endpoint.path) > _MAX_PATH:
+        yield too_long(path.child("path"), _MAX_PATH, "characters")
+    elif endpoint.path and not _is_path(endpoint.path):
+        detail = (
+            "must start with a single '/' and percent-encode special characters, such as "
+            "'/safe-to-evict'; the host is always the pod's IP"
+        )
+        yield invalid(path.child("path"), endpoint.path, detail)
 
 
 def _validate_window(path: Path, window: MaintenanceWindow) -> Iterator[FieldError]:
@@ -54,7 +81,8 @@ def _validate_window(path: Path, window: MaintenanceWindow) -> Iterator[FieldErr
 
 
 def _validate_duration(path: Path, text: str, max_hours: int) -> Iterator[FieldError]:
-    if text and not 1 <= parse_duration(text) <= max_hours * 3600:
+    span = to_timedelta(text) or timedelta()
+    if text and not timedelta(seconds=1) <= span <= timedelta(hours=max_hours):
         yield invalid(path, text, f"must be a duration from 1s to {max_hours}h, such as '1h30m'")
 
 

@@ -51,3 +51,36 @@
   old: {set: {spec.wait: {atMost: -1h}}}
   set: {"spec.responders[0].priority": 20000}
   wanted: []
+- name: annotations and an endpoint on a named port
+  base: policy
+  operation: CREATE
+  set:
+    spec.wait:
+      atMost: 30m
+      whileAnnotated: true
+      until: {httpGet: {port: admin, path: "/safe-to-evict?for=a%20drain"}}
+  wanted: []
+- name: an endpoint with only a port number
+  base: policy
+  operation: CREATE
+  set: {spec.wait: {atMost: 30m, until: {httpGet: {port: 8080}}}}
+  wanted: []
+- name: until without an endpoint
+  base: policy
+  operation: CREATE
+  set: {spec.wait: {atMost: 30m, until: {}}}
+  wanted: [{type: Required, field: spec.wait.until.httpGet, rule: required-fields}]
+- name: a port out of range and a path that names a host
+  base: policy
+  operation: CREATE
+  set: {spec.wait: {atMost: 30m, until: {httpGet: {port: 0, path: //other.example/}}}}
+  wanted:
+    - {type: Invalid, field: spec.wait.until.httpGet.port}
+    - {type: Invalid, field: spec.wait.until.httpGet.path}
+- name: a quoted port number and a path without a slash
+  base: policy
+  operation: CREATE
+  set: {spec.wait: {atMost: 30m, until: {httpGet: {port: "8080", path: "@other.example"}}}}
+  wanted:
+    - {type: Invalid, field: spec.wait.until.httpGet.port}
+    - {type: Invalid, field: spec.wait.until.httpGet.path}

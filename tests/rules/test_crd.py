@@ -29,7 +29,7 @@ KEYWORDS = {
     "additionalProperties", "default", "description", "enum", "format", "items", "maxItems",
     "maxLength", "maximum", "minimum", "pattern", "properties", "required", "type",
     "x-kubernetes-list-map-keys", "x-kubernetes-list-type", "x-kubernetes-map-type",
-    "x-kubernetes-validations",
+    "x-kubernetes-validations", "x-kubernetes-int-or-string",
 }  # fmt: skip
 KEYWORDS_OF = {
     "Minimum": "minimum", "Maximum": "maximum", "MaxItems": "maxItems", "MaxLength": "maxLength",
@@ -155,14 +155,15 @@ def rules_named(schema: Schema, name: str) -> list[Schema]:
 @pytest.mark.parametrize(("path", "schema"), NODES)
 def test_schemas_are_structural_and_described(path: str, schema: Schema) -> None:
     assert set(schema) <= KEYWORDS
-    assert schema["type"] in {"object", "array", "string", "integer"}
+    if not schema.get("x-kubernetes-int-or-string"):
+        assert schema["type"] in {"object", "array", "string", "integer", "boolean"}
     assert schema.get("description") or path == "metadata" or path.endswith(("values[]", "days[]"))
     assert set(schema.get("required", ())) <= set(schema.get("properties", ()))
 
 
 @pytest.mark.parametrize(("path", "schema"), NODES)
 def test_list_items_have_their_key(path: str, schema: Schema) -> None:
-    if schema["type"] == "array" and schema["x-kubernetes-list-type"] != "atomic":
+    if schema.get("type") == "array" and schema["x-kubernetes-list-type"] != "atomic":
         assert schema["x-kubernetes-list-type"] == "map"
         assert set(schema["x-kubernetes-list-map-keys"]) <= set(schema["items"]["required"])
 

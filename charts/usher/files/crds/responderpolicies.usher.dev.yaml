@@ -131,14 +131,14 @@ spec:
                   in the pod or in an earlier policy takes precedence.
               wait:
                 type: object
-                description: Delays the eviction of the selected pods with Usher's built-in wait responder.
+                description: Delays the eviction of the selected pods, including those that already run.
                 required:
                 - atMost
                 properties:
                   atMost:
                     type: string
-                    description: Longest wait, such as 4h, counted from the start of the responder's turn.
-                      The cluster's administrator can set a lower limit. Required.
+                    description: Longest wait, such as 4h, counted from the first attempt to evict the
+                      pod. The cluster's administrator can set a lower limit. Required.
                   while:
                     type: object
                     description: Hold the pod while its current labels match; {} holds it until it ends.
@@ -211,6 +211,31 @@ spec:
                     maxItems: 20
                     x-kubernetes-list-type: atomic
                     description: Hold the pod until one of these maintenance windows is open.
+                  whileAnnotated:
+                    type: boolean
+                    description: Hold the pod while its annotation karpenter.sh/do-not-disrupt or cluster-autoscaler.kubernetes.io/safe-to-evict
+                      asks for it.
+                  until:
+                    type: object
+                    description: Hold the pod until it answers that it is safe to evict.
+                    required:
+                    - httpGet
+                    properties:
+                      httpGet:
+                        type: object
+                        description: Hold the pod until this endpoint on its own IP answers 200. The cluster's
+                          administrator must enable probes. Required.
+                        required:
+                        - port
+                        properties:
+                          port:
+                            x-kubernetes-int-or-string: true
+                            description: Name or number of a port that a container of the pod declares.
+                              Required.
+                          path:
+                            type: string
+                            description: The path, such as /safe-to-evict, with an optional query. Defaults
+                              to /.
           status:
             type: object
             description: The observed state of the policy. Written by the controller.

@@ -1,0 +1,43 @@
+"""The settings about responder policies that ``usher serve`` and ``usher controller`` share."""
+
+from datetime import timedelta
+from typing import Annotated
+
+from cli.durations import Duration
+from cli.settings.model import Option, Options
+from rules.policy._installation import Installation
+
+
+class ResponderPolicyOptions(Options):
+    wait_limit: Annotated[
+        timedelta,
+        Option(
+            "Upper limit for a policy's wait.atMost. With 0, policies hold no pod. Give the "
+            "webhook and the controller the same value.",
+            type=Duration(most="365d"),
+        ),
+    ] = timedelta(hours=24)
+    wait_probes: Annotated[
+        bool,
+        Option(
+            "Let the controller call pods for a policy's wait.until.httpGet. Give the webhook and "
+            "the controller the same value.",
+            "--wait-probes/--no-wait-probes",
+        ),
+    ] = False
+    pod_policies: Annotated[
+        bool,
+        Option(
+            "Whether /mutate is registered for pods. If not, policies with responders get a "
+            "warning and a status condition."
+        ),
+    ] = True
+
+    def _installation(self, gate: str, excluded_namespaces: tuple[str, ...]) -> Installation:
+        return Installation(
+            pod_policies=self.pod_policies,
+            gate=gate,
+            excluded_namespaces=excluded_namespaces,
+            wait_limit=self.wait_limit,
+            probes=self.wait_probes,
+        )

@@ -1,0 +1,20 @@
+"""The settings of an installation that decide whether a policy can take effect."""
+
+from dataclasses import dataclass
+from datetime import timedelta
+
+
+@dataclass(frozen=True, slots=True)
+class Installation:
+    """The defaults assume that every feature is on, so an unknown setting causes no warning."""
+
+    pod_policies: bool = True
+    """Whether the webhook that adds policies' responders to new pods is registered."""
+    gate: str = "hold"
+    """The gate's mode: hold, warn or off."""
+    excluded_namespaces: tuple[str, ...] = ()
+    """Namespaces whose pods the gate never holds."""
+    wait_limit: timedelta | None = None
+    """The administrator's cap on ``wait.atMost``; None if it is unknown."""
+    probes: bool = True
+    """Whether the controller calls the endpoints of ``wait.until.httpGet``."""
