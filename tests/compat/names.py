@@ -4,6 +4,9 @@ To record a release, run this file in a checkout of it:
 
     PYTHONPATH=.:sdk python -P path/to/names.py > names.txt
 
+New names are private unless the docs offer them: the name, its module or its package starts with an
+underscore, and is not recorded.
+
 A line holds a module, then its names. `f(a,b=,*,c)` is a callable with an optional `b` and a
 keyword-only `c`. `.member` belongs to the class before it.
 """
@@ -52,12 +55,21 @@ def defined(body):
                 yield name, node
 
 
-def record(path):
-    name = ".".join(path.with_suffix("").parts).removeprefix("sdk.").removesuffix(".__init__")
-    module = import_module(name)
+def public_modules(root=Path()):
+    """Yield the name and file of every module whose path has no private part."""
+    for package in PACKAGES:
+        for file in sorted((root / package).rglob("*.py")):
+            name = ".".join(file.relative_to(root).with_suffix("").parts)
+            name = name.removeprefix("sdk.").removesuffix(".__init__")
+            if "._" not in name:
+                yield name, file
+
+
+def record(module_name, path):
+    module = import_module(module_name)
     nodes = dict.fromkeys(getattr(module, "__all__", ()))
     nodes.update(defined(ast.parse(path.read_bytes()).body))
-    yield name
+    yield module_name
     for name, node in nodes.items():
         value = getattr(module, name)
         if type(value).__name__ in {"TypeVar", "ParamSpec", "Logger", "BoundLoggerLazyProxy"}:
@@ -119,7 +131,5 @@ def problems(line):
 
 
 if __name__ == "__main__":
-    for package in PACKAGES:
-        for file in sorted(Path(package).rglob("*.py")):
-            if file.stem == "__init__" or not file.stem.startswith("_"):
-                print(*record(file))
+    for found_module in public_modules():
+        print(*record(*found_module))

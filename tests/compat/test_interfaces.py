@@ -36,6 +36,8 @@ def test_every_configuration_key_and_variable_is_read(release, monkeypatch):
         key = flag.removeprefix("--").removesuffix("=")
         if key.startswith(("-", "no-")) or key in ("help", "version", "config"):
             continue
+        if key in ("as", "as-group", "as-uid") and ctx.info_name != "usher validate":
+            continue  # impersonation in a cluster has only ever been set by flags
         options = {key: option for _, key, option in configurable_options(ctx.command)}
         with monkeypatch.context() as patch:
             patch.setenv(f"USHER_{key.upper().replace('-', '_')}", "value")

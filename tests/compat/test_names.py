@@ -3,7 +3,9 @@
 If this fails after a move or a rename, add an alias to the package's `_compat.py`.
 """
 
-from tests.compat import RELEASED
+import pytest
+
+from tests.compat import RELEASED, RELEASES
 from tests.compat.names import problems
 
 
@@ -12,8 +14,9 @@ def broken(release):
     return {name: problem for line in lines for name, problem in problems(line)}
 
 
-def test_every_name_of_8649b1b_works():
-    found = broken("8649b1b")
+@pytest.mark.parametrize("release", RELEASES[1:])
+def test_every_released_name_works(release):
+    found = broken(release)
     assert not found, "\n".join(f"{name} {problem}" for name, problem in found.items())
 
 

@@ -2,7 +2,8 @@
 
 export.jsonl and objects.jsonl come from each release's controller and commands on a real API
 server, with the Secret's private keys removed. The surge ConfigMap and the recording of 8649b1b
-come from its encoders. 364830d wrote no recordings; it replayed plain AdmissionReviews.
+come from its encoders, and the gate Secret of 72d18a9 from its chart. 364830d wrote no recordings;
+it replayed plain AdmissionReviews.
 """
 
 import base64
@@ -13,6 +14,7 @@ from unittest.mock import AsyncMock
 
 import jsonschema_rs
 import msgspec
+import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -27,11 +29,16 @@ from controller.evictor.planning import Answer, remembered
 from controller.gate.planning import PATIENCE, Cause, look_at
 from controller.node_health.planning.budget import StoredBudgets, restored
 from controller.surge.memory import Memory
+from controller.wait.planning import WaitingPod, decide_wait
 from rules.crd import definitions
 from rules.decode import SHAPES, decode_model, decode_object
+from rules.delete_options import requested_options
+from rules.request_metadata import AUTOSCALER_ANNOTATION
 from rules.states import condition_of
 from rules.times import parse_time
-from tests.compat import RELEASED, every_release
+from tests.chart.rendering import render
+from tests.compat import RELEASED, RELEASES, every_release
+from webhook.gate.progress import read_gate_request
 
 
 def lines(release, file):
@@ -59,7 +66,8 @@ def assert_nothing_lost(document, decoded):
 @every_release
 def test_custom_resources_match_the_crds_and_decode_in_full(release):
     versions = {crd["spec"]["names"]["kind"]: crd["spec"]["versions"] for crd in definitions()}
-    for kind in ("EvictionRequest", "Eviction", "ResponderPolicy"):
+    cluster_policies = ["ClusterResponderPolicy"] if release == "72d18a9" else []
+    for kind in ("EvictionRequest", "Eviction", "ResponderPolicy", *cluster_policies):
         for document in stored(release, kind):
             group, version = document["apiVersion"].split("/")
             (served,) = (each for each in versions[kind] if each["name"] == version)
@@ -112,14 +120,71 @@ def test_gate_request_is_kept_until_it_is_abandoned():
     assert look_at(request, created + PATIENCE, PATIENCE).cause is Cause.SILENCE
 
 
+def gate_request(pod):
+    requests = stored("72d18a9", "EvictionRequest", "gate-")
+    (document,) = (each for each in requests if each["spec"]["target"]["pod"]["name"] == pod)
+    return read_exported(document)
+
+
+def test_queued_gate_requests_keep_their_place_blocker_and_offer():
+    called = parse_time("2026-12-25T19:59:29Z")
+    started, blocked, offered = (
+        read_gate_request(gate_request(pod)) for pod in ("queue-0", "queue-1", "offer-1")
+    )
+    assert (started.stands, started.queued_time) == (True, None)
+    assert (blocked.stands, blocked.queued_time, blocked.has_offer) == (False, called, False)
+    assert blocked.blocker == "PodDisruptionBudget queue allows no further disruption"
+    assert (offered.stands, offered.queued_time, offered.has_offer) == (False, called, True)
+
+
+def test_gate_request_keeps_its_callers_and_its_drain():
+    request = gate_request("queue-0")
+    own = read_gate_request(request)
+    digests = [key for key in request.metadata.annotations if key.startswith("usher.dev/caller-")]
+    assert list(own.callers) == digests
+    assert own.last_eviction_call_time("admin") == parse_time("2026-12-25T19:59:28Z")
+    assert own.last_eviction_call_time("another") is None
+    assert AUTOSCALER_ANNOTATION in request.metadata.annotations
+
+
+def test_descheduler_request_keeps_its_delete_options():
+    request = gate_request("background")
+    assert read_gate_request(request).is_background
+    assert requested_options([request]).grace_period_seconds == 7
+
+
+@pytest.mark.parametrize(
+    ("kind", "labels", "until"),
+    [
+        ("ResponderPolicy", {"app": "runner", "busy": "true"}, "2026-12-26T00:00:00Z"),
+        ("ResponderPolicy", {"app": "runner"}, "2026-12-25T20:30:00Z"),
+        ("ClusterResponderPolicy", {"tier": "batch"}, "2026-12-26T01:00:00Z"),
+    ],
+    ids=["while", "minAge", "windows"],
+)
+def test_wait_policy_holds_as_long_as_before(kind, labels, until):
+    (document,) = stored("72d18a9", kind)
+    policy = decode_object(SHAPES["usher.dev", "v1alpha1", kind], document)
+    now = parse_time("2026-12-25T20:00:00Z")
+    decision = decide_wait(WaitingPod(now, labels, [policy]), now, timedelta(days=1), now)
+    assert decision.until == parse_time(until)
+
+
+def test_chart_keeps_the_name_and_key_of_the_gate_secret():
+    (secret,) = stored("72d18a9", "Secret", "gate")
+    value = base64.b64decode(secret["data"]["secret"]).decode()
+    chart = render({"registration": {"gate": {"secret": value}}})
+    assert chart.one("Secret", secret["metadata"]["name"])["data"] == secret["data"]
+
+
 @every_release
 def test_lease_keeps_its_leader_pause_and_rate_limits(release):
     (lease,) = stored(release, "Lease")
     state = leadership_of(Key("", ""), lease, parse_time(lease["spec"]["renewTime"]))
-    assert state.leader.startswith("usher-0_")
+    assert state.leader == lease["spec"]["holderIdentity"]
     budgets = json.loads(annotation(lease, BUDGETS))
     assert_nothing_lost(budgets, decode_model(StoredBudgets, budgets))
-    assert len(restored(decode_model(StoredBudgets, budgets))) == 1
+    assert len(restored(decode_model(StoredBudgets, budgets))) == (2 if release == "72d18a9" else 1)
     if release == "364830d":
         assert state.pause is None
     else:
@@ -129,7 +194,7 @@ def test_lease_keeps_its_leader_pause_and_rate_limits(release):
 
 @every_release
 def test_secret_keeps_its_certificates(release):
-    (secret,) = stored(release, "Secret")
+    (secret,) = (each for each in stored(release, "Secret") if "tls.crt" in each["data"])
     files = {name: base64.b64decode(text) for name, text in secret["data"].items()}
     decoded = holdings.decode(files)
     leaf = x509.load_pem_x509_certificate(files[holdings.CERTIFICATE])
@@ -137,7 +202,7 @@ def test_secret_keeps_its_certificates(release):
     assert f"usher.{secret['metadata']['namespace']}.svc" in holdings.names_of(leaf)
     assert holdings.encode(decoded).keys() == files.keys()
 
-    # Both releases wrote unencrypted PKCS #8 keys.
+    # All releases wrote unencrypted PKCS #8 keys.
     key = ec.generate_private_key(decoded.newest.public_key().curve)
     pem = key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
@@ -145,17 +210,22 @@ def test_secret_keeps_its_certificates(release):
     assert holdings.decode({"ca.key": pem}).key.public_key() == key.public_key()
 
 
-async def test_surge_config_map_keeps_the_replica_counts():
-    (config_map,) = stored("8649b1b", "ConfigMap")
+@pytest.mark.parametrize("release", RELEASES[1:])
+async def test_surge_config_map_keeps_the_replica_counts(release):
+    (config_map,) = stored(release, "ConfigMap")
     memory = Memory(AsyncMock(get=AsyncMock(return_value=config_map)), Key("two", "surge"))
     await memory.load()
     ((uid, entry),) = memory
-    assert_nothing_lost(json.loads(config_map["data"][uid]), entry)
+    # Every release reads timestamps in whole seconds.
+    assert_nothing_lost(json.loads(re.sub(r"\.\d+Z", "Z", config_map["data"][uid])), entry)
+    if release == "72d18a9":
+        assert entry.surge.baseline.pods == (entry.surge.replacements[0].pod,)
 
 
-def test_recording_replays_with_the_recorded_decisions(usher):
-    run = usher("replay", RELEASED / "8649b1b" / "recording.jsonl")
-    recorded = [entry["review"] for entry in lines("8649b1b", "recording.jsonl")]
+@pytest.mark.parametrize("release", RELEASES[1:])
+def test_recording_replays_with_the_recorded_decisions(usher, release):
+    run = usher("replay", RELEASED / release / "recording.jsonl")
+    recorded = [entry["review"] for entry in lines(release, "recording.jsonl")]
     for before, line in zip(recorded, run.stdout.splitlines(), strict=True):
         old, new = (each["response"]["auditAnnotations"] for each in (before, json.loads(line)))
         for key in ("verdict", "rules", "unanswered"):
