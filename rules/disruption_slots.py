@@ -3,22 +3,30 @@
 A responder may take its pod out of service, so a started pod counts as disrupted until it is gone
 or its eviction is withdrawn. It holds a *slot* for that time.
 
-============================================  ===================================================
-pod                                           slots
-============================================  ===================================================
-under a PDB that allows N > 0                 N
-under a PDB that allows 0, pods unhealthy     none, unless the API server would evict this pod
-under a PDB that allows 0, all pods healthy   one: only a responder can unblock the PDB
-no PDB, node being drained                    unlimited
-no PDB, any other node                        one per workload
-Pending, or responders that leave it serving  needs none
-============================================  ===================================================
+=================================  ===============================================================
+pod                                slots
+=================================  ===============================================================
+under a PDB that allows N > 0      N
+under a PDB that allows 0          one if a responder can unblock the PDB, otherwise none
+unready, and the PDB would let go  needs none
+no PDB, node being drained         unlimited
+no PDB, any other node             one per workload
+no responders, or only those that  waits while pods with other responders use up its PDB
+leave it serving
+=================================  ===============================================================
 """
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
+from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
+from rules._pdb_outlook import (
+    UNBLOCK_ANNOTATION,
+    evictable_when_unready,
+    is_healthy,
+    needs_always_allow,
+)
 from rules.api import OwnerReference
 from rules.pdbs import (
     UNGUARDED_PHASES,
@@ -34,7 +42,9 @@ NON_DISRUPTIVE_RESPONDERS: Final = frozenset({SURGE_RESPONDER, WAIT_RESPONDER})
 """Responders that leave the pod serving."""
 STUCK_TIME: Final = timedelta(seconds=30)
 """A pod that is still terminating this long after its grace period gives up its slot."""
-_TEMPLATE_HASH: Final = "pod-template-hash"
+_HASH_LABELS: Final = {"pod-template-hash": "Deployment", "rollouts-pod-template-hash": "Rollout"}
+"""The kinds that name their ReplicaSets after a pod label."""
+_USED_UP: Final = "allows no further disruption"
 
 
 class EvictionCandidate(NamedTuple):
@@ -45,6 +55,12 @@ class EvictionCandidate(NamedTuple):
     workload: str = ""
     """See :func:`workload_of`."""
     is_node_draining: bool = False
+    is_primary: bool = False
+    """Whether its PDB selects it alone, and its workload has a pod to switch over to."""
+    has_all_replicas: bool = False
+    """Whether it belongs to a Deployment whose replicas are all ready."""
+    was_refused: bool = False
+    """Whether an earlier attempt was withdrawn, because its PDB refused the unready pod."""
 
     @property
     def needs_slot(self) -> bool:
@@ -65,10 +81,14 @@ def workload_of(owners: Iterable[OwnerReference], labels: Mapping[str, str]) -> 
     owner = next((each for each in owners if each.controller), None)
     if owner is None:
         return ""
-    # During a rollout, one Deployment has pods in several ReplicaSets.
-    suffix = f"-{labels.get(_TEMPLATE_HASH, '')}"
-    if owner.kind == "ReplicaSet" and owner.name.endswith(suffix):
-        return f"Deployment/{owner.name.removesuffix(suffix)}"
+    # During a rollout, one workload has pods in several ReplicaSets or ReplicationControllers.
+    if owner.kind == "ReplicaSet":
+        name, _, suffix = owner.name.rpartition("-")
+        for label, value in labels.items():
+            if value == suffix and label.endswith("-hash"):
+                return f"{_HASH_LABELS.get(label, 'workload')}/{name}"
+    if owner.kind == "ReplicationController" and (name := labels.get("deploymentconfig", "")):
+        return f"DeploymentConfig/{name}"
     return f"{owner.kind}/{owner.name}"
 
 
@@ -81,14 +101,13 @@ def find_blocker(
 
     ``started`` are the other pods that still exist and have an active EvictionRequest.
     """
-    if not candidate.needs_slot or candidate.pod.is_deleted:
+    if pdbs := pdbs_for_pod(candidate.pod, budgets):
+        return _pdb_blocker(candidate, started, pdbs)
+    is_limited = candidate.needs_slot and candidate.workload and not candidate.is_node_draining
+    if not is_limited or candidate.pod.is_deleted:
         return None
     namespace = candidate.pod.namespace
     holders = (each for each in started if each.pod.namespace == namespace and each.needs_slot)
-    if pdbs := pdbs_for_pod(candidate.pod, budgets):
-        return _pdb_blocker(candidate.pod, holders, pdbs)
-    if candidate.is_node_draining or not candidate.workload:
-        return None
     ahead = tuple(sorted(each.name for each in holders if each.workload == candidate.workload))
     if not ahead:
         return None
@@ -96,28 +115,71 @@ def find_blocker(
 
 
 def _pdb_blocker(
-    pod: PodForPdbCheck, holders: Iterable[EvictionCandidate], pdbs: Sequence[DisruptionBudget]
+    candidate: EvictionCandidate,
+    started: Iterable[EvictionCandidate],
+    pdbs: Sequence[DisruptionBudget],
 ) -> EvictionBlocker | None:
     names = ", ".join(each.metadata.name for each in pdbs)
     if len(pdbs) > 1:
-        return EvictionBlocker(
-            f"the API server evicts no pod with several PodDisruptionBudgets: {names}"
-        )
+        message = f"the API server evicts no pod with several PodDisruptionBudgets: {names}"
+        return EvictionBlocker(message) if candidate.needs_slot else None
     (budget,) = pdbs
-    if not pod.is_ready and allows_unhealthy_eviction(budget):
+    if not candidate.pod.is_ready and allows_unhealthy_eviction(budget):
         return None
-    ahead = tuple(each.name for each in holders if pdb_selects_pod(budget, each.pod))
-    if len(ahead) < _pdb_slot_count(budget):
+    holders = [
+        each
+        for each in started
+        if (each.needs_slot or is_healthy(each.pod)) and pdb_selects_pod(budget, each.pod)
+    ]
+    reason = _pdb_objection(candidate, holders, budget)
+    if not reason:
         return None
     # No counts in the message: it is stored, and each change would cost a write per queued pod.
-    return EvictionBlocker(f"PodDisruptionBudget {names} allows no further disruption", ahead)
+    ahead = tuple(each.name for each in holders)
+    return EvictionBlocker(f"PodDisruptionBudget {names} {reason}", ahead)
 
 
-def _pdb_slot_count(budget: DisruptionBudget) -> int:
+def _pdb_objection(
+    candidate: EvictionCandidate, holders: Sequence[EvictionCandidate], budget: DisruptionBudget
+) -> str:
+    """Return why ``budget`` has no slot for ``candidate``, or "" if it has one."""
     status = budget.status
+    is_first = not any(each.needs_slot for each in holders)
+    if is_first and not candidate.needs_slot:
+        return ""  # the API server decides
     if status.observed_generation < budget.metadata.generation:
-        return 0
-    if status.disruptions_allowed > 0:
-        return status.disruptions_allowed
-    are_all_healthy = status.current_healthy >= max(status.expected_pods, 1)
-    return 1 if are_all_healthy and not status.disrupted_pods else 0
+        return _USED_UP
+    # The status already accounts for the holders that are unready.
+    taken = sum(each.pod.is_ready or each.pod.is_deleted for each in holders)
+    if taken < evictable_when_unready(budget):
+        return ""
+    if candidate.was_refused and not budget.always_evicts_unready_pods:
+        return _describe_refusal(budget, candidate.pod)
+    if not is_first or status.disrupted_pods or taken >= status.disruptions_allowed > 0:
+        return _USED_UP
+    # The last healthy pod gets one attempt, because its responders may leave it ready.
+    return "" if status.disruptions_allowed > 0 else _closed_pdb_objection(candidate, budget)
+
+
+def _describe_refusal(budget: DisruptionBudget, pod: PodForPdbCheck) -> str:
+    if needs_always_allow(budget, pod):
+        return f"refuses to evict the pod once it is unready; {ALWAYS_ALLOW_REMEDY}"
+    return "refused to evict the pod once it was unready, and needs more healthy pods"
+
+
+def _closed_pdb_objection(candidate: EvictionCandidate, budget: DisruptionBudget) -> str:
+    """Return "" if the pod's responders can unblock a PDB that allows 0, or else why not."""
+    status = budget.status
+    if candidate.is_primary:
+        return ""
+    if status.current_healthy < max(status.expected_pods, 1):
+        return _USED_UP
+    can_surge = SURGE_RESPONDER in candidate.responders and candidate.has_all_replicas
+    if can_surge and status.current_healthy >= status.desired_healthy:
+        return ""
+    if budget.metadata.annotations.responders_unblock == "true":
+        return ""
+    return (
+        "allows no disruption; add a replica or change it, or annotate it with "
+        f"{UNBLOCK_ANNOTATION}=true if the pod's responders can unblock it"
+    )

@@ -6,6 +6,9 @@ Source: the read-only part of Kubernetes' pkg/registry/core/pod/storage/eviction
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
+from msgspec import field
+
+from rules._pdb_counts import describe_counts
 from rules.api import TERMINAL_PHASES, ApiType, Condition, ConditionStatus, Int64
 from rules.policies import LabelSelector, selector_matches
 from rules.states import condition_of
@@ -21,15 +24,21 @@ _SYNC_FAILED: Final = "SyncFailed"
 """The condition's reason when the PDB's counts are unreliable."""
 
 
+class _BudgetAnnotations(ApiType):
+    responders_unblock: str = field(default="", name="usher.dev/responders-unblock")
+
+
 class BudgetMeta(ApiType):
     name: str = ""
     namespace: str = ""
     generation: Int64 = 0
+    annotations: _BudgetAnnotations = _BudgetAnnotations()
 
 
 class BudgetSpec(ApiType):
     selector: LabelSelector | None = None
     unhealthy_pod_eviction_policy: str = ""
+    min_available: int | str | None = None
 
 
 class BudgetStatus(ApiType):
@@ -53,6 +62,10 @@ class DisruptionBudget(ApiType):
     def never_allows_disruption(self) -> bool:
         """Whether the PDB allows no disruption even when all its pods are healthy."""
         return self.status.desired_healthy >= self.status.expected_pods > 0
+
+    @property
+    def always_evicts_unready_pods(self) -> bool:
+        return self.spec.unhealthy_pod_eviction_policy == _ALWAYS_ALLOW
 
 
 class PodForPdbCheck(NamedTuple):
@@ -106,9 +119,7 @@ def pdb_selects_pod(budget: DisruptionBudget, pod: PodForPdbCheck) -> bool:
 def allows_unhealthy_eviction(budget: DisruptionBudget) -> bool:
     """Whether an unready pod can be evicted without using up a disruption."""
     status = budget.status
-    if budget.spec.unhealthy_pod_eviction_policy == _ALWAYS_ALLOW:
-        return True
-    return status.current_healthy >= status.desired_healthy > 0
+    return budget.always_evicts_unready_pods or status.current_healthy >= status.desired_healthy > 0
 
 
 def _pdb_denial_reason(budget: DisruptionBudget) -> str | None:
@@ -122,5 +133,6 @@ def _pdb_denial_reason(budget: DisruptionBudget) -> str | None:
     allowed = condition_of(status.conditions, _DISRUPTION_ALLOWED)
     if allowed and allowed.status == ConditionStatus.FALSE and allowed.reason == _SYNC_FAILED:
         return f"its status cannot be computed: {allowed.message}"
-    desired, healthy = status.desired_healthy, status.current_healthy
-    return f"it needs {desired} healthy pods and has {healthy}"
+    if status.expected_pods == status.desired_healthy == 0 < status.current_healthy:
+        return "it expects no pods, because its pods have no controller with a replica count"
+    return describe_counts(status.desired_healthy, status.current_healthy)

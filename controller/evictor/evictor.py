@@ -42,6 +42,7 @@ from controller.evictor.planning import (
     status_admission_request,
 )
 from controller.metrics import Metrics
+from rules._pdb_counts import clarify_counts
 from rules.api import Eviction, PodReference
 from rules.delete_options import DeleteOptions, requested_options
 from rules.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
@@ -201,4 +202,4 @@ def _classify_failure(failure: ClusterFailure) -> AttemptResult:
 def _error_message(failure: ClusterFailure) -> str:
     """Return the error message with its causes, which name the PDB."""
     causes = failure.causes if isinstance(failure, TooManyRequests) else ()
-    return " ".join((str(failure), *causes))
+    return " ".join((str(failure), *map(clarify_counts, causes)))

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from rules._pdb_counts import clarify_counts
 from rules.decode import decode_model
 from rules.pdbs import (
     MOST_DISRUPTED,
@@ -24,6 +25,10 @@ SPENT: Final = {
     "expectedPods": 3,
 }
 WANTS_TWO: Final = "it needs 2 healthy pods and has 2"
+NONE_HEALTHY: Final = (
+    "it refuses to evict an unready pod while no pod is healthy; "
+    "set unhealthyPodEvictionPolicy: AlwaysAllow on it"
+)
 
 
 def budget(name: str = "db", policy: str = "", **status: Any) -> DisruptionBudget:
@@ -66,6 +71,15 @@ def test_a_budget_without_a_selector_guards_nobody_and_an_empty_one_everybody() 
     ("status", "expected"),
     [
         ({}, WANTS_TWO),
+        ({"desiredHealthy": 1, "currentHealthy": 1}, "it needs 1 healthy pod and has 1"),
+        (
+            {"desiredHealthy": 1},
+            "other evictions have used up its disruptions, or its status is out of date",
+        ),
+        (
+            {"desiredHealthy": 0, "expectedPods": 0},
+            "it expects no pods, because its pods have no controller with a replica count",
+        ),
         ({"disruptionsAllowed": -1}, WANTS_TWO),
         ({"disruptionsAllowed": 1}, None),
         ({"disruptionsAllowed": 1, "observedGeneration": 0}, "its status is out of date"),
@@ -108,7 +122,7 @@ def test_what_a_budget_says_to_a_healthy_pod(status: dict[str, Any], expected: s
         ("IfHealthyBudget", {}, None),
         ("", {}, None),
         ("", {"currentHealthy": 1}, "it needs 2 healthy pods and has 1"),
-        ("", {"desiredHealthy": 0, "currentHealthy": 0}, "it needs 0 healthy pods and has 0"),
+        ("", {"desiredHealthy": 0, "currentHealthy": 0}, NONE_HEALTHY),
         ("", {"currentHealthy": 1, "disruptionsAllowed": 1}, None),
     ],
 )
@@ -116,6 +130,13 @@ def test_what_a_budget_says_to_a_pod_that_is_not_ready(
     policy: str, status: dict[str, Any], expected: str | None
 ) -> None:
     assert reason(POD._replace(is_ready=False), budget(policy=policy, **status)) == expected
+
+
+def test_api_server_counts_are_replaced_only_if_they_mislead() -> None:
+    cause = "The disruption budget db needs {} healthy pods and has {} currently".format
+    assert clarify_counts(cause(2, 2)) == cause(2, 2)
+    assert clarify_counts(cause(0, 0)) == f"The disruption budget db blocks it: {NONE_HEALTHY}"
+    assert "other evictions" in clarify_counts(cause(1, 2))
 
 
 def test_two_budgets_refuse_whatever_they_allow() -> None:

@@ -1,7 +1,9 @@
 """The slot table, row by row, and what the gate stores on its requests."""
 
 import pytest
+from msgspec.structs import replace
 
+from rules._pdb_outlook import UNBLOCK_ANNOTATION, is_primary, needs_always_allow, recount
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
 from rules.decode import decode_model
 from rules.delete_options import DeleteOptions, encode_options, requested_options
@@ -21,15 +23,17 @@ DB = "db.acme.io/failover"
 
 
 def pod(name="db-0", responders=(DB,), workload="StatefulSet/db", *, draining=False, **changes):
+    facts = {name: changes.pop(name) for name in EvictionCandidate._fields if name in changes}
     guarded = PodForPdbCheck("shop", {"app": "db"}, "Running", is_ready=True)._replace(**changes)
-    return EvictionCandidate(name, guarded, responders, workload, draining)
+    return EvictionCandidate(name, guarded, responders, workload, draining, **facts)
 
 
-def budget(healthy, desired, name="db", policy="", **status):
+def budget(healthy, desired, name="db", policy="", *, opt_in="", **status):
     counts = {"currentHealthy": healthy, "desiredHealthy": desired, "expectedPods": 5}
     counts |= {"disruptionsAllowed": max(healthy - desired, 0), "observedGeneration": 1}
     spec = {"selector": {"matchLabels": {"app": "db"}}, "unhealthyPodEvictionPolicy": policy}
     metadata = {"name": name, "namespace": "shop", "generation": 1}
+    metadata["annotations"] = {UNBLOCK_ANNOTATION: opt_in}
     return decode_model(
         DisruptionBudget, {"metadata": metadata, "spec": spec, "status": counts | status}
     )
@@ -44,7 +48,26 @@ def budget(healthy, desired, name="db", policy="", **status):
         ([budget(4, 4)], {"is_ready": False}, 5),
         ([budget(3, 4)], {"is_ready": False}, 0),
         ([budget(3, 4, policy="AlwaysAllow")], {"is_ready": False}, 5),
-        ([budget(5, 5)], {}, 1),
+        ([budget(5, 5)], {}, 0),
+        ([budget(2, 2, expectedPods=2)], {}, 0),
+        ([budget(5, 5, policy="AlwaysAllow")], {}, 0),
+        ([budget(5, 5, opt_in="true")], {}, 1),
+        ([budget(5, 5, opt_in="false")], {}, 0),
+        ([budget(4, 4, opt_in="true")], {}, 0),
+        ([budget(1, 1, expectedPods=1)], {"is_primary": True}, 1),
+        ([budget(1, 5)], {"is_primary": True}, 1),
+        ([budget(5, 5)], {"responders": (DB, SURGE_RESPONDER), "has_all_replicas": True}, 1),
+        ([budget(5, 6)], {"responders": (DB, SURGE_RESPONDER), "has_all_replicas": True}, 0),
+        ([budget(5, 5)], {"responders": (DB, SURGE_RESPONDER)}, 0),
+        ([budget(5, 5)], {"has_all_replicas": True}, 0),
+        ([budget(5, 0)], {}, 4),
+        ([budget(5, 0, policy="AlwaysAllow")], {}, 5),
+        ([budget(1, 0, expectedPods=1)], {}, 1),
+        ([budget(1, 0, expectedPods=1)], {"was_refused": True}, 0),
+        ([budget(1, 0, expectedPods=1, policy="AlwaysAllow")], {"was_refused": True}, 1),
+        ([budget(5, 4)], {"was_refused": True}, 1),
+        ([budget(5, 5, opt_in="true")], {"was_refused": True}, 0),
+        ([budget(5, 5), budget(5, 5, "other")], {"responders": ()}, 5),
         ([budget(5, 4, disruptionsAllowed=0, disruptedPods={"db-9": ""})], {}, 0),
         ([budget(5, 3), budget(5, 3, "other")], {}, 0),
         ([], {"draining": True}, 5),
@@ -66,16 +89,72 @@ def test_how_many_of_five_pods_start(budgets, changes, slots):
 
 @pytest.mark.parametrize(("budgets", "cause"), [([], "pod db-1 "), ([budget(5, 4)], "Budget db ")])
 def test_only_related_pods_compete_and_the_cause_is_named(budgets, cause):
-    others = [pod(namespace="other"), pod("web", workload="Job/web", labels={}), pod("plain", ())]
+    others = [pod(namespace="other"), pod("web", workload="Job/web", labels={})]
+    others.append(pod("plain", (), is_deleted=True))
     assert find_blocker(pod(), others, budgets) is None
     blocker = find_blocker(pod(), [*others, pod("db-1", is_deleted=True)], budgets)
     assert cause in blocker.message
     assert blocker.holders == ("db-1",)
 
 
+@pytest.mark.parametrize(
+    ("candidate", "started", "healthy", "is_blocked"),
+    [
+        (pod(responders=()), [pod("db-1")], 4, True),
+        (pod(responders=()), [pod("db-1")], 5, False),
+        (pod(responders=()), [pod("db-1"), pod("db-2", ())], 5, True),
+        (pod(responders=()), [pod("db-1", is_ready=False)], 4, False),
+        (pod(responders=()), [pod("db-1", ())], 3, False),
+        (pod(responders=(SURGE_RESPONDER,)), [pod("db-1")], 4, True),
+        (pod(), [pod("db-1", ())], 4, True),
+        (pod(is_primary=True), [pod("db-1", ())], 3, False),
+    ],
+)
+def test_pods_without_responders_share_the_slots(candidate, started, healthy, is_blocked):
+    assert (find_blocker(candidate, started, [budget(healthy, 3)]) is not None) is is_blocked
+
+
+def test_blocker_names_the_remedy():
+    assert f"{UNBLOCK_ANNOTATION}=true" in find_blocker(pod(), [], [budget(5, 5)]).message
+    alone = budget(1, 0, expectedPods=1)
+    assert "AlwaysAllow" in find_blocker(pod(was_refused=True), [], [alone]).message
+    assert needs_always_allow(alone, pod().pod)
+    assert not needs_always_allow(alone, pod(is_ready=False).pod)
+
+
+@pytest.mark.parametrize(
+    ("others", "expected"),
+    [
+        ([pod(labels={})], True),
+        ([pod(labels={}), pod(phase="Failed", is_ready=False)], True),
+        ([pod(labels={}), pod(phase="Pending", is_ready=False)], False),
+        ([pod(labels={}, is_ready=False)], False),
+        ([pod(labels={}, workload="StatefulSet/other")], False),
+        ([], False),
+    ],
+)
+def test_primary_is_alone_under_its_pdb_and_has_a_standby(others, expected):
+    pods = [(each.workload, each.pod) for each in (pod(), *others)]
+    assert is_primary(budget(1, 1), "StatefulSet/db", pods) is expected
+
+
+@pytest.mark.parametrize(("min_available", "expected"), [(1, 2), ("20%", 5)])
+def test_recount_drops_finished_and_unready_pods(min_available, expected):
+    stale = budget(2, 1)
+    stale = replace(stale, spec=replace(stale.spec, min_available=min_available))
+    pods = [pod(), pod(is_deleted=True), pod(phase="Failed", is_ready=False), pod(labels={})]
+    status = recount(stale, [each.pod for each in pods]).status
+    assert (status.current_healthy, status.disruptions_allowed) == (1, 0)
+    assert status.expected_pods == expected
+
+
 def test_replica_sets_of_one_deployment_are_one_workload():
     owner = OwnerReference(kind="ReplicaSet", name="web-5d4", controller=True)
     assert workload_of([owner], {"pod-template-hash": "5d4"}) == "Deployment/web"
+    assert workload_of([owner], {"a": "5d4", "rollouts-pod-template-hash": "5d4"}) == "Rollout/web"
+    assert workload_of([owner], {"acme.io/template-hash": "5d4"}) == "workload/web"
+    replicated = replace(owner, kind="ReplicationController")
+    assert workload_of([replicated], {"deploymentconfig": "web"}) == "DeploymentConfig/web"
     assert workload_of([owner], {}) == "ReplicaSet/web-5d4"
     assert workload_of([OwnerReference(kind="ConfigMap", name="x")], {}) == ""
 

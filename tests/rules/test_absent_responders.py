@@ -1,0 +1,27 @@
+"""When a responder counts as not running."""
+
+from datetime import timedelta
+
+import pytest
+
+from rules._absent_responders import absent_responder_message
+from rules.api import EVICTOR
+from rules.turns import ActiveResponder
+from tests.controller.store import START
+
+TURN = ActiveResponder("db.acme.io/failover", 1, 1, start_time=START)
+
+
+@pytest.mark.parametrize(
+    ("changes", "seconds", "is_absent"),
+    [
+        ({}, 89, False),
+        ({}, 90, True),
+        ({"heartbeat_time": START}, 600, False),
+        ({"responder": EVICTOR}, 600, False),
+        ({"start_time": None}, 600, False),
+    ],
+)
+def test_responder_is_absent_without_a_first_heartbeat(changes, seconds, is_absent):
+    message = absent_responder_message(TURN._replace(**changes), START + timedelta(seconds=seconds))
+    assert message.startswith("responder db.acme.io/failover is not running") is is_absent
