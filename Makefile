@@ -96,13 +96,13 @@ e2e: binaries ## All end-to-end and slow tests (E2E_PROCESSES=2 uses less memory
 	$(E2E) -m "e2e or slow"
 
 test-autoscalers: binaries ## The real Karpenter and VPA updater; Linux only, not part of CI
-	$(BIN)/python -m tests.controlplane build vpa-updater karpenter
+	$(BIN)/python -m tools.controlplane build vpa-updater karpenter
 	@mkdir -p build
 	unshare --map-root-user --net sh -c 'ip link set lo up && "$$@"' - \
 		$(BIN)/pytest --basetemp build/autoscalers tests/gate/optional_autoscalers.py
 
 binaries: setup
-	$(BIN)/python -m tests.controlplane build
+	$(BIN)/python -m tools.controlplane build
 
 fix: setup ## Format, and apply automatic lint fixes
 	$(BIN)/ruff format $(CODE)
@@ -125,17 +125,17 @@ bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes 
 	$(BIN)/python -m tools.bench
 
 bench-gate: setup ## What the gate costs while three nodes are drained; writes build/bench-gate.json
-	$(BIN)/python -m tools.bench.gate
+	$(BIN)/python -m tests.bench.gate
 
 bench-drain: setup ## usher drain compared with kubectl drain under a PDB
-	$(BIN)/python -m tools.bench.drain
+	$(BIN)/python -m tests.bench.drain
 
 SIZES ?= 250 1000 4000
 bench-controller: setup ## The controller compared with upstream (SIZES=…); writes build/bench-controller.json
-	$(BIN)/python -m tools.bench.controller $(SIZES)
+	$(BIN)/python -m tests.bench.controller $(SIZES)
 
 bench-wait: setup ## Memory and writes while a policy holds 5,000 pods
-	$(BIN)/python -m tools.bench.wait
+	$(BIN)/python -m tests.bench.wait
 
 NODES ?= 5000
 PODS ?= 150000
@@ -146,7 +146,7 @@ bench-cli: setup ## The run time of CLI commands
 	$(BIN)/python -m tools.bench.cli
 
 controlplane: setup ## Run a real API server (MODE=native|crd|crd-1.30)
-	$(BIN)/python -m tests.controlplane up --mode $(or $(MODE),native)
+	$(BIN)/python -m tools.controlplane up --mode $(or $(MODE),native)
 
 rule: setup ## Scaffold a rule: make rule NAME=my-rule
 	$(BIN)/python -m tools.generate.rule $(NAME)

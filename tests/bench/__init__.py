@@ -1,1 +1,1 @@
-"""The Go webhook that the benchmarks compare with. It shares the Go module of the oracle."""
+"""Benchmarks that use the test scenes, and the Go webhook that ``tools.bench`` compares with."""

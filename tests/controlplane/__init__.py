@@ -1,15 +1,20 @@
-"""A real Kubernetes control plane (etcd and kube-apiserver) for tests and for people.
+"""Fixtures and tests of ``tools.controlplane``, whose modules can also be imported from here."""
 
-``ControlPlane`` starts one; ``python -m tests.controlplane --help`` does so from the command line;
-``tests.controlplane.fixtures`` holds the pytest fixtures.
-"""
+import sys
+from importlib import import_module
 
-from tests.controlplane.binaries import BINARIES, Binary
-from tests.controlplane.build import BuildError, NoToolchainError, binary_path
-from tests.controlplane.identities import IDENTITIES, Identity
-from tests.controlplane.mode import Mode
-from tests.controlplane.plane import ControlPlane
-from tests.controlplane.process import ProcessError
+from tools.controlplane import (
+    BINARIES,
+    IDENTITIES,
+    Binary,
+    BuildError,
+    ControlPlane,
+    Identity,
+    Mode,
+    NoToolchainError,
+    ProcessError,
+    binary_path,
+)
 
 __all__ = [
     "BINARIES",
@@ -23,3 +28,9 @@ __all__ = [
     "ProcessError",
     "binary_path",
 ]
+
+_MODULES = (
+    "client commands credentials fake_kubelet identities kubeconfig mode parts plane ports process"
+)
+for _name in _MODULES.split():
+    sys.modules[f"{__name__}.{_name}"] = import_module(f"tools.controlplane.{_name}")

@@ -26,11 +26,11 @@ from typing import Any, Final
 from rich.console import Console
 from rich.table import Table
 
-from tests.controlplane import ControlPlane, Mode
 from tools.bench.apiserver import Patches, create_eviction, registered
 from tools.bench.load import Load, press
 from tools.bench.review import USUAL, Size, refused, review
 from tools.bench.servers import Server, ask, issue_certificates, running
+from tools.controlplane import ControlPlane, Mode
 
 CONNECTIONS: Final = (1, 8, 64)
 OUTPUT: Final = Path("build/bench.json")

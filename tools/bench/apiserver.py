@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 from rules.times import format_time
-from tests.controlplane import ControlPlane
-from tests.patience import PATIENCE
 from tools.bench import review
 from tools.bench.servers import Server
+from tools.controlplane import ControlPlane
+from tools.controlplane.process import PATIENCE
 
 _CONFIGURATIONS: Final = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 _EVICTIONS: Final = "/apis/lifecycle.k8s.io/v1alpha1/namespaces/default/evictions"

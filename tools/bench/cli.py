@@ -16,8 +16,7 @@ from resource import RUSAGE_CHILDREN, getrusage
 from statistics import median
 from typing import NamedTuple
 
-from tests.cli.large_inputs import dump
-from tests.cli.test_validate import REQUEST
+from tools.bench.large_inputs import dump
 
 RUNS = 5
 PYTHON = Path(sys.executable)
@@ -28,6 +27,17 @@ ENVIRONMENT = {
     for name, value in os.environ.items()
     if name != "PYTHONDONTWRITEBYTECODE"
 }
+REQUEST = """\
+apiVersion: lifecycle.k8s.io/v1alpha1
+kind: EvictionRequest
+metadata:
+  name: drain-db-0
+spec:
+  target:
+    pod: {name: db-0, uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}
+  requester: ops.acme.io/drain
+  intent: Eviction
+"""
 DOCUMENT = """\
 apiVersion: apps/v1
 kind: Deployment

@@ -14,7 +14,7 @@ import statistics
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -22,7 +22,7 @@ from rich.console import Console
 from rich.table import Table
 
 from cli.progress import with_progress_bar
-from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
+from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health, request_key
 from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex, PodObject
 from controller.node_health.planning.simulation import with_full_token_buckets
 from controller.node_health.planning.zones import (
@@ -36,13 +36,13 @@ from controller.node_health.planning.zones import (
 )
 from rules.decode import decode_model
 from rules.times import format_time
-from tests.controller.nodes import SECOND, START, request
 
 OUTPUT: Final = Path("build/bench-nodes.json")
+_START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 _ZONES: Final = 3
 _HOUR: Final = timedelta(hours=1)
 """After which every pod is due."""
-_TICK: Final = 10 * SECOND
+_TICK: Final = timedelta(seconds=10)
 _STATUS: Final = Path("/proc/self/status")
 
 Figures = dict[str, Any]
@@ -105,13 +105,13 @@ def main() -> None:
 def measure(scenario: Scenario, nodes: dict[str, Node], pods: PodIndex, ticks: int) -> Figures:
     """Plan ``ticks`` times, 10 seconds apart, as a controller would; every turn is carried out."""
     failed = scenario.failed(len(nodes))
-    now = START + _HOUR
+    now = _START + _HOUR
     states = {
         name: node if number < failed else replace(node, health=Health.READY)
         for number, (name, node) in enumerate(nodes.items())
     }
     asked = [
-        request(pod)
+        _request(pod)
         for name in (states if scenario.asked else ())
         if not states[name].is_healthy
         for pod in pods.by_node[name]
@@ -125,7 +125,7 @@ def measure(scenario: Scenario, nodes: dict[str, Node], pods: PodIndex, ticks: i
         planning.append((time.perf_counter() - start) * 1000)
         processor.append((time.process_time() - busy) * 1000)
         writes += len(plan.withdrawals) + sum(len(turn.pods) for turn in plan.turns)
-        created = {pod.uid: request(pod) for turn in plan.turns for pod in turn.pods}
+        created = {pod.uid: _request(pod) for turn in plan.turns for pod in turn.pods}
         seen = replace(seen, budgets=plan.budgets, requests={**seen.requests, **created})
         now += _TICK
     return {
@@ -142,7 +142,7 @@ def measure(scenario: Scenario, nodes: dict[str, Node], pods: PodIndex, ticks: i
 
 def _nodes(count: int) -> Iterator[tuple[str, Node]]:
     """All of them unreachable, zone by zone."""
-    condition = {"type": READY, "status": "Unknown", "lastTransitionTime": format_time(START)}
+    condition = {"type": READY, "status": "Unknown", "lastTransitionTime": format_time(_START)}
     for number in range(count):
         name = f"node-{number:05}"
         zone = "abc"[number * _ZONES // count]
@@ -204,6 +204,10 @@ def _report(document: Figures) -> None:
     console.print("asked: all pods of the failed nodes have a request already")
     console.print("load: of the whole machine; CPU ms (the median) depend on it least")
     console.print(f"written to {OUTPUT}")
+
+
+def _request(pod: NodePod) -> NodeHealthRequest:
+    return NodeHealthRequest(request_key(pod), pod.uid, pod.key.name)
 
 
 if __name__ == "__main__":

@@ -15,10 +15,9 @@ from pathlib import Path
 from typing import Final
 
 from certs.issue import issue_authority, issue_serving
-from tests.controlplane.build import binary_path
-from tests.controlplane.ports import free_port
-from tests.controlplane.process import ending_with_parent
-from tests.patience import PATIENCE
+from tools.binaries import binary_path
+from tools.controlplane.ports import free_port
+from tools.controlplane.process import PATIENCE, ending_with_parent
 
 SERVER_CORE: Final = "0"
 LOAD_CORE: Final = "1"

@@ -12,8 +12,17 @@ import yaml
 from click.testing import CliRunner
 
 from cli.commands.crds import command as crds
-from tests.chart.released import FIRST, default_values
-from tests.chart.values import CHART, DEFAULTS, VALUES, Section, Value, Values, values
+from tools.generate.chart_values import (
+    CHART,
+    DEFAULTS,
+    FIRST,
+    VALUES,
+    Section,
+    Value,
+    Values,
+    default_values,
+    values,
+)
 
 # --- README ---------------------------------------------------------------------------------------
 

@@ -9,9 +9,9 @@ from typing import Any, Final
 
 import yaml
 
-from tests.chart.rendering import NAMESPACE, REGISTRY, Object, render
-from tests.chart.values import Values
-from tests.examples.shell import ROOT
+from tools import ROOT
+from tools.generate.chart_values import Values
+from tools.generate.rendering import NAMESPACE, REGISTRY, Object, render
 
 FOLDER: Final = ROOT / "charts" / "kustomize"
 BASE: Final = "base"

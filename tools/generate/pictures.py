@@ -14,8 +14,8 @@ from rich.console import Console
 from cli.status.table import render
 from rules.api import ResponderState
 from rules.states import TRANSITIONS
-from tests.cli.status_scene import overview
-from tests.examples.shell import ROOT
+from tools import ROOT
+from tools.generate.status_scene import overview
 
 _DOCS: Final = ROOT / "docs"
 _HEAD: Final = re.compile(r"<style>.*</defs>", re.DOTALL)

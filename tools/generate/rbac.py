@@ -3,8 +3,8 @@
 from collections import defaultdict
 from typing import Final, NamedTuple
 
-from tests.chart.rendering import Rendered, render
-from tests.chart.values import Values
+from tools.generate.chart_values import Values
+from tools.generate.rendering import Rendered, render
 
 _POLICIES: Final = {"registration": {"pods": {"policies": True}}}
 _FEATURES: Final[dict[str, tuple[str, Values]]] = {

@@ -11,9 +11,10 @@ from typing import Final
 
 from rich.console import Console
 
-from tests.controlplane import BuildError, ControlPlane, Mode, ProcessError
-from tests.controlplane.process import wait_until
-from tools.playground.install import ROOT, install, start_module, write_commands
+from tools import ROOT
+from tools.controlplane import BuildError, ControlPlane, Mode, ProcessError
+from tools.controlplane.process import wait_until
+from tools.playground.install import install, start_module, write_commands
 
 _POD: Final = "/api/v1/namespaces/default/pods/db-0"
 _INVALID: Final = "tools/playground/invalid-pod.yaml"

@@ -13,12 +13,12 @@ from typing import Any, Final
 
 import yaml
 
-from tests.controlplane import ControlPlane, binary_path
-from tests.controlplane.credentials import Credentials
-from tests.controlplane.ports import HOST, free_port
-from tests.controlplane.process import ChildProcess, wait_until
+from tools import ROOT
+from tools.controlplane import ControlPlane, binary_path
+from tools.controlplane.credentials import Credentials
+from tools.controlplane.ports import HOST, free_port
+from tools.controlplane.process import ChildProcess, wait_until
 
-ROOT: Final = Path(__file__).parents[2]
 _NAMESPACE: Final = "usher-system"
 _ACCOUNT: Final = "usher-controller"
 _USER: Final = f"system:serviceaccount:{_NAMESPACE}:{_ACCOUNT}"

@@ -12,7 +12,7 @@ from hatchling.builders.sdist import SdistBuilder
 from hatchling.builders.wheel import WheelBuilder
 from uv import find_uv_bin
 
-from tests.controlplane import binary_path
+from tools.binaries import binary_path
 from tools.krew.build import build as build_plugin
 from tools.release.chart import PLATFORMS, prepare
 from tools.release.sources import ROOT, notes

@@ -5,7 +5,7 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
-from tests.controlplane import binary_path
+from tools.binaries import binary_path
 from tools.release.artefacts import PYTHON, UV, run
 from tools.release.sources import ROOT
 

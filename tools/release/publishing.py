@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from tests.controlplane import binary_path
+from tools.binaries import binary_path
 from tools.release.artefacts import CHECKSUMS, PYTHON, UV, files, image_command
 from tools.release.sources import ROOT
 

@@ -4,20 +4,12 @@ Each was made with ``git archive --prefix=usher/ COMMIT:charts/usher``, leaving 
 the dashboard.
 """
 
-import tarfile
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-import yaml
+from tools.generate.chart_values import FIRST, default_values
 
-FIRST: Final = Path(__file__).parent / "364830d.tgz"
+__all__ = ["FIRST", "RELEASED", "SECOND", "default_values"]
+
 SECOND: Final = Path(__file__).parent / "8649b1b.tgz"
 RELEASED: Final = (FIRST, SECOND)
-
-
-def default_values(chart: Path) -> dict[str, Any]:
-    """Read values.yaml from a chart archive."""
-    with tarfile.open(chart) as archive:
-        file = archive.extractfile("usher/values.yaml")
-        assert file is not None
-        return dict(yaml.load(file, yaml.CSafeLoader))

@@ -1,4 +1,4 @@
-"""Record docs/usher-drain.svg from a drain: python -m tools.generate.drain_picture
+"""Record docs/usher-drain.svg from a drain: python -m tests.docs.drain_picture
 
 The API server, scheduler, workload controllers and Usher are real. The kubelet is fake, and this
 script plays the database's responder. Names and ages vary, so `make docs` does not run it.
@@ -13,6 +13,7 @@ from rich.console import Console
 from rich.text import Text
 
 from rules.api import RESPONDERS_ANNOTATION
+from tests.bench.drain import deploy
 from tests.cli.drain.terminal import Terminal
 from tests.controller.program import present
 from tests.controlplane import Mode
@@ -21,7 +22,6 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
 from tests.gate.scene import FIRST, Node, controlled, gated
-from tools.bench.drain import deploy
 
 _COLUMNS = 84
 _ERASE_LINE = "\x1b[2K"

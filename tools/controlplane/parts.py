@@ -7,16 +7,16 @@ from functools import partial
 from http import HTTPStatus
 from pathlib import Path
 
-from tests.controlplane.build import binary_path
-from tests.controlplane.client import ApiClient
-from tests.controlplane.commands import (
+from tools.binaries import binary_path
+from tools.controlplane.client import ApiClient
+from tools.controlplane.commands import (
     component_arguments,
     controller_manager_arguments,
     environment,
 )
-from tests.controlplane.credentials import Credentials
-from tests.controlplane.ports import HOST, PORT_ATTEMPTS, PORT_TAKEN, free_port
-from tests.controlplane.process import ChildProcess, ProcessError, wait_until
+from tools.controlplane.credentials import Credentials
+from tools.controlplane.ports import HOST, PORT_ATTEMPTS, PORT_TAKEN, free_port
+from tools.controlplane.process import ChildProcess, ProcessError, wait_until
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,6 +25,7 @@ from typing import Any, Final
 from rich.console import Console
 from rich.table import Table
 
+from tests.bench.contenders import processor_seconds
 from tests.chart.registration import registered
 from tests.controller.program import DRAINER, Users, running, states
 from tests.controller.rights import CONTROLLER
@@ -34,7 +35,6 @@ from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import Usher, running_usher
 from tests.e2e.waiting import eventually, eventually_reach
-from tools.bench.contenders import processor_seconds
 
 OUTPUT: Final = Path("build/bench-gate.json")
 _PERIOD_SECONDS: Final = 5

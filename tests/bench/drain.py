@@ -1,4 +1,4 @@
-"""Time usher drain and kubectl drain under a PDB: python -m tools.bench.drain
+"""Time usher drain and kubectl drain under a PDB: python -m tests.bench.drain
 
 Each tool drains a node with one Deployment whose PDB has maxUnavailable: 1.
 """

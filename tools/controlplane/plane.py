@@ -13,22 +13,22 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 
-from tests.controlplane import parts
-from tests.controlplane.build import binary_path
-from tests.controlplane.client import ApiClient, Body
-from tests.controlplane.commands import (
+from tools.binaries import binary_path
+from tools.controlplane import parts
+from tools.controlplane.client import ApiClient, Body
+from tools.controlplane.commands import (
     ApiserverOptions,
     apiserver_arguments,
     audit_policy,
     environment,
     etcd_arguments,
 )
-from tests.controlplane.credentials import Credentials, issue_credentials
-from tests.controlplane.identities import IDENTITIES, token_file_lines
-from tests.controlplane.kubeconfig import render_kubeconfig
-from tests.controlplane.mode import Mode
-from tests.controlplane.ports import HOST, PORT_ATTEMPTS, PORT_TAKEN, free_port
-from tests.controlplane.process import ChildProcess, ProcessError, wait_until
+from tools.controlplane.credentials import Credentials, issue_credentials
+from tools.controlplane.identities import IDENTITIES, token_file_lines
+from tools.controlplane.kubeconfig import render_kubeconfig
+from tools.controlplane.mode import Mode
+from tools.controlplane.ports import HOST, PORT_ATTEMPTS, PORT_TAKEN, free_port
+from tools.controlplane.process import ChildProcess, ProcessError, wait_until
 
 
 class ControlPlane:

@@ -14,13 +14,13 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from tests.bench.contenders import USHER, peak_megabytes, started
 from tests.controller.eviction_admission import eviction_admission
 from tests.controller.program import NODE, Users, reasons
 from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
-from tools.bench.contenders import USHER, peak_megabytes, started
 
 SLOW: Final = 250
 SLOW_SECONDS: Final = 3.0

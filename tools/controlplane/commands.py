@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from tests.controlplane.credentials import Credentials
-from tests.controlplane.ports import HOST
+from tools.controlplane.credentials import Credentials
+from tools.controlplane.ports import HOST
 
 _GARBAGE_PERCENT: Final = "800"
 """At Go's own 100, collecting garbage is a quarter of what an API server's start costs."""

@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Final
 
 from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
+from tests.bench.contenders import peak_megabytes, processor_seconds
 from tests.chart.registration import request_for
 from tests.controller.program import NODE, Users, running
 from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import running_cluster
-from tools.bench.contenders import peak_megabytes, processor_seconds
 
 _HEARTBEAT_CYCLE_SECONDS: Final = 630
 _WRITES: Final = "usher_controller_writes_total"

@@ -13,8 +13,8 @@ from http.client import HTTPException
 from pathlib import Path
 from typing import Protocol
 
-from tests.patience import PATIENCE
-
+PATIENCE = 120.0
+"""Seconds that a program may take to start. On an overloaded machine, one has needed 29."""
 _STOP_SECONDS = 5.0
 """Patience after SIGTERM; an API server with open watches would take a minute to drain."""
 _POLL_SECONDS = 0.1

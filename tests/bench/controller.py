@@ -23,17 +23,17 @@ from typing import Any, Final
 from rich.console import Console
 from rich.table import Table
 
-from tests.controller.program import NODE, Users, reasons
-from tests.controlplane import ControlPlane, Mode, binary_path
-from tests.e2e.api import Object
-from tests.e2e.cluster import Cluster
-from tools.bench.contenders import (
+from tests.bench.contenders import (
     CONTENDERS,
     Contender,
     peak_megabytes,
     processor_seconds,
     started,
 )
+from tests.controller.program import NODE, Users, reasons
+from tests.controlplane import ControlPlane, Mode, binary_path
+from tests.e2e.api import Object
+from tests.e2e.cluster import Cluster
 
 OUTPUT: Final = Path("build/bench-controller.json")
 SIZES: Final = (250, 1000, 4000)
@@ -71,7 +71,7 @@ def main() -> None:
         what = " ".join(("memory for 10,000 ended pairs and 20,000 pods", *flags))
         console.print(f"{what}: {_printed('tests.controller.memory', *flags)}")
     console.print("what one tenant waits for another one:")
-    console.print(_printed("tools.bench.neighbours"))
+    console.print(_printed("tests.bench.neighbours"))
     console.print(f"written to {OUTPUT}")
 
 

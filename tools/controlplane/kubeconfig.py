@@ -4,7 +4,7 @@ import base64
 import json
 from pathlib import Path
 
-from tests.controlplane.identities import Identity
+from tools.controlplane.identities import Identity
 
 _NAME = "usher-tests"
 
