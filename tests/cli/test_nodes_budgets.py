@@ -96,8 +96,10 @@ def test_who_gets_away(shown: Any, one: Any, guard: Any) -> None:
         (
             pod(),
             [budget(currentHealthy=0, desiredHealthy=0)],
-            "it refuses to evict an unready pod while no pod is healthy; "
-            "set unhealthyPodEvictionPolicy: AlwaysAllow on it",
+            (
+                "it refuses to evict an unready pod while no pod is healthy; "
+                "set unhealthyPodEvictionPolicy: AlwaysAllow on it"
+            ),
         ),
         (pod(), [budget(observedGeneration=0)], "its status is out of date"),
         (
