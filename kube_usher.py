@@ -17,6 +17,8 @@ _INTERNAL_ERROR = 3
 
 def main() -> None:
     """Run ``usher`` or ``kubectl-usher``."""
+    if "_USHER_SERVER" in os.environ:
+        sys.exit(_load("cli._server").resume())
     program = _load("cli.main")
     gc.freeze()  # Modules live until exit. Not scanning them makes short commands faster.
     program.main()

@@ -163,9 +163,6 @@ def _run(args: Sequence[str] | None, **extra: Any) -> int:
         # Outside of standalone mode click returns the code of ctx.exit().
         code = usher.main(args=args, standalone_mode=False, **extra)
         sys.stdout.flush()
-    except click.ClickException as error:
-        error.show()
-        return error.exit_code
     except click.Abort:
         return INTERRUPTED
     except (OutputClosed, BrokenPipeError):
@@ -173,13 +170,21 @@ def _run(args: Sequence[str] | None, **extra: Any) -> int:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return OUTPUT_CLOSED
     except Exception as error:  # noqa: BLE001 - the last line of defence: exit code 3, never 1
-        if isinstance(error, ModuleNotFoundError) and error.name in _NOT_ON_WINDOWS:
-            click.echo(f"Error: this needs Linux or macOS: {error.name} is unavailable", err=True)
-            return BAD_INPUT
-        sys.excepthook(type(error), error, error.__traceback__)
-        click.echo("usher: internal error; please report it with the lines above", err=True)
-        return INTERNAL
+        return _report_error(error)
     return code if isinstance(code, int) else CLEAN
+
+
+def _report_error(error: Exception) -> int:
+    """Print the error that ended a command, and return its exit code."""
+    if isinstance(error, click.ClickException):
+        error.show()
+        return error.exit_code
+    if isinstance(error, ModuleNotFoundError) and error.name in _NOT_ON_WINDOWS:
+        click.echo(f"Error: this needs Linux or macOS: {error.name} is unavailable", err=True)
+        return BAD_INPUT
+    sys.excepthook(type(error), error, error.__traceback__)
+    click.echo("usher: internal error; please report it with the lines above", err=True)
+    return INTERNAL
 
 
 if __name__ == "__main__":

@@ -2,7 +2,6 @@
 
 import asyncio
 import tempfile
-from collections.abc import Callable
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
@@ -11,12 +10,13 @@ from typing import Final
 import click
 import structlog
 
+from cli._server import Server, run_server
 from cli.exits import InputError
 from cli.settings.serve import ServeOptions
 from cli.validation.skipped_guards import NEEDS, USER
 from cluster.clock import now
 from cluster.facts import Connect
-from cluster.kubeconfig import ConfigurationError
+from cluster.kubeconfig import ConfigurationError, Kubeconfig
 from cluster.listening import AddressError
 from rules.mutate import MUTATIONS
 from webhook.handler import PATH
@@ -37,44 +37,48 @@ _SAMPLE_REVIEW: Final = (
 
 def serve(options: ServeOptions) -> None:
     """Serve until SIGTERM or SIGINT. Raises InputError if the server cannot start."""
+    explain = partial(_explain_error, options.health_port)
     if options.tls_cert and options.tls_key:
-        _launch_webhook(options, options.tls_cert, options.tls_key, lambda _: None)
+        connect, kubeconfig = _cluster_connector(options)
+        settings = options.settings(options.tls_cert, options.tls_key)
+        run = partial(launch, settings, options.policy(), connect)
+        server = Server(run, (options.log_format, options.log_level))
+        run_server(server, explain, may_restart=kubeconfig is None)
         return
     with tempfile.TemporaryDirectory(prefix="usher-") as name:  # readable only by this user
         folder = Path(name)
         _write_self_signed_certs(folder)
+        connect, _ = _cluster_connector(options)
+        settings = options.settings(folder / "tls.crt", folder / "tls.key")
         print_example = partial(_print_curl_example, folder / "ca.crt")
-        _launch_webhook(options, folder / "tls.crt", folder / "tls.key", print_example)
+        run = partial(launch, settings, options.policy(), connect, print_example)
+        run_server(Server(run), explain, may_restart=False)  # this process deletes the folder
 
 
-def _launch_webhook(
-    options: ServeOptions, certificate: Path, key: Path, bound: Callable[[int], None]
-) -> None:
-    try:
-        launch(
-            options.settings(certificate, key), options.policy(), _cluster_connector(options), bound
-        )
-    except RecordingError as error:
-        raise InputError(f"--record {error}. Choose a writable path.") from None
-    except CertificateError as error:
-        raise InputError(f"{error}. Provide a PEM key pair, or try --self-signed.") from None
-    except AddressError as error:
-        flag = "--health-port" if error.port == options.health_port else "--port"
-        if error.in_use:
-            remedy = f"The port is in use; choose another {flag}."
-        else:
-            remedy = f"Choose an address of this machine and a {flag} that you may use."
-        raise InputError(f"{error.strerror}. {remedy}") from None
+def _explain_error(health_port: int, error: Exception) -> Exception:
+    match error:
+        case RecordingError():
+            return InputError(f"--record {error}. Choose a writable path.")
+        case CertificateError():
+            return InputError(f"{error}. Provide a PEM key pair, or try --self-signed.")
+        case AddressError():
+            flag = "--health-port" if error.port == health_port else "--port"
+            if error.in_use:
+                remedy = f"The port is in use; choose another {flag}."
+            else:
+                remedy = f"Choose an address of this machine and a {flag} that you may use."
+            return InputError(f"{error.strerror}. {remedy}")
+    return error
 
 
-def _cluster_connector(options: ServeOptions) -> Connect:
-    """Return the function that connects to the cluster, after checking its credentials load."""
+def _cluster_connector(options: ServeOptions) -> tuple[Connect, Kubeconfig | None]:
+    """Check that the credentials load. Return the function that connects, and any kubeconfig."""
     mode = options.mode.value
     if options.offline:
         disabled = [name for name, needs in NEEDS.items() if needs != (USER,)]
         disabled += [name for name, mutation in MUTATIONS.items() if mutation.asks]
         _log.info("cluster", mode=mode, offline=True, off=[*disabled, "gate"])
-        return nullcontext
+        return nullcontext, None
     try:
         kubeconfig = options.load_kubeconfig()
     except InputError as error:
@@ -93,7 +97,7 @@ def _cluster_connector(options: ServeOptions) -> Connect:
         asyncio.run(load_credentials())
     except ConfigurationError as error:
         raise InputError(f"{error}. {_OFFLINE_HINT}") from None
-    return connect
+    return connect, kubeconfig
 
 
 def _write_self_signed_certs(folder: Path) -> None:

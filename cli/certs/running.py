@@ -19,17 +19,28 @@ def run(work: Coroutine[Any, Any, ResultT]) -> ResultT:
     """Run a ``usher certs`` coroutine, converting its failures to InputError or ClusterError."""
     try:
         return asyncio.run(work)
-    except ConfigurationError as error:
-        raise InputError(f"{error}. Check the kubeconfig, or name another one.") from None
-    except Conflict as conflict:
-        raise ClusterError(f"{conflict}. If another writer changed it, try again.") from None
-    except NotFound as missing:
-        raise ClusterError(f"{missing}. See {_DOCS_PAGE}.") from None
-    except ClusterFailure as failure:
-        raise ClusterError(explain_failure(failure, page=_DOCS_PAGE)) from None
-    except OSError as error:
-        if error.errno == errno.EADDRINUSE:
-            raise InputError(f"{error.strerror}. Choose another --health-port.") from None
-        if error.filename is not None:
-            raise InputError(f"{error.filename}: {error.strerror}") from None
-        raise ClusterError(f"{str(error) or type(error).__name__}. See {_DOCS_PAGE}.") from None
+    except (ConfigurationError, ClusterFailure, OSError) as error:
+        raise _explain_error(error) from None
+
+
+def _explain_error(error: Exception) -> Exception:
+    match error:
+        case ConfigurationError():
+            return InputError(f"{error}. Check the kubeconfig, or name another one.")
+        case ClusterFailure():
+            return ClusterError(_describe_failure(error))
+        case OSError(errno=errno.EADDRINUSE):
+            return InputError(f"{error.strerror}. Choose another --health-port.")
+        case OSError(filename=None):
+            return ClusterError(f"{str(error) or type(error).__name__}. See {_DOCS_PAGE}.")
+        case OSError():
+            return InputError(f"{error.filename}: {error.strerror}")
+    return error
+
+
+def _describe_failure(failure: ClusterFailure) -> str:
+    if isinstance(failure, Conflict):
+        return f"{failure}. If another writer changed it, try again."
+    if isinstance(failure, NotFound):
+        return f"{failure}. See {_DOCS_PAGE}."
+    return explain_failure(failure, page=_DOCS_PAGE)

@@ -1,13 +1,15 @@
 """``usher controller``: run the controller."""
 
-import asyncio
+from functools import partial
 from typing import Final
 
+from cli._server import Server, run_server
 from cli.exits import InputError
 from cli.settings.controller import ControllerOptions
 from cli.settings.model import typed_command
 from cluster.kubeconfig import ConfigurationError
-from controller.app import run
+from cluster.listening import AddressError
+from controller._launch import launch
 
 _EPILOG: Final = """\b
 Examples:
@@ -24,14 +26,21 @@ def command(options: ControllerOptions) -> None:
     Run several replicas for availability: one leads and the others stand by. /livez, /readyz and
     /metrics use plain HTTP. On SIGTERM or SIGINT it releases the Lease and exits.
     """
-    import uvloop  # noqa: PLC0415 - unavailable on Windows, where --help must still work
+    import uvloop  # noqa: F401, PLC0415 - on Windows, fail before any other error
 
     options.configure_logs()
     settings = options.settings()
-    try:
-        with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-            runner.run(run(settings))
-    except ConfigurationError as error:
-        raise InputError(f"{error}. Check the kubeconfig, or name another one.") from None
-    except OSError as error:
-        raise InputError(f"{error.strerror}. Choose another --health-port.") from None
+    server = Server(partial(launch, settings), (options.log_format, options.log_level))
+    run_server(server, _explain_error, may_restart=settings.kubeconfig is None)
+
+
+def _explain_error(error: Exception) -> Exception:
+    match error:
+        case ConfigurationError():
+            return InputError(f"{error}. Check the kubeconfig, or name another one.")
+        case AddressError(in_use=True):
+            return InputError(f"{error.strerror}. Choose another --health-port.")
+        case AddressError():
+            remedy = "Choose an address of this machine and a --health-port that you may use."
+            return InputError(f"{error.strerror}. {remedy}")
+    return error

@@ -1,11 +1,14 @@
 """``usher supervise``: keep a command running inside its container."""
 
 import sys
+from functools import partial
 from typing import Final
 
 import click
 
+from cli._server import Server, run_server
 from cli.options import CONTEXT_SETTINGS, PORT, common_options
+from cli.supervision._logging import log_restart
 from cli.supervision.running import supervise
 
 _EPILOG: Final = """\b
@@ -34,20 +37,5 @@ def command(
     once, then backs off from 10 seconds to 5 minutes. SIGTERM and SIGINT stop both processes.
     Requires Linux.
     """
-
-    def log_restart(reason: str, lifetime: float, pause: int) -> None:
-        # Imported only after a crash, to keep the supervisor's memory small.
-        import structlog  # noqa: PLC0415
-
-        from cli import logs  # noqa: PLC0415
-
-        logs.configure(log_format, log_level)
-        structlog.get_logger().error(
-            "process exited; restarting",
-            command=command_line[0],
-            reason=reason,
-            after_seconds=round(lifetime),
-            pause_seconds=pause,
-        )
-
-    return supervise((sys.argv[0], *command_line), health_port, log_restart)
+    report = partial(log_restart, command_line[0], log_format, log_level)
+    return run_server(Server(partial(supervise, (sys.argv[0], *command_line), health_port, report)))

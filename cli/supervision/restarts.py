@@ -16,6 +16,10 @@ _MEMORY_THRESHOLD: Final = 0.9
 """Fraction of the memory limit at which to kill. The rest covers kernel memory and growth between
 two checks."""
 _MEBI: Final = 1024**2
+_FASTEST_GROWTH: Final = 160 * _MEBI
+"""Bytes per second. Memory that grows faster may reach the limit between two checks."""
+_MIN_CHECK_SECONDS: Final = 0.1
+_MAX_CHECK_SECONDS: Final = 2.0
 
 
 def consecutive_crashes(lifetime: float, crashes: int) -> int:
@@ -43,3 +47,9 @@ def kill_reason(silence: float, used: int, limit: float) -> str:
     if silence > SILENCE:
         return f"unresponsive: /livez has failed for {SILENCE} s"
     return ""
+
+
+def _seconds_to_next_check(used: int, limit: float) -> float:
+    """Return how long memory can go unchecked: the less room is left, the shorter."""
+    seconds = (limit * _MEMORY_THRESHOLD - used) / _FASTEST_GROWTH
+    return min(max(seconds, _MIN_CHECK_SECONDS), _MAX_CHECK_SECONDS)

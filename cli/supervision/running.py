@@ -10,14 +10,17 @@ from pathlib import Path
 from threading import Thread
 from typing import Final
 
-from cli.supervision.restarts import consecutive_crashes, kill_reason, restart_delay
+from cli.supervision.restarts import (
+    _seconds_to_next_check,
+    consecutive_crashes,
+    kill_reason,
+    restart_delay,
+)
 
 Report = Callable[[str, float, int], None]
 """Called after each exit with the reason, the lifetime and the backoff in seconds."""
 
 _STOP_SIGNALS: Final = (signal.SIGTERM, signal.SIGINT)
-_POLL_SECONDS: Final = 0.1
-"""Interval between memory checks: fast enough for growth of 160 MiB/s in a 256 MiB cgroup."""
 _PROBE_PERIOD_SECONDS: Final = 10
 _PROBE_TIMEOUT: Final = 5
 """The period and timeout of the chart's liveness probes, in seconds."""
@@ -85,8 +88,9 @@ class _ChildProcess:
 
     def wait(self, probe: _LivenessProbe) -> int:
         """Wait for the child's exit code (or -signal), killing it if hung or out of memory."""
+        pause = 0.0
         while True:
-            event = signal.sigtimedwait((*_STOP_SIGNALS, signal.SIGCHLD), _POLL_SECONDS)
+            event = signal.sigtimedwait((*_STOP_SIGNALS, signal.SIGCHLD), pause)
             if event and event.si_signo in _STOP_SIGNALS:
                 self.is_stopped = True
                 os.kill(self._pid, event.si_signo)
@@ -96,7 +100,9 @@ class _ChildProcess:
             if not self.fault and not self.is_stopped:
                 silence = time.monotonic() - max(self._started, probe.last_success)
                 used = _anonymous_memory(self._pid) + _anonymous_memory(os.getpid())
-                self.fault = kill_reason(silence, used, _memory_limit())
+                limit = _memory_limit()
+                pause = _seconds_to_next_check(used, limit)
+                self.fault = kill_reason(silence, used, limit)
                 if self.fault:
                     os.kill(self._pid, signal.SIGKILL)
 

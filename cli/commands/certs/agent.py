@@ -1,25 +1,21 @@
 """``usher certs agent``: renew certificates and keep caBundles in sync."""
 
-import asyncio
-import signal
-from collections.abc import Coroutine
-from contextlib import suppress
-from typing import Annotated, Any, Final
+from dataclasses import replace
+from functools import partial
+from typing import Annotated, Final
 
-import structlog
 from pydantic import Field
 
-from certs.agent import Agent, AgentSettings
+from certs.agent import AgentSettings
 from certs.handshake import Address
-from certs.store import DirectoryStore
+from cli._server import Server, run_server
+from cli.certs._agent import AgentProcess
 from cli.certs.options import ADDRESS, LifetimeOptions, SubjectNameOptions
-from cli.certs.running import run
+from cli.certs.running import _explain_error
 from cli.certs.storage import StorageOptions
 from cli.settings.model import Option, typed_command
 from cli.settings.values import HealthBind
-from cluster.health import health_server
-
-_log = structlog.get_logger()
+from cluster.client import Cluster
 
 _ALL_ADDRESSES: Final = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
 
@@ -63,39 +59,9 @@ def command(options: AgentOptions) -> None:
     location = options.store_location(retry=False)  # the agent has its own retry loop
     settings = AgentSettings(options.subject_names(), options.lifetimes(), options.served)
     options.configure_logs()
-
-    async def run_agent() -> None:
-        async with location.open() as opened:
-            directory = location.directory
-            output = DirectoryStore(directory) if location.secret and directory else None
-            agent = Agent(opened.store, opened.bundles, settings, opened.wall, output=output)
-            await _run_until_signal(_run_with_health_server(agent, options))
-
-    run(run_agent())
-
-
-async def _run_with_health_server(agent: Agent, options: AgentOptions) -> None:
-    """Run ``agent``, serving health checks and metrics if --health-port is set."""
-    if options.health_port is None:
-        await agent.run()
-        return
-    health = health_server(
-        options.health_bind,
-        options.health_port,
-        not_live=agent.not_live,
-        not_ready=agent.not_ready,
-        registry=agent.metrics.registry,
-    )
-    async with health as addresses:
-        _log.info("serving health checks", health=addresses)
-        await agent.run()
-
-
-async def _run_until_signal(work: Coroutine[Any, Any, None]) -> None:
-    """Run a coroutine until SIGTERM or SIGINT cancels it."""
-    task = asyncio.create_task(work)
-    loop = asyncio.get_running_loop()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, task.cancel)
-    with suppress(asyncio.CancelledError):
-        await task
+    # Load the kubeconfig now: the agent's process must not depend on the options.
+    kubeconfig = options.load_kubeconfig() if location.secret or location.targets else None
+    location = replace(location, cluster=partial(Cluster, kubeconfig, "usher-certs"))
+    process = AgentProcess(location, settings, options.health_bind, options.health_port)
+    server = Server(process.run, (options.log_format, options.log_level))
+    run_server(server, _explain_error, may_restart=kubeconfig is None)

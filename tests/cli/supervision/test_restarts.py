@@ -1,8 +1,11 @@
 import math
 from itertools import accumulate
 
+import pytest
+
 from cli.supervision.restarts import (
     SILENCE,
+    _seconds_to_next_check,
     consecutive_crashes,
     kill_reason,
     restart_delay,
@@ -43,3 +46,14 @@ def test_who_is_about_to_run_out_of_memory_is_told_what_to_raise() -> None:
 
 def test_who_is_silent_for_too_long_hangs() -> None:
     assert kill_reason(SILENCE + 1, 0, math.inf) == "unresponsive: /livez has failed for 120 s"
+
+
+@pytest.mark.parametrize("limit", [64, 128, 256, 1024])
+def test_fast_growth_is_noticed_before_it_passes_the_threshold_by_16_mib(limit):
+
+    used, checks = 40 * _MEBI, 0
+    while not kill_reason(0, used, limit * _MEBI):
+        used += round(160 * _MEBI * _seconds_to_next_check(used, limit * _MEBI))
+        checks += 1
+    assert used <= (limit * 0.9 + 16) * _MEBI + 1
+    assert checks <= 5

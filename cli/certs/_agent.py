@@ -1,0 +1,62 @@
+"""The certificate agent's process: open the store, serve health checks and handle signals."""
+
+import asyncio
+import signal
+from collections.abc import Coroutine
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+import structlog
+
+from certs.agent import Agent, AgentSettings
+from certs.store import DirectoryStore
+from cli.certs._location import StoreLocation
+from cluster.health import health_server
+
+_log = structlog.get_logger()
+
+
+@dataclass(frozen=True, slots=True)
+class AgentProcess:
+    location: StoreLocation
+    settings: AgentSettings
+    health_bind: tuple[str, ...]
+    health_port: int | None
+    """None serves no health checks and no metrics."""
+
+    def run(self) -> None:
+        """Run the agent until SIGTERM or SIGINT."""
+        asyncio.run(self._open_and_run())
+
+    async def _open_and_run(self) -> None:
+        async with self.location.open() as opened:
+            directory = self.location.directory
+            output = DirectoryStore(directory) if self.location.secret and directory else None
+            agent = Agent(opened.store, opened.bundles, self.settings, opened.wall, output=output)
+            await _run_until_signal(self._run_with_health_server(agent))
+
+    async def _run_with_health_server(self, agent: Agent) -> None:
+        if self.health_port is None:
+            await agent.run()
+            return
+        health = health_server(
+            self.health_bind,
+            self.health_port,
+            not_live=agent.not_live,
+            not_ready=agent.not_ready,
+            registry=agent.metrics.registry,
+        )
+        async with health as addresses:
+            _log.info("serving health checks", health=addresses)
+            await agent.run()
+
+
+async def _run_until_signal(work: Coroutine[Any, Any, None]) -> None:
+    """Run a coroutine until SIGTERM or SIGINT cancels it."""
+    task = asyncio.create_task(work)
+    loop = asyncio.get_running_loop()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        loop.add_signal_handler(number, task.cancel)
+    with suppress(asyncio.CancelledError):
+        await task

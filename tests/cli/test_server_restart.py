@@ -1,0 +1,88 @@
+"""In a pod, servers continue in an interpreter without the command-line libraries."""
+
+import os
+import pickle
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cli import _server
+from cli.main import usher
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+
+USHER = str(Path(sys.executable).with_name("usher"))
+OUTSIDE = {"PATH": os.environ["PATH"], "HOME": "/nonexistent"}
+IN_POD = OUTSIDE | {"KUBERNETES_SERVICE_HOST": "127.0.0.1"}
+HEALTH = ("--health-bind=127.0.0.1", "--health-port=0")
+SERVE = ("serve", "--offline", "--tls-cert=tls.crt", "--tls-key=tls.key", "--bind=127.0.0.1")
+AGENT = ("certs", "agent", "--name=localhost")
+
+
+@pytest.mark.parametrize("environment", [IN_POD, OUTSIDE], ids=["in a pod", "outside"])
+def test_servers_drop_pydantic_only_in_a_pod(tmp_path, environment):
+    servers = {"certificate issued": (*AGENT, "--dir=."), "serving": (*SERVE, "--port=0")}
+    for event, arguments in servers.items():
+        command = [USHER, *arguments, *HEALTH, "--log-format=json"]
+        with subprocess.Popen(
+            command, env=environment, cwd=tmp_path, stderr=subprocess.PIPE, text=True
+        ) as process:
+            try:
+                assert any(f'"event":"{event}"' in line for line in process.stderr)
+                proc = Path(f"/proc/{process.pid}")
+                assert ("pydantic" in (proc / "maps").read_text()) == (environment is OUTSIDE)
+                assert (proc / "cmdline").read_text().split("\0")[1:-1] == command
+            finally:
+                process.kill()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (SERVE, "Provide a PEM key pair, or try --self-signed."),
+        (AGENT, "Error: --secret NAMESPACE/NAME or --dir DIR is needed"),
+        (("controller",), "Check the kubeconfig, or name another one."),
+    ],
+    ids=["serve", "agent", "controller"],
+)
+def test_start_up_errors_are_explained_after_the_restart(tmp_path, arguments, message):
+    done = subprocess.run(
+        [USHER, *arguments], env=IN_POD, cwd=tmp_path, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 2
+    assert done.stderr.strip().endswith(message)
+
+
+_LIST_IMPORTS = """
+import pickle, sys
+pickle.load(sys.stdin.buffer)
+print(*sorted({"click", "pydantic", "yaml", "kubernetes_asyncio"} & set(sys.modules)))
+"""
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        (*SERVE, "--enforce=response-budget=warn"),
+        (*AGENT, "--secret=usher-system/usher-tls", "--validating=usher", "--dir=certs"),
+        ("controller", "--node-health"),
+        ("supervise", "--health-port=1", "controller"),
+    ],
+    ids=lambda arguments: arguments[0],
+)
+def test_servers_import_no_command_line_library(monkeypatch, tmp_path, arguments):
+    def capture(server, _explain):
+        raise SystemExit(pickle.dumps(server))
+
+    monkeypatch.setattr(_server, "_replace_process", capture)
+    monkeypatch.setattr("cli.logs.configure", lambda *_: None)
+    monkeypatch.setattr(sys, "argv", [USHER])
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.delenv("KUBECONFIG", raising=False)
+    with pytest.raises(SystemExit) as captured:
+        usher.main(arguments, standalone_mode=False)
+    command = [sys.executable, "-c", _LIST_IMPORTS]
+    assert subprocess.check_output(command, input=captured.value.code).split() == []
