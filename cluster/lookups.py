@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from datetime import timedelta
-from typing import Final
+from typing import Any, Final
 
 from cluster.client import Cluster, Document
 from cluster.failures import NotFound, ServerFailure
@@ -19,6 +19,7 @@ from cluster.resources import (
     Resource,
 )
 from cluster.server_time import ServerTime
+from rules._wait_annotations import WAIT_ANNOTATIONS
 from rules.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,
@@ -27,6 +28,7 @@ from rules.api import (
     ObjectMeta,
     Pod,
     PodSpec,
+    Time,
 )
 from rules.decode import decode, decode_model
 from rules.facts import (
@@ -39,9 +41,14 @@ from rules.facts import (
 )
 from rules.pod_parts import ScheduledPodSpec, StatusWithPhase
 from rules.request import User
+from rules.times import ZERO
 
 _REVIEWS: Final = Resource("authorization.k8s.io", "v1", "subjectaccessreviews")
 _REVIEW: Final = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview"}
+
+
+class _PodStatus(StatusWithPhase):
+    start_time: Time | None = None
 
 
 class _Pod(ApiType):
@@ -49,7 +56,7 @@ class _Pod(ApiType):
 
     metadata: ObjectMeta = ObjectMeta()
     spec: ScheduledPodSpec = ScheduledPodSpec()
-    status: StatusWithPhase = StatusWithPhase()
+    status: _PodStatus = _PodStatus()
 
 
 class LookupClient:
@@ -159,7 +166,11 @@ class LookupClient:
             pod = await self.cluster.get(PODS, key, is_cache_enough=is_cache_enough)
         except NotFound:
             return None
-        return _decode_pod_to_evict(decode_model(_Pod, pod))
+        return self.decode_pod_to_evict(pod)
+
+    @staticmethod
+    def decode_pod_to_evict(document: Mapping[str, Any]) -> PodToEvict:
+        return _decode_pod_to_evict(decode_model(_Pod, document))
 
     async def list_evictees(self, node: str) -> Mapping[PodToEvictLookup, PodToEvict]:
         """List a node's non-terminating pods from the watch cache."""
@@ -210,6 +221,10 @@ def _decode_pod_to_evict(pod: _Pod) -> PodToEvict:
         is_terminating=pod.metadata.deletion_timestamp is not None,
         is_pending=pod.status.phase == "Pending",
         is_evict_only=EVICT_ONLY_ANNOTATION in pod.metadata.annotations,
+        labels=pod.metadata.labels,
+        annotations={k: v for k, v in pod.metadata.annotations.items() if k in WAIT_ANNOTATIONS},
+        created=pod.metadata.creation_timestamp or ZERO,
+        start_time=pod.status.start_time,
     )
 
 

@@ -318,6 +318,12 @@ ALIASES |= {
     "controller.surge.deployments:COST": "controller.surge.deployments:DELETION_COST",
     "controller.surge.plan:Scale": "controller.surge.model:SetReplicas",
     "controller.eviction.planning.restoration:read_exported": "controller.eviction.planning.restoration:decode_backup_object",
+    "controller.wait.planning:WaitDecision": "controller.wait._legacy:WaitDecision",
+    "controller.wait.planning:WaitingPod": "rules._wait:WaitingPod",
+    "controller.wait.planning:decide_wait": "controller.wait._legacy:decide_wait",
+    "controller.wait.planning:hold_pod_until_timeout": "controller.wait._legacy:hold_pod_until_timeout",
+    "controller.wait.reader": "controller.wait._legacy",
+    "controller.wait.windows": "rules._wait_windows",
 }
 
 install(ALIASES)

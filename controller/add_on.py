@@ -6,14 +6,17 @@ To add a feature, subclass :class:`AddOn` in a package of its own, give its sett
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from types import MappingProxyType
 from typing import Any
 
+from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
 from cluster.informer import Informer
 from cluster.recorder import Record
 from cluster.store import Change
+from controller._waits import WaitChecker
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.loop import Handler
 from controller.eviction.routing import WorkItem
@@ -41,6 +44,15 @@ class AddOnContext:
     metrics: Metrics
     enqueue: Callable[[WorkItem, float], None]
     """Queue an item after a delay in seconds. Does nothing on a standby or during a pause."""
+
+    @cached_property
+    def policies(self) -> PolicyCache:
+        """The watched policies and namespace labels. The core runs its informers."""
+        return PolicyCache(self.cluster, self.metrics.reading_failures)
+
+    @cached_property
+    def waits(self) -> WaitChecker:
+        return WaitChecker(self.cluster, self.view, self.policies)
 
 
 class AddOn:

@@ -123,6 +123,10 @@ class Controller:
         self._evictor = Evictor(
             caches, writer, verifier, metrics, record, now, partial(termination_cause, cluster)
         )
+        core = AddOnContext(
+            cluster, settings.mode, caches, updaters, writer, leader, record, metrics, self._enqueue
+        )
+        self._policies = core.policies
         self._reconciler = Reconciler(
             caches,
             writer,
@@ -131,9 +135,7 @@ class Controller:
             record=record,
             metrics=metrics,
             now=now,
-        )
-        core = AddOnContext(
-            cluster, settings.mode, caches, updaters, writer, leader, record, metrics, self._enqueue
+            has_wait_policy=core.waits.selects,
         )
         self._add_ons = tuple(create_enabled_add_ons(settings, core))
         self._informers = list(self._own_informers)
@@ -189,7 +191,17 @@ class Controller:
         )
 
     def _lease_annotations(self) -> dict[str, str]:
-        return dict(pair for each in self._add_ons for pair in each.lease_annotations().items())
+        settings = self._settings
+        # Commands cannot see the controller's flags, so the Lease has those that they report on.
+        annotations = {
+            "usher.dev/wait-limit": f"{settings.wait.limit.total_seconds():.0f}s",
+            "usher.dev/eviction-deadline": f"{settings.extras.deadline.total_seconds():.0f}s",
+            "usher.dev/wait-probes": str(settings.wait.probes).lower(),
+            "usher.dev/surge": str(settings.surges is not None).lower(),
+        }
+        for add_on in self._add_ons:
+            annotations |= add_on.lease_annotations()
+        return annotations
 
     def _register_metrics(self, caches: InformerCaches) -> None:
         collector = StateCollector(
@@ -227,6 +239,7 @@ class Controller:
             async with asyncio.TaskGroup() as group:
                 for informer in (*self._informers, self._pdbs):
                     group.create_task(informer.run())
+                group.create_task(self._policies.run())
                 group.create_task(self._recorder.run())
                 # A candidate has full caches, so that it can start as soon as it is elected.
                 for informer in self._own_informers:

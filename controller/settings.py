@@ -19,6 +19,7 @@ from controller.surge.add_on import SurgeAddOn
 from controller.surge.reconciler import SurgeSettings
 from controller.wait.add_on import WaitAddOn, WaitSettings
 from rules.mutation import ApiMode
+from rules.policy._installation import Installation
 
 
 @dataclass(frozen=True)
@@ -49,6 +50,8 @@ class Settings:
     health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - for the kubelet's probes
     health_port: int = 8080
     wait: WaitSettings = field(default_factory=WaitSettings)
+    installation: Installation = field(default_factory=Installation)
+    """What the status of policies says about features that are off."""
 
 
 def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[AddOn]:

@@ -6,12 +6,14 @@ stay pure and nothing is fetched needlessly.
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from types import MappingProxyType
 from typing import Final, NamedTuple, TypeAlias, cast
 
 from rules import formats
 from rules.api import GROUP, Pod, PodReference
 from rules.policies import AnyPolicy
+from rules.times import ZERO
 
 EVICT_ONLY_ANNOTATION: Final = "descheduler.alpha.kubernetes.io/request-evict-only"
 """The descheduler calls ``pods/eviction`` only once for such a pod (EvictionsInBackground)."""
@@ -150,6 +152,15 @@ class PodToEvict(NamedTuple):
     is_pending: bool = False
     is_evict_only: bool = False
     """Whether it has :data:`EVICT_ONLY_ANNOTATION`."""
+    labels: Mapping[str, str] = MappingProxyType({})
+    annotations: Mapping[str, str] = MappingProxyType({})
+    """Only those that ``wait.whileAnnotated`` reads."""
+    created: datetime = ZERO
+    start_time: datetime | None = None
+
+    @property
+    def is_running(self) -> bool:
+        return not (self.is_pending or self.is_terminating or self.pod.is_terminal)
 
 
 @dataclass(frozen=True, slots=True)

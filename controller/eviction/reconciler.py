@@ -1,15 +1,18 @@
 """Reconcile one Eviction or EvictionRequest: plan, verify, write."""
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from datetime import datetime, timedelta
+from typing import Any
 
 import structlog
 
 from cluster.key import Key
 from cluster.recorder import Record
+from cluster.store import Entry
 from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import MANAGER
 from controller.eviction.plan import ReconcileKind, plan
+from controller.eviction.planning._wait_responder import awaits_responders, with_wait_responder
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.assumptions import assumptions_to_verify
 from controller.eviction.planning.deferral import defer_interim_status
@@ -45,6 +48,7 @@ class Reconciler:
         record: Record,
         metrics: Metrics,
         now: Callable[[], datetime],
+        has_wait_policy: Callable[[Key], Awaitable[bool]] | None = None,
     ) -> None:
         """Create a reconciler. ``now`` must return the API server's time, which validation uses."""
         self._cache = view
@@ -54,6 +58,7 @@ class Reconciler:
         self._record = record
         self._metrics = metrics
         self._now = now
+        self._has_wait_policy = has_wait_policy
         self._terminal_times: dict[str, datetime] = {}
         """The ``terminal_time`` of the last plan, by the Eviction's UID."""
 
@@ -70,12 +75,17 @@ class Reconciler:
         store = (
             self._cache.requests if item.work == ReconcileKind.REQUEST else self._cache.evictions
         )
+        # This may wait for the API server, so it comes before the snapshot.
+        is_selected = await self._is_selected_by_wait_policy(store.get(item.key))
         entry = store.get(item.key)
         if entry is None:
             return None
         value: Eviction | EvictionRequest = entry.value
         snapshot = self._cache.snapshot(item.key.namespace, value, self._terminal_times)
         now, sync = self._now(), ReconcileKind(item.work)
+        pod = value.spec.target.pod
+        if is_selected and pod and awaits_responders(snapshot, item.key.namespace, pod):
+            snapshot = with_wait_responder(snapshot, item.key.namespace, pod, now)
         planned = self._plan(sync, item.key, snapshot, now)
         for write in planned.writes:
             if write.sets_terminal_condition:
@@ -87,6 +97,12 @@ class Reconciler:
         if planned.writes or planned.requeue_after is not None:
             return planned.requeue_after
         return await self._delete_if_expired(sync, item.key, value, snapshot)
+
+    async def _is_selected_by_wait_policy(self, entry: Entry[Any] | None) -> bool:
+        pod = entry.value.spec.target.pod if entry else None
+        if entry is None or pod is None or self._has_wait_policy is None:
+            return False
+        return await self._has_wait_policy(Key(entry.key.namespace, pod.name))
 
     def _plan(self, sync: ReconcileKind, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
         """Plan as the upstream controller does, then apply Usher's extensions."""

@@ -38,6 +38,8 @@ class WithdrawalCause(StrEnum):
     UNCORDONED = "uncordoned"
     PREEMPTED = "preempted"
     """Its caller stopped retrying, and another caller needs its slot."""
+    REFUSED = "refused"
+    """Its responders have made the pod unready, and a PDB refuses to evict it."""
 
 
 class GateRequestPlan(NamedTuple):
@@ -75,6 +77,9 @@ def withdrawal_event(
         WithdrawalCause.UNCORDONED: f"node {node} was uncordoned",
         WithdrawalCause.PREEMPTED: (
             "the caller has stopped retrying, and another pod needs the slot"
+        ),
+        WithdrawalCause.REFUSED: (
+            "a PodDisruptionBudget refuses to evict the pod, which its responders have made unready"
         ),
     }
     return Event("EvictionWithdrawn", f"The eviction was withdrawn: {reasons[cause]}.")

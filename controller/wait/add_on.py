@@ -1,41 +1,43 @@
-"""Runs the wait responder in the controller."""
+"""Runs the wait responder, which holds the Evictions of explicit requests, and the prober."""
 
 from dataclasses import dataclass
-from datetime import datetime, timedelta
-from typing import Final
+from datetime import timedelta
+from typing import Final, TypeAlias
 
-from prometheus_client import CollectorRegistry, Gauge
+from prometheus_client import CollectorRegistry, Counter, Gauge
 
+from cluster._wait_events import wait_expired_event
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from cluster.store import Change, Entry
+from cluster.store import Change, Entry, decode_metadata
 from controller.add_on import AddOn, AddOnContext
-from controller.eviction.caches import PodCacheEntry
+from controller.eviction.planning.events import involved_objects
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import WorkItem, target_uid
 from controller.evictor.planning import responder_status_write, status_admission_request
-from controller.wait.planning import (
-    WaitDecision,
-    decide_wait,
-    hold_pod_until_timeout,
-    next_responder_status,
-)
-from controller.wait.reader import CACHE_SECONDS, RunningPod, WaitPolicyReader
+from controller.wait._prober import Prober
+from controller.wait.planning import next_responder_status
+from rules._wait import DEFAULT_WAIT_LIMIT, WaitDecision
 from rules.api import Eviction, ResponderStatus
 from rules.current_eviction import has_ended
-from rules.decode import DecodeError
+from rules.decode import DecodeError, Encoded
+from rules.facts import PodToEvict
 from rules.policies import WAIT_RESPONDER
 from rules.turns import find_active_responder
 
 _WORK_ITEM_KIND: Final = "wait"
 _FIELD_MANAGER: Final = "usher-wait"
-_RECHECK: Final = timedelta(seconds=CACHE_SECONDS)
+_RECHECK: Final = timedelta(seconds=30)
+"""How soon a waiting pod sees a change of its policies or of its node."""
+_PodsByUid: TypeAlias = dict[str, PodToEvict | None]
 
 
 @dataclass(frozen=True)
 class WaitSettings:
-    limit: timedelta = timedelta(hours=24)
+    limit: timedelta = DEFAULT_WAIT_LIMIT
     """Caps every policy's ``atMost``, so that a tenant cannot hold a node indefinitely."""
+    probes: bool = False
+    """Whether to call the endpoints of ``until.httpGet``."""
 
 
 def waiting_pods_gauge(registry: CollectorRegistry) -> Gauge:
@@ -43,32 +45,52 @@ def waiting_pods_gauge(registry: CollectorRegistry) -> Gauge:
     return Gauge("usher_controller_waiting_pods", description, registry=registry)
 
 
+def _expired_waits_counter(registry: CollectorRegistry) -> Counter:
+    description = "Holds by the wait responder that ended at the policy's limit."
+    return Counter("usher_controller_waits_expired", description, registry=registry)
+
+
 class WaitAddOn(AddOn):
     """The wait responder: delays a pod's eviction until its policies' ``spec.wait`` allows it."""
 
     def __init__(self, settings: WaitSettings, core: AddOnContext) -> None:
         self.handlers = {_WORK_ITEM_KIND: self._reconcile}
-        self._limit = settings.limit
         self._core = core
-        self._reader = WaitPolicyReader(core.cluster)
-        self._pods: dict[WorkItem, tuple[PodCacheEntry | None, RunningPod | None]] = {}
-        waiting_pods_gauge(core.metrics.registry).set_function(lambda: len(self._pods))
+        self._waiting: set[WorkItem] = set()
+        self._pods: _PodsByUid = {}
+        """The waiting pods, each until it changes."""
+        self._prober = Prober(core, self._enqueue_pod) if settings.probes else None
+        self._expired = _expired_waits_counter(core.metrics.registry)
+        waiting_pods_gauge(core.metrics.registry).set_function(lambda: len(self._waiting))
+        core.waits.limit = settings.limit
+        if self._prober:
+            core.waits.probe_problem = self._prober.problem
 
     async def run(self) -> None:
         for eviction in self._core.view.evictions:
             self._enqueue(eviction)
+        if self._prober:
+            await self._prober.run()
 
     def stop(self) -> None:
+        self._waiting.clear()
         self._pods.clear()
 
     def eviction_changed(self, change: Change[Eviction]) -> None:
         for eviction in filter(None, change):
             self._enqueue(eviction)
 
-    def pod_changed(self, change: Change[PodCacheEntry]) -> None:
-        if change.old is None:
-            return
-        for eviction in self._core.view.evictions_of(change.old.key.namespace, change.old.uid):
+    def on_pod_event(self, document: Encoded) -> None:
+        """Recheck a waiting pod. This sees annotations too, which the pod cache drops."""
+        if self._waiting or self._prober:
+            metadata = decode_metadata(document)
+            self._pods.pop(metadata.uid, None)
+            self._enqueue_pod(metadata.namespace, metadata.uid)
+            if self._prober:
+                self._prober.pod_changed(metadata.uid)
+
+    def _enqueue_pod(self, namespace: str, uid: str) -> None:
+        for eviction in self._core.view.evictions_of(namespace, uid):
             self._enqueue(eviction)
 
     def _enqueue(self, entry: Entry[Eviction]) -> None:
@@ -81,46 +103,39 @@ class WaitAddOn(AddOn):
         eviction = entry.value if entry else Eviction()
         stored, target = _active_wait_status(eviction), eviction.spec.target.pod
         if not (stored and stored.start_time and target and target.uid == item.target):
-            self._pods.pop(item, None)
+            self._waiting.discard(item)
+            self._pods.pop(item.target, None)
             return None
-        pod = Key(item.key.namespace, target.name)
-        decision = await self._decide_wait(item, pod, stored.start_time, refresh=False)
-        if decision.until is None:
-            # A completion is final, so it must not rest on cached data.
-            decision = await self._decide_wait(item, pod, stored.start_time, refresh=True)
-        now = self._now(stored.start_time)
+        self._waiting.add(item)
+        decision = await self._decide(Key(item.key.namespace, target.name), target.uid)
+        # No status may predate its turn.
+        now = max(stored.start_time, self._core.cluster.time.now().replace(microsecond=0))
+        if decision.until and decision.until <= now:
+            return timedelta(seconds=1)
         if report := next_responder_status(stored, decision, now):
             snapshot = Snapshot(evictions=(eviction,))
             request = status_admission_request(item.key, report, snapshot, now)
             await self._core.writer.apply(
                 responder_status_write(item.key, report), request, _FIELD_MANAGER
             )
+        if decision.is_expired:
+            self._expired.inc()
+            self._core.record(wait_expired_event(decision), involved_objects(eviction))
         return min(decision.until - now, _RECHECK) if decision.until else None
 
-    async def _decide_wait(
-        self, item: WorkItem, key: Key, start: datetime, *, refresh: bool
-    ) -> WaitDecision:
+    async def _decide(self, key: Key, uid: str) -> WaitDecision:
+        """Hold the pod on its cached copy, but release it only on an uncached read."""
+        waits = self._core.waits
         try:
-            pod = await self._get_running_pod(item, key, refresh=refresh)
-            waiting = await self._reader.pod_with_policies(pod, refresh=refresh) if pod else None
+            if (pod := self._pods.get(uid)) and (decision := await waits.decide(key, pod)).holds:
+                return decision
+            self._pods[uid] = None
+            pod = await waits.read_pod(key, uid)
+            if uid in self._pods:  # else it has changed during the read
+                self._pods[uid] = pod
+            return await waits.decide(key, pod)
         except (ClusterFailure, DecodeError) as error:
-            reason = f"cannot read the pod's wait conditions: {error}"
-            return hold_pod_until_timeout(reason, start, self._limit, self._now(start))
-        return decide_wait(waiting, start, self._limit, self._now(start))
-
-    async def _get_running_pod(
-        self, item: WorkItem, key: Key, *, refresh: bool
-    ) -> RunningPod | None:
-        """Fetch the pod, unless its informer entry is the same as at the last fetch."""
-        entry = self._core.view.pods.get(key)
-        cached = entry.value if entry else None
-        if refresh or item not in self._pods or self._pods[item][0] != cached:
-            self._pods[item] = cached, await self._reader.get_running_pod(key, item.target)
-        return self._pods[item][1]
-
-    def _now(self, start: datetime) -> datetime:
-        """Return the API server's time, at least ``start``: no status may predate its turn."""
-        return max(start, self._core.cluster.time.now().replace(microsecond=0))
+            return waits.hold_after_error(key, uid, error)
 
 
 def _active_wait_status(eviction: Eviction) -> ResponderStatus | None:

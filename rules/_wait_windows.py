@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
+from rules._durations import policy_duration
 from rules.policies import WEEKDAYS, MaintenanceWindow
-from rules.times import parse_duration
 
 
 def next_open_time(windows: Iterable[MaintenanceWindow], now: datetime) -> datetime:
@@ -21,7 +21,7 @@ def _opening_times(window: MaintenanceWindow, now: datetime) -> Iterator[datetim
     """
     zone = ZoneInfo(window.time_zone or "UTC")
     start = time.fromisoformat(window.start)
-    cutoff = now - timedelta(seconds=parse_duration(window.duration))
+    cutoff = now - policy_duration(window.duration)
     day = cutoff.astimezone(zone).date() - timedelta(days=1)
     while True:
         if not window.days or WEEKDAYS[day.weekday()] in window.days:

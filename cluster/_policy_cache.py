@@ -1,0 +1,157 @@
+"""The watched cache of responder policies and namespace labels."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
+from itertools import chain
+from operator import attrgetter
+from time import monotonic
+from typing import Any, Final
+
+from cachetools import LRUCache, TTLCache
+from prometheus_client import Counter
+
+from cluster.client import Cluster
+from cluster.failures import NotFound
+from cluster.informer import Informer
+from cluster.key import Key
+from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
+from cluster.store import Change, Index, Store
+from rules.api import ApiType
+from rules.decode import Encoded, decode, decode_model
+from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy, selector_matches
+
+_MAX_NAMESPACES: Final = 256
+_FALLBACK_SECONDS: Final = 2.0
+"""How long a direct list is reused while a watch fails."""
+
+
+class WaitPolicies:
+    """The policies with a ``wait`` that apply in one namespace, indexed by a label they require."""
+
+    def __init__(self, policies: Iterable[AnyPolicy], namespace_labels: Mapping[str, str]) -> None:
+        self._by_label: dict[tuple[str, str] | None, list[AnyPolicy]] = defaultdict(list)
+        for policy in policies:
+            spec = policy.spec
+            namespaces = getattr(spec, "namespace_selector", None)
+            if spec.wait is not None and selector_matches(namespaces, namespace_labels):
+                required = spec.pod_selector.match_labels if spec.pod_selector else {}
+                self._by_label[next(iter(required.items()), None)].append(policy)
+
+    def __bool__(self) -> bool:
+        return bool(self._by_label)
+
+    def selecting(self, labels: Mapping[str, str]) -> tuple[AnyPolicy, ...]:
+        """Return the policies that select a pod with these labels."""
+        groups = (self._by_label.get(label, ()) for label in (None, *labels.items()))
+        candidates = chain.from_iterable(groups)
+        return tuple(
+            each for each in candidates if selector_matches(each.spec.pod_selector, labels)
+        )
+
+
+class _Labels(ApiType):
+    labels: dict[str, str] = {}
+
+
+class _Namespace(ApiType):
+    metadata: _Labels = _Labels()
+
+
+class PolicyCache:
+    """Watches both kinds of policy and the labels of namespaces.
+
+    While a watch fails, :meth:`read_wait_policies` lists directly, so a new policy is never missed.
+    """
+
+    def __init__(self, cluster: Cluster, failures: Counter) -> None:
+        self._cluster = cluster
+        self._selections: LRUCache[str, WaitPolicies] = LRUCache(_MAX_NAMESPACES)
+        self._listed: TTLCache[str, WaitPolicies] = TTLCache(
+            _MAX_NAMESPACES, _FALLBACK_SECONDS, monotonic
+        )
+        self.listeners: list[Callable[[], None]] = []
+        """Called after each change of a policy or of a namespace's labels."""
+        watch = partial(Informer[Any], cluster, changed=self._changed, failures=failures)
+        by_namespace: Store[AnyPolicy] = Store(namespace=Index(attrgetter("key.namespace")))
+        self.policies: Informer[AnyPolicy] = watch(
+            POLICIES, partial(decode, ResponderPolicy), by_namespace
+        )
+        self.cluster_policies: Informer[AnyPolicy] = watch(
+            CLUSTER_POLICIES, partial(decode, ClusterResponderPolicy), Store()
+        )
+        self.namespaces: Informer[Mapping[str, str]] = watch(NAMESPACES, _read_labels, Store())
+
+    async def run(self) -> None:
+        async with asyncio.TaskGroup() as group:
+            for informer in (self.policies, self.cluster_policies, self.namespaces):
+                group.create_task(informer.run())
+
+    def __iter__(self) -> Iterator[AnyPolicy]:
+        """Iterate over the cached policies of both kinds, including invalid ones."""
+        return (each.value for each in chain(self.policies.store, self.cluster_policies.store))
+
+    def wait_policies(self, namespace: str) -> WaitPolicies | None:
+        """Return the wait policies of a namespace, or None if the cache may be out of date."""
+        if _is_stale(self.policies) or _is_stale(self.cluster_policies):
+            return self._listed.get(namespace)
+        if _is_stale(self.namespaces):
+            self._selections.clear()
+        if (cached := self._selections.get(namespace)) is not None:
+            return cached
+        own = self.policies.store.find("namespace", namespace)
+        policies = [each.value for each in chain(own, self.cluster_policies.store)]
+        labels: Mapping[str, str] = {}
+        if _need_namespace_labels(policies):
+            entry = self.namespaces.store.get(Key("", namespace))
+            if entry is None or _is_stale(self.namespaces):
+                return self._listed.get(namespace)
+            labels = entry.value
+        selection = self._selections[namespace] = WaitPolicies(policies, labels)
+        return selection
+
+    async def read_wait_policies(self, namespace: str) -> WaitPolicies:
+        """Return the wait policies of a namespace. May raise ClusterFailure or DecodeError."""
+        if (cached := self.wait_policies(namespace)) is not None:
+            return cached
+        policies = [*await self._list_policies(namespace), *await self._list_policies("")]
+        labels = await self._list_labels(namespace) if _need_namespace_labels(policies) else {}
+        selection = self._listed[namespace] = WaitPolicies(policies, labels)
+        return selection
+
+    async def _list_policies(self, namespace: str) -> list[AnyPolicy]:
+        """List the policies of ``namespace``; "" lists the cluster-scoped ones."""
+        model: type[AnyPolicy] = ResponderPolicy if namespace else ClusterResponderPolicy
+        pages = self._cluster.pages(POLICIES if namespace else CLUSTER_POLICIES, namespace)
+        try:
+            return [decode_model(model, item) async for page in pages for item in page.items]
+        except NotFound:  # the CRD is not installed
+            return []
+
+    async def _list_labels(self, name: str) -> dict[str, str]:
+        # Earlier roles allow listing namespaces, but not getting them.
+        pages = self._cluster.pages(NAMESPACES, selector=f"kubernetes.io/metadata.name={name}")
+        labels = [item["metadata"]["labels"] async for page in pages for item in page.items]
+        return labels[0] if labels else {}
+
+    def _changed(self, _change: Change[Any]) -> None:
+        self._selections.clear()
+        for listener in self.listeners:
+            listener()
+
+
+def _read_labels(document: Encoded) -> Mapping[str, str]:
+    return decode(_Namespace, document).metadata.labels
+
+
+def _is_stale(informer: Informer[Any]) -> bool:
+    """Whether the informer may have missed a change. A missing CRD means that there is none."""
+    return informer.stale_reason is not None and informer.is_served
+
+
+def _need_namespace_labels(policies: Iterable[AnyPolicy]) -> bool:
+    return any(
+        each.spec.wait is not None and getattr(each.spec, "namespace_selector", None)
+        for each in policies
+    )

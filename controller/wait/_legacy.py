@@ -1,0 +1,72 @@
+"""Released interfaces of the wait responder, as adapters. Usher itself does not use them."""
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from prometheus_client import Counter
+
+from cluster._policy_cache import PolicyCache
+from cluster._wait_reader import WaitReader
+from cluster.client import Cluster
+from cluster.key import Key
+from cluster.lookups import LookupClient
+from rules import _wait
+from rules.facts import PodToEvictLookup
+
+CACHE_SECONDS: Final = 30
+
+
+class WaitDecision(NamedTuple):
+    message: str
+    until: datetime | None = None
+
+    @property
+    def is_limit(self) -> bool:
+        return False
+
+
+def decide_wait(
+    pod: _wait.WaitingPod | None, start: datetime, cap: timedelta, now: datetime
+) -> WaitDecision:
+    return WaitDecision(*_wait.decide_wait(pod, start, cap, now)[:2])
+
+
+def hold_pod_until_timeout(
+    reason: str, start: datetime, limit: timedelta, now: datetime
+) -> WaitDecision:
+    return WaitDecision(*_wait.hold_to_limit(reason, start, limit, now)[:2])
+
+
+class RunningPod(NamedTuple):
+    namespace: str
+    node: str
+    created: datetime
+    labels: Mapping[str, str]
+
+
+class WaitPolicyReader:
+    """Reads pods and their wait policies on demand."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._reset()
+
+    def _reset(self) -> None:
+        # A cache that is not running lists directly.
+        self._policies = PolicyCache(self._cluster, Counter("unused", "", registry=None))
+        self._nodes = WaitReader(self._cluster)
+
+    async def get_running_pod(self, key: Key, uid: str) -> RunningPod | None:
+        lookup = PodToEvictLookup(*key)
+        pod = await LookupClient(self._cluster).get_pod_to_evict(lookup, is_cache_enough=False)
+        if pod is None or pod.pod.uid != uid or not pod.is_running:
+            return None
+        return RunningPod(key.namespace, pod.node, pod.created, pod.labels)
+
+    async def pod_with_policies(self, pod: RunningPod, *, refresh: bool) -> _wait.WaitingPod:
+        if refresh:
+            self._reset()
+        policies = (await self._policies.read_wait_policies(pod.namespace)).selecting(pod.labels)
+        is_ready = await self._nodes.is_node_ready(pod.node)
+        return _wait.WaitingPod(pod.created, pod.labels, list(policies), is_ready)
