@@ -16,6 +16,7 @@ from rules.facts import NO_FACTS, USER_LOOKUP, Facts, Lookup
 from rules.field import FieldError, Path
 from rules.field_validation import ConstraintViolation, fields_of, validate_fields
 from rules.pod.responder_lists import responder_lists
+from rules.policy._installation import Installation
 from rules.reports import pair_responder_reports
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule
@@ -36,6 +37,8 @@ class Policy:
     """User names to treat as controllers, in addition to those in :mod:`rules.callers`."""
     break_glass: AbstractSet[str] = frozenset()
     """Groups whose guard violations are only audited."""
+    installation: Installation = field(default_factory=Installation)
+    """What the webhook's warnings about responder policies may assume."""
 
     def enforcement_for(self, rule: Rule[Any], groups: Iterable[str] = ()) -> Enforcement:
         if not rule.guard:

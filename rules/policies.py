@@ -13,6 +13,7 @@ from msgspec import field
 from rules.api import (
     MAX_PRIORITY,
     ApiType,
+    Conditions,
     EvictionResponder,
     Int32,
     ObjectMeta,
@@ -117,6 +118,8 @@ class ClusterResponderPolicySpec(ResponderPolicySpec):
 class PolicyStatus(ApiType):
     observed_generation: ObservedGeneration = None
     matched_pods: Annotated[Int32 | None, Minimum(0)] = None
+    pods_without_responders: Annotated[Int32 | None, Minimum(0)] = None
+    conditions: Conditions = ()
 
 
 class ResponderPolicy(ApiType):

@@ -13,6 +13,7 @@ import structlog
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.facts import Facts, Lookup
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
+from webhook._warnings import with_warnings
 from webhook.metrics import WebhookMetrics
 from webhook.response import decision, denial_reason, encode, encode_mutation
 from webhook.review import Review
@@ -56,6 +57,7 @@ class ValidatingEndpoint:
         )
 
     def _decide(self, review: Review, verdict: Verdict, began: float) -> bytes:
+        verdict = with_warnings(verdict, review, self._policy)
         body = encode(review, verdict)
         self._metrics.record_validation(review, verdict, perf_counter() - began)
         if verdict.violations:

@@ -57,11 +57,17 @@ def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
     """Build the AdmissionReview response of /validate, deterministically."""
     response: dict[str, Any] = {"uid": review.uid, "allowed": True}
     if verdict.violations:
+        warned = verdict.violations_by_enforcement(Enforcement.WARN)
+        warnings = [f"{each.error} (rule {each.rule})" for each in warned]
         if denied := verdict.denied:
             response["allowed"] = False
             response["status"] = _denial_status(review, denied)
-        if warned := verdict.violations_by_enforcement(Enforcement.WARN):
-            response["warnings"] = truncate_warnings(str(v.error) for v in warned)
+            if response["status"]["reason"] == DenialReason.INVALID:
+                # For this reason kubectl prints only the causes, whose wording is Kubernetes'.
+                hint = f"denied by {_rule_names(denied)}; see 'usher explain {denied[0].rule}'"
+                warnings.insert(0, hint)
+        if warnings:
+            response["warnings"] = truncate_warnings(warnings)
     response["auditAnnotations"] = _audit_annotations(verdict)
     return {"apiVersion": review.api_version, "kind": KIND, "response": response}
 
@@ -113,11 +119,16 @@ def _denial_status(review: Review, denied: tuple[Violation, ...]) -> dict[str, A
     qualified = f"{kind}.{review.group}" if review.group else kind
     return {
         "status": "Failure",
-        "message": f'{qualified} "{name}" is {reason.lower()}: {listed}',
+        "message": f'{qualified} "{name}" is {reason.lower()}: {listed} ({_rule_names(denied)})',
         "reason": reason,
         "details": {"name": name, "group": review.group, "kind": kind, "causes": causes},
         "code": _STATUS_CODES[reason],
     }
+
+
+def _rule_names(violations: Iterable[Violation]) -> str:
+    names = {violation.rule: None for violation in violations}
+    return f"{'rules' if len(names) > 1 else 'rule'} {', '.join(names)}"
 
 
 def _status_cause(violation: Violation) -> dict[str, str]:

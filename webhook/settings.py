@@ -106,3 +106,5 @@ class WebhookSettings:
     """Whether the gate is registered as a mutating webhook, and so may return a patch."""
     wait_probes: bool = False
     """Whether the controller calls the endpoints of ``wait.until.httpGet``."""
+    gate_secret_file: Path | None = None
+    """File with the gate secret, reread while serving. ``gate_secret`` takes precedence."""

@@ -2,6 +2,7 @@
 
 import ssl
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 from typing import Annotated, Final, Literal
@@ -15,8 +16,10 @@ from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option
 from cli.settings.values import HealthBind, HealthPort, Port, Size
 from cli.validation.options import Mutations, PolicyOptions
+from rules.evaluate import Policy
 from rules.mutate import MUTATIONS
 from rules.mutation import ApiMode
+from rules.mutations import register_responders
 from webhook.gate.decision import GateMode
 from webhook.settings import WebhookSettings
 
@@ -88,6 +91,13 @@ class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyO
             show_default=False,
         ),
     ] = WebhookSettings.gate_secret
+    gate_secret_file: Annotated[
+        Path | None,
+        Option(
+            "File with the gate secret, reread while serving. Until it exists, the gate starts no "
+            "responders. --gate-secret takes precedence."
+        ),
+    ] = None
     gate_exclude_namespace: Annotated[
         tuple[str, ...],
         Option("Admit all evictions in this namespace. May be repeated.", metavar="NAMESPACE"),
@@ -132,6 +142,15 @@ class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyO
         if self.offline and self.gate not in (None, GateMode.OFF):
             yield f"--gate {self.gate} needs a cluster; remove --offline or --gate"
 
+    def policy(self) -> Policy:
+        installation = self._installation(self._gate_mode(), self.gate_exclude_namespace)
+        if self.offline or register_responders.MUTATION.name not in self.mutations:
+            installation = replace(installation, pod_policies=False)
+        return replace(super().policy(), installation=installation)
+
+    def _gate_mode(self) -> GateMode:
+        return self.gate or (GateMode.OFF if self.offline else GateMode.HOLD)
+
     def settings(self, certificate: Path, key: Path) -> WebhookSettings:
         return WebhookSettings(
             certificate=certificate,
@@ -150,7 +169,7 @@ class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyO
             mutations=frozenset(self.mutations),
             record=self.record,
             record_size=self.record_size,
-            gate=self.gate or (GateMode.OFF if self.offline else GateMode.HOLD),
+            gate=self._gate_mode(),
             gate_slots=self.gate_slots,
             leases=self.leases(),
             gate_secret=self.gate_secret,
@@ -158,4 +177,5 @@ class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyO
             wait_limit=self.wait_limit,
             gate_mutating=self.gate_mutating,
             wait_probes=self.wait_probes,
+            gate_secret_file=self.gate_secret_file,
         )

@@ -12,6 +12,7 @@ from cli.manifests.stored import NoSingleMatch, StoredObjects
 from cli.patching import PatchError, PatchType
 from cli.rbac.authorizer import Authorizer
 from cli.validation import checks
+from cli.validation._effects import effect_findings, unknown_field_finding
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.kinds import check_kind
 from cli.validation.reporting import (
@@ -143,6 +144,8 @@ def _validate_known_kind(
     if settings.operation != Operation.DELETE:
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
         findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
+        if new is not None and not settings.subresource:
+            findings += effect_findings(manifest, new, schema.root)
     unanswered: tuple[str, ...] = ()
     if new is not None and (schema.model is not Pod or old is not None or _has_responders(new)):
         request = _admission_request(manifest, new, old, schema, settings)
@@ -170,6 +173,7 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
             is_validated = True
             schema = KindSchema(Pod, root)
             findings += _unknown_fields(manifest, schema, strict=settings.strict)
+            findings += effect_findings(manifest, pod, root)
             request = _admission_request(manifest, pod, None, schema, settings)
             violations, _ = _run_rules(request, settings)
             findings += (_to_finding(manifest, each, request, settings) for each in violations)
@@ -242,10 +246,8 @@ def _unknown_fields(manifest: Manifest, schema: KindSchema, *, strict: bool) -> 
                 paths += unknown_fields(EvictionResponder, responder, path.at(position))
     else:
         paths += unknown_fields(schema.model, manifest.value)
-    severity = Severity.ERROR if strict else Severity.WARNING
     for path in paths:
-        message = "unknown field; API servers drop it"
-        yield field_finding(manifest, checks.KNOWN_FIELDS, message, path, severity=severity)
+        yield unknown_field_finding(manifest, path, strict=strict)
 
 
 def _admission_request(

@@ -1,10 +1,12 @@
-"""Checks that apply to files only, in addition to the admission rules.
+"""The checks of ``usher validate``, in addition to the admission rules.
 
 They cover what an API server rejects while decoding, and declarations that would have no effect.
+The webhook also warns about the latter.
 """
 
 from typing import Any, Final
 
+from rules.policy import _warnings
 from rules.rule import Enforcement, Rule
 
 READABLE_FILE: Final = "readable-file"
@@ -15,7 +17,7 @@ KNOWN_FIELDS: Final = "known-fields"
 STORED_OBJECT: Final = "stored-object"
 FITTING_PATCH: Final = "fitting-patch"
 GIVEN_NAMESPACE: Final = "given-namespace"
-EFFECTIVE_RESPONDERS: Final = "effective-responders"
+EFFECTIVE_RESPONDERS: Final = _warnings.EFFECTIVE_RESPONDERS
 SOUND_RBAC: Final = "sound-rbac"
 
 _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
@@ -26,7 +28,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
 
         Why: kubectl would stop at it. Other documents of the file are still validated.
         Source: docs/validate-and-audit.md (Usher's own).
-        Admitted: one object a document, documents separated by '---'
+        Admitted: one object per document, with '---' between documents
         Refused: a file that was cut off half-way; tabs for indentation; a Helm template
         """,
         Enforcement.DENY,
@@ -55,7 +57,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
     KNOWN_KIND: (
         """An object must name its apiVersion and kind, and lifecycle.k8s.io has two kinds.
 
-        Why: a misspelt kind or group would skip validation. Kinds of other groups are skipped.
+        Why: a misspelled kind or group would skip validation. Kinds of other groups are skipped.
         Source: v1alpha1/register.go.
         Admitted: {apiVersion: lifecycle.k8s.io/v1alpha1, kind: EvictionRequest}
         Refused: {apiVersion: lifecycle.k8s.io/v1alpha1, kind: EvictionRequst}
@@ -67,8 +69,9 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
 
         In pods, only responder lists are checked.
 
-        Why: API servers drop unknown fields, so a misspelt one has no effect. With --strict this is
-        an error, as with fieldValidation=Strict.
+        Why: API servers drop unknown fields, so a misspelled one has no effect. With --strict this
+        is an error, as with fieldValidation=Strict. In a policy's selectors and httpGet it always
+        is: podSelector: {app: db} would select every pod.
         Source: v1alpha1/types.go.
         Admitted: {requester: ops.acme.io/drain}
         Refused: {requestor: ops.acme.io/drain}
@@ -109,12 +112,30 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
     EFFECTIVE_RESPONDERS: (
         """Responders should be declared where the cluster looks for them: in pods or templates.
 
-        Why: responders in a Deployment's own metadata have no effect. API servers that do
-        not know spec.evictionResponders drop it (--mode crd), and those that do are not told to
-        read the annotation (--mode native). Declare both to serve both.
+        Built-in responders should be spelled correctly, and surge should have the lowest priority.
+        The webhook also warns about these two, and about the surge label.
+
+        Why: responders or the label usher.dev/surge in a Deployment's own metadata have no effect.
+        API servers without spec.evictionResponders drop it (--mode crd), and those that have it
+        ignore the annotation (--mode native). Declare both to support both.
         Source: docs/validate-and-audit.md (Usher's own).
         Admitted: the annotation usher.dev/eviction-responders in spec.template.metadata
         Refused: the same in metadata of a Deployment; --mode crd and spec.evictionResponders alone
+        """,
+        Enforcement.WARN,
+    ),
+    _warnings.EFFECTIVE_POLICY: (
+        """A policy should be able to do what it says.
+
+        It should have wait or responders, spell built-in responders correctly, give surge the
+        lowest priority, and have an atMost that spans the longest gap between its windows. The
+        webhook also warns if a feature that the policy needs is off, its namespace is excluded,
+        or its atMost exceeds the cluster's limit.
+
+        Why: such a policy is valid, so its pods would look protected.
+        Source: docs/policies.md (Usher's own).
+        Admitted: {atMost: 21h, windows: [{from: "02:00", for: 3h}]}
+        Refused: {atMost: 4h, windows: [{from: "02:00", for: 3h}]}
         """,
         Enforcement.WARN,
     ),

@@ -15,10 +15,11 @@ from cli.validation.findings import Finding
 from cli.validation.reporting import field_warning
 from rules.catalog import GUARDS
 from rules.field import Path
+from rules.policy._warnings import EFFECTIVE_POLICY
 from rules.texts import printable
 
 PREFIX: Final = "ignore.usher.dev/"
-_SUPPRESSIBLE: Final = (*GUARDS, checks.KNOWN_FIELDS, checks.EFFECTIVE_RESPONDERS)
+_SUPPRESSIBLE: Final = (*GUARDS, checks.KNOWN_FIELDS, checks.EFFECTIVE_RESPONDERS, EFFECTIVE_POLICY)
 
 
 def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Finding]:

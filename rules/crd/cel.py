@@ -8,7 +8,6 @@ from msgspec.structs import FieldInfo
 from rules.api import Time
 from rules.constraints import (
     RESERVED_DOMAINS,
-    RESERVED_PRIORITY_END,
     Constraint,
     ExactlyOneMember,
     Immutable,
@@ -17,7 +16,6 @@ from rules.constraints import (
     Required,
     SetOnce,
     UnreservedDomain,
-    UnreservedPriority,
 )
 from rules.crd.type_hints import Schema, unwrap_annotation
 from rules.field import ErrorType
@@ -83,9 +81,6 @@ def rules_of_field(limit: Constraint) -> Sequence[CelRule]:
             listed = ", ".join(f"*.{domain}" for domain in RESERVED_DOMAINS)
             message = f"domain names {listed} are reserved; use your own domain"
             rule = f"!self.matches('^([^/]*[.])?({domains})/')"
-        case UnreservedPriority():
-            rule = f"self < 0 || self >= {RESERVED_PRIORITY_END}"
-            message = f"must be at least {RESERVED_PRIORITY_END}"
         case _:
             return ()
     return (CelRule(name=limit.rule, rule=rule, message=message),)

@@ -4,6 +4,7 @@ from typing import Final
 
 from rules.api import ConditionType, Intent, ResponderState
 from rules.crd.type_hints import Schema
+from rules.policy._status import EFFECTIVE
 
 
 def _column(
@@ -80,6 +81,17 @@ POLICY_COLUMNS: Final = (
         ".status.matchedPods",
         "The number of pods that the policy selects.",
         type_="integer",
+    ),
+    _column(
+        "Without Responders",
+        ".status.podsWithoutResponders",
+        "The number of selected pods that lack one of the policy's responders.",
+        type_="integer",
+    ),
+    _column(
+        "Status",
+        f'.status.conditions[?(@.type=="{EFFECTIVE}")].reason',
+        "Effective, or the first reason why the policy is not.",
     ),
     _AGE_COLUMN,
 )

@@ -59,7 +59,7 @@ _INTENT: Final = (
     "target has withdrawn, the eviction is canceled."
 )
 _POLICY_SPEC: Final = {
-    "": "The pods to select and the responders to add to them.",
+    "": "The pods to select, and how to protect them.",
     "podSelector": "Selects pods by label; {} selects every pod. Required.",
     "responders": f"Responders to add to new pods, up to {MAX_POD_RESPONDERS} per pod. An entry "
     f"with the same name in the pod or in an earlier policy takes precedence.",
@@ -111,7 +111,7 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
     },
     Target: {
         "": "Exactly one object to evict.",
-        "pod": "A pod in the same namespace. Pods of a PodGroup can't be evicted this way.",
+        "pod": "A pod in the same namespace. Pods of a PodGroup cannot be evicted this way.",
     },
     PodReference: {
         "": "Identifies a pod by name and UID.",
@@ -154,16 +154,15 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "message": "A human-readable explanation. May be empty.",
     },
     ResponderPolicy: {
-        "": "Registers responders for new pods of its namespace. Comes before every "
-        "ClusterResponderPolicy; policies of one kind apply in name order. Existing pods are not "
-        "changed.",
+        "": "Delays evictions in its namespace, and adds responders to new pods. Its responders "
+        "come before those of ClusterResponderPolicies; policies of one kind apply in name order.",
         "apiVersion": f"The version of the API: {POLICY_API_VERSION}.",
         "kind": "The kind of this object: ResponderPolicy.",
     },
     ResponderPolicySpec: _POLICY_SPEC,
     ClusterResponderPolicy: {
-        "": "Registers responders for new pods of many namespaces. Comes after every "
-        "ResponderPolicy; policies of one kind apply in name order. Existing pods are not changed.",
+        "": "Delays evictions in many namespaces, and adds responders to new pods. Its responders "
+        "come after those of ResponderPolicies; policies of one kind apply in name order.",
         "apiVersion": f"The version of the API: {POLICY_API_VERSION}.",
         "kind": "The kind of this object: ClusterResponderPolicy.",
     },
@@ -174,8 +173,8 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
     WaitSpec: {
         "": "A pod is held while any condition holds it. Without conditions, it is held until it "
         "ends.",
-        "atMost": "Longest wait, such as 4h, counted from the first attempt to evict the pod. The "
-        "cluster's administrator can set a lower limit. Required.",
+        "atMost": "Longest wait, such as 4h or 7d, counted from the first attempt to evict the "
+        "pod. The cluster's administrator can set a lower limit. Required.",
         "while": "Hold the pod while its current labels match; {} holds it until it ends.",
         "minAge": "Hold the pod until it is this old, such as 30m.",
         "windows": "Hold the pod until one of these maintenance windows is open.",
@@ -205,6 +204,11 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "": "The observed state of the policy. Written by the controller.",
         "observedGeneration": _OBSERVED_GENERATION,
         "matchedPods": "The number of pods that the policy selects.",
+        "podsWithoutResponders": "The number of selected pods that lack one of the policy's "
+        "responders, usually because they are older than the policy. Recreate them. Finished and "
+        "terminating pods do not count.",
+        "conditions": "Effective is False if the policy does not protect every selected pod as it "
+        "says. The message gives each cause and its remedy.",
     },
     EvictionResponder: {
         "": "A responder as a pod registers it.",

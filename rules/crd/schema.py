@@ -12,11 +12,13 @@ from rules.api import (
     Condition,
     ConditionStatus,
     EvictionRequestSpec,
+    EvictionResponder,
     Requester,
     TargetResponder,
     Time,
 )
 from rules.constraints import (
+    RESERVED_PRIORITY_END,
     Constraint,
     DnsSubdomain,
     ExactlyOneMember,
@@ -37,7 +39,7 @@ from rules.constraints import (
     UnreservedPriority,
     Uuid,
 )
-from rules.crd.cel import must_be_set, rules_of_field, rules_of_parent, with_cel_rules
+from rules.crd.cel import CelRule, must_be_set, rules_of_field, rules_of_parent, with_cel_rules
 from rules.crd.descriptions import DESCRIPTIONS
 from rules.crd.status_cel import CEL_RULES_BY_MODEL, LIST_BEHAVIOURS
 from rules.crd.type_hints import Schema, unwrap_annotation
@@ -81,12 +83,28 @@ def _field_schema(model: type[ApiType], name: str, info: FieldInfo) -> Schema:
         schema |= _openapi_keywords(constraint)
     if model is Condition:
         schema |= _CONDITION.get(name, {})
+    if model is EvictionResponder:
+        schema = _with_readable_errors(name, schema)
     if Condition in get_args(annotation):
         schema |= _list_map_keywords(key="type")
     if schema.get("type") == "array":
         schema.setdefault("x-kubernetes-list-type", "atomic")
     rules = (rule for constraint in constraints for rule in rules_of_field(constraint))
     return with_cel_rules(schema, [*rules, *LIST_BEHAVIOURS.get((model, name), ())])
+
+
+def _with_readable_errors(name: str, schema: Schema) -> Schema:
+    """Restate the limits of a policy's responder, which people write by hand, for better errors.
+
+    An API server quotes a pattern in full. For a CEL rule it may print the type and not the value.
+    """
+    if name == "priority":
+        return schema | {"minimum": RESERVED_PRIORITY_END}
+    pattern = schema.pop("pattern").replace(r"\.", "[.]")
+    rule = CelRule(
+        name=PrefixedKey.rule, rule=f"self.matches('{pattern}')", message=PrefixedKey.help
+    )
+    return with_cel_rules(schema, [rule])
 
 
 def _type_schema(annotation: Any, markers: Sequence[Any]) -> Schema:

@@ -22,7 +22,7 @@ def modules() -> list[str]:
         f"rules.{package}.{module.name}"
         for package in PACKAGES
         for module in pkgutil.iter_modules([str(ROOT / package)])
-        if f"rules.{package}.{module.name}" not in NOT_RULES
+        if f"rules.{package}.{module.name}" not in NOT_RULES and not module.name.startswith("_")
     ]
 
 

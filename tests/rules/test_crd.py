@@ -127,7 +127,12 @@ def test_every_limit_of_the_model_appears(kind: str, path: str, limit: Constrain
     parent = nodes[path.rpartition(".")[0]]
     own, above = rules_named(nodes[path], limit.rule), rules_named(parent, limit.rule)
     name = path.rpartition(".")[2]
+    is_policy_responder = path.startswith("spec.responders[].")
     match limit:
+        case limits.Minimum() | limits.UnreservedPriority() if is_policy_responder:
+            assert nodes[path]["minimum"] == limits.RESERVED_PRIORITY_END
+        case Format() if is_policy_responder:
+            assert own
         case limits.Minimum() | limits.Maximum() | limits.MaxItems() | limits.MaxLength():
             assert nodes[path][KEYWORDS_OF[type(limit).__name__]] == limit.limit
         case limits.OneOf():
@@ -141,8 +146,6 @@ def test_every_limit_of_the_model_appears(kind: str, path: str, limit: Constrain
             assert name in parent.get("required", ()) or any(f".{name}" in r["rule"] for r in above)
         case limits.Immutable() | limits.ExactlyOneMember() | limits.UnreservedDomain():
             assert own
-        case limits.UnreservedPriority():
-            assert str(limits.RESERVED_PRIORITY_END) in own[0]["rule"]
         case _:
             assert any(rule["fieldPath"] == f".{name}" for rule in above)
 
@@ -260,14 +263,15 @@ def test_columns() -> None:
         kind: [c["name"] for c in definition["spec"]["versions"][0]["additionalPrinterColumns"]]
         for kind, definition in DEFINITIONS.items()
     }
+    policy = ["Responder", "Priority", "Matched Pods", "Without Responders", "Status", "Age"]
     assert columns == {
         "EvictionRequest": ["Target", "Status", "Requester", "Intent", "Age"],
         "Eviction": [
             "Target", "Status", "Active Responder", "Next Responder", "Responder Finish",
             "Requesters", "Age", "Responder Heartbeat", "Responder Status Message",
         ],
-        "ResponderPolicy": ["Responder", "Priority", "Matched Pods", "Age"],
-        "ClusterResponderPolicy": ["Responder", "Priority", "Matched Pods", "Age"],
+        "ResponderPolicy": policy,
+        "ClusterResponderPolicy": policy,
     }  # fmt: skip
 
 

@@ -63,8 +63,12 @@ async def test_a_denial_says_all_that_is_wrong(post) -> None:
     assert all(cause["message"] for cause in details["causes"])
     listed = ", ".join(f"{c['field']}: {c['message']}" for c in details["causes"])
     assert status["message"] == (
-        f'EvictionRequest.lifecycle.k8s.io "drain-web-0" is invalid: [{listed}]'
+        f'EvictionRequest.lifecycle.k8s.io "drain-web-0" is invalid: [{listed}] '
+        "(rules prefixed-keys, enum-values)"
     )
+    assert response["warnings"] == [
+        "denied by rules prefixed-keys, enum-values; see 'usher explain prefixed-keys'"
+    ]
 
 
 async def test_a_single_cause_stands_without_brackets(post) -> None:
@@ -72,7 +76,7 @@ async def test_a_single_cause_stands_without_brackets(post) -> None:
     (cause,) = status["details"]["causes"]
     assert status["message"] == (
         'EvictionRequest.lifecycle.k8s.io "drain-web-0" is invalid: '
-        f"{cause['field']}: {cause['message']}"
+        f"{cause['field']}: {cause['message']} (rule required-fields)"
     )
 
 

@@ -8,6 +8,7 @@ import pytest
 
 from rules.catalog import RULES
 from rules.facts import LivePod, Permission, PodLookup
+from rules.policy._warnings import EFFECTIVE_POLICY
 from rules.request import User
 from rules.rule import DenialReason
 from tests.cases import Case, load_cases
@@ -84,13 +85,18 @@ def test_case(site: Running, cluster: CaseCluster, case: Case) -> None:
     status = response.get("status", {})
     causes = status.get("details", {}).get("causes", [])
     assert {(cause["reason"], cause["field"]) for cause in causes} == denied
-    assert {warning.split(":")[0] for warning in response.get("warnings", [])} == warned
+    warnings = [each for each in response.get("warnings", []) if EFFECTIVE_POLICY not in each]
+    if status.get("code") == 422:
+        hint = warnings.pop(0)
+        assert all(w.rule in hint for w in case.wanted if w.enforcement == "deny")
+    assert {warning.split(":")[0] for warning in warnings} == warned
     if case.denied:
         built_in = {RULES[w.rule].outcome for w in case.wanted if w.enforcement == "deny"}
         is_invalid = DenialReason.INVALID in built_in
         wanted = (422, "Invalid") if is_invalid else (403, "Forbidden")
         assert (status["code"], status["reason"]) == wanted
     audited = json.loads(response["auditAnnotations"].get("violations", "[]"))
+    audited = [entry for entry in audited if entry["rule"] != EFFECTIVE_POLICY]  # not in the cases
     assert {(entry["rule"], entry["field"]) for entry in audited} == {
         (wanted.rule, wanted.field) for wanted in case.wanted
     }

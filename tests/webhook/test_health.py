@@ -143,7 +143,8 @@ def test_guards_are_enforced_as_the_policy_says(tmp_path: Path, enforcement: Enf
     with running(tmp_path, policy=policy) as site:
         response = site.call(soon).response
         assert response["allowed"] is (enforcement != Enforcement.DENY)
-        assert ("warnings" in response) is (enforcement == Enforcement.WARN)
+        warned = any("(rule heartbeat-spacing)" in each for each in response.get("warnings", ()))
+        assert warned is (enforcement == Enforcement.WARN)
         assert ("rules" in response["auditAnnotations"]) is (enforcement != Enforcement.OFF)
         if enforcement == Enforcement.DENY:
             assert response["status"]["code"] in (403, 422)

@@ -125,7 +125,7 @@ def test_many_causes_are_cut(site: Running, log: io.StringIO) -> None:
     assert line["violations"] == 500
     assert len(line["causes"]) == 10
     assert len(response["status"]["details"]["causes"]) == 100
-    assert response["status"]["message"].endswith("… and 400 more]")
+    assert response["status"]["message"].rpartition(" (rule")[0].endswith("… and 400 more]")
 
 
 class Terminal(io.StringIO):

@@ -49,6 +49,7 @@ def test_a_forbidden_write_is_worded_as_one() -> None:
     assert status["reason"] == "Forbidden"
     assert status["message"] == (
         'evictionrequests.lifecycle.k8s.io "drain-web-0" is forbidden: status: Forbidden: may not'
+        " (rule some-rule)"
     )
     assert status["details"]["causes"] == [
         {"reason": "FieldValueForbidden", "message": "Forbidden: may not", "field": "status"}
@@ -68,7 +69,7 @@ def test_what_is_both_invalid_and_forbidden_is_invalid() -> None:
 def test_equal_errors_are_said_once() -> None:
     verdict = broken(required(Path("a")), required(Path("a")))
     status = respond(read(creation()), verdict)["response"]["status"]
-    assert status["message"].endswith(f"is invalid: {required(Path('a'))}")
+    assert status["message"].endswith(f"is invalid: {required(Path('a'))} (rule some-rule)")
 
 
 def test_denials_carry_warnings_too() -> None:
@@ -79,7 +80,10 @@ def test_denials_carry_warnings_too() -> None:
     )
     response = respond(read(creation()), Verdict(violations))["response"]
     assert response["allowed"] is False
-    assert response["warnings"] == [str(required(Path("b")))]
+    assert response["warnings"] == [
+        "denied by rule some-rule; see 'usher explain some-rule'",
+        f"{required(Path('b'))} (rule some-rule)",
+    ]
     assert len(response["status"]["details"]["causes"]) == 1
     noted = json.loads(response["auditAnnotations"]["violations"])
     assert [(each["field"], each["enforcement"]) for each in noted] == [

@@ -31,6 +31,14 @@ spec:
       jsonPath: .status.matchedPods
       name: Matched Pods
       type: integer
+    - description: The number of selected pods that lack one of the policy's responders.
+      jsonPath: .status.podsWithoutResponders
+      name: Without Responders
+      type: integer
+    - description: Effective, or the first reason why the policy is not.
+      jsonPath: .status.conditions[?(@.type=="Effective")].reason
+      name: Status
+      type: string
     - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -38,8 +46,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Registers responders for new pods of many namespaces. Comes after every ResponderPolicy; policies of
-          one kind apply in name order. Existing pods are not changed.
+        description: Delays evictions in many namespaces, and adds responders to new pods. Its responders come after those
+          of ResponderPolicies; policies of one kind apply in name order.
         properties:
           apiVersion:
             description: 'The version of the API: usher.dev/v1alpha1.'
@@ -50,7 +58,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: The pods to select and the responders to add to them.
+            description: The pods to select, and how to protect them.
             properties:
               namespaceSelector:
                 description: Selects namespaces by label. Defaults to all namespaces.
@@ -140,23 +148,23 @@ spec:
                       description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover. Domains
                         below k8s.io and kubernetes.io are reserved. Unique in the list.
                       maxLength: 317
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
                       x-kubernetes-validations:
                       - message: domain names *.k8s.io, *.kubernetes.io are reserved; use your own domain (rule unreserved-domains)
                         reason: FieldValueInvalid
                         rule: '!self.matches(''^([^/]*[.])?(k8s[.]io|kubernetes[.]io)/'')'
+                      - message: 'must be ''<domain>/<name>'': a lower case DNS subdomain, one ''/'', and a name of at most
+                          63 alphanumeric characters, ''-'', ''_'' or ''.'' that starts and ends with an alphanumeric character
+                          (for example ''db.acme.io/failover'') (rule prefixed-keys)'
+                        reason: FieldValueInvalid
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                     priority:
                       description: The priority, from 1000 to 100000; higher ones act first, the pod's own controller has
                         10000. Required.
                       format: int32
                       maximum: 100000
-                      minimum: 0
+                      minimum: 1000
                       type: integer
-                      x-kubernetes-validations:
-                      - message: must be at least 1000 (rule unreserved-priorities)
-                        reason: FieldValueInvalid
-                        rule: self < 0 || self >= 1000
                   required:
                   - name
                   - priority
@@ -167,15 +175,34 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               wait:
-                description: Delays the eviction of the selected pods with Usher's built-in wait responder.
+                description: Delays the eviction of the selected pods, including those that already run.
                 properties:
                   atMost:
-                    description: Longest wait, such as 4h, counted from the start of the responder's turn. The cluster's administrator
-                      can set a lower limit. Required.
+                    description: Longest wait, such as 4h or 7d, counted from the first attempt to evict the pod. The cluster's
+                      administrator can set a lower limit. Required.
                     type: string
                   minAge:
                     description: Hold the pod until it is this old, such as 30m.
                     type: string
+                  until:
+                    description: Hold the pod until it answers that it is safe to evict.
+                    properties:
+                      httpGet:
+                        description: Hold the pod until this endpoint on its own IP answers 200. The cluster's administrator
+                          must enable probes. Required.
+                        properties:
+                          path:
+                            description: The path, such as /safe-to-evict, with an optional query. Defaults to /.
+                            type: string
+                          port:
+                            description: Name or number of a port that a container of the pod declares. Required.
+                            x-kubernetes-int-or-string: true
+                        required:
+                        - port
+                        type: object
+                    required:
+                    - httpGet
+                    type: object
                   while:
                     description: Hold the pod while its current labels match; {} holds it until it ends.
                     properties:
@@ -215,6 +242,10 @@ spec:
                         type: object
                     type: object
                     x-kubernetes-map-type: atomic
+                  whileAnnotated:
+                    description: Hold the pod while its annotation karpenter.sh/do-not-disrupt or cluster-autoscaler.kubernetes.io/safe-to-evict
+                      asks for it.
+                    type: boolean
                   windows:
                     description: Hold the pod until one of these maintenance windows is open.
                     items:
@@ -254,6 +285,54 @@ spec:
             default: {}
             description: The observed state of the policy. Written by the controller.
             properties:
+              conditions:
+                description: Effective is False if the policy does not protect every selected pod as it says. The message
+                  gives each cause and its remedy.
+                items:
+                  description: A standard Kubernetes condition.
+                  properties:
+                    lastTransitionTime:
+                      description: When status changed last.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    message:
+                      description: A human-readable explanation. May be empty.
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      description: The metadata.generation that the condition describes.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      description: A machine-readable reason in CamelCase.
+                      maxLength: 1024
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      type: string
+                    status:
+                      description: True, False or Unknown.
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                      type: string
+                    type:
+                      description: The condition's type, such as TargetEvicted. Unique in the list.
+                      maxLength: 317
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      type: string
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  type: object
+                maxItems: 100
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
               matchedPods:
                 description: The number of pods that the policy selects.
                 format: int32
@@ -264,6 +343,12 @@ spec:
                   removed.
                 format: int64
                 minimum: 1
+                type: integer
+              podsWithoutResponders:
+                description: The number of selected pods that lack one of the policy's responders, usually because they are
+                  older than the policy. Recreate them. Finished and terminating pods do not count.
+                format: int32
+                minimum: 0
                 type: integer
             type: object
             x-kubernetes-validations:
@@ -369,7 +454,7 @@ spec:
                 description: The object to evict. Required and immutable.
                 properties:
                   pod:
-                    description: A pod in the same namespace. Pods of a PodGroup can't be evicted this way.
+                    description: A pod in the same namespace. Pods of a PodGroup cannot be evicted this way.
                     properties:
                       name:
                         description: Name of the pod.
@@ -570,7 +655,7 @@ spec:
                 description: The object to evict. Required and immutable.
                 properties:
                   pod:
-                    description: A pod in the same namespace. Pods of a PodGroup can't be evicted this way.
+                    description: A pod in the same namespace. Pods of a PodGroup cannot be evicted this way.
                     properties:
                       name:
                         description: Name of the pod.
@@ -960,6 +1045,14 @@ spec:
       jsonPath: .status.matchedPods
       name: Matched Pods
       type: integer
+    - description: The number of selected pods that lack one of the policy's responders.
+      jsonPath: .status.podsWithoutResponders
+      name: Without Responders
+      type: integer
+    - description: Effective, or the first reason why the policy is not.
+      jsonPath: .status.conditions[?(@.type=="Effective")].reason
+      name: Status
+      type: string
     - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -967,8 +1060,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Registers responders for new pods of its namespace. Comes before every ClusterResponderPolicy; policies
-          of one kind apply in name order. Existing pods are not changed.
+        description: Delays evictions in its namespace, and adds responders to new pods. Its responders come before those
+          of ClusterResponderPolicies; policies of one kind apply in name order.
         properties:
           apiVersion:
             description: 'The version of the API: usher.dev/v1alpha1.'
@@ -979,7 +1072,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: The pods to select and the responders to add to them.
+            description: The pods to select, and how to protect them.
             properties:
               podSelector:
                 description: Selects pods by label; {} selects every pod. Required.
@@ -1030,23 +1123,23 @@ spec:
                       description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover. Domains
                         below k8s.io and kubernetes.io are reserved. Unique in the list.
                       maxLength: 317
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       type: string
                       x-kubernetes-validations:
                       - message: domain names *.k8s.io, *.kubernetes.io are reserved; use your own domain (rule unreserved-domains)
                         reason: FieldValueInvalid
                         rule: '!self.matches(''^([^/]*[.])?(k8s[.]io|kubernetes[.]io)/'')'
+                      - message: 'must be ''<domain>/<name>'': a lower case DNS subdomain, one ''/'', and a name of at most
+                          63 alphanumeric characters, ''-'', ''_'' or ''.'' that starts and ends with an alphanumeric character
+                          (for example ''db.acme.io/failover'') (rule prefixed-keys)'
+                        reason: FieldValueInvalid
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                     priority:
                       description: The priority, from 1000 to 100000; higher ones act first, the pod's own controller has
                         10000. Required.
                       format: int32
                       maximum: 100000
-                      minimum: 0
+                      minimum: 1000
                       type: integer
-                      x-kubernetes-validations:
-                      - message: must be at least 1000 (rule unreserved-priorities)
-                        reason: FieldValueInvalid
-                        rule: self < 0 || self >= 1000
                   required:
                   - name
                   - priority
@@ -1057,15 +1150,34 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               wait:
-                description: Delays the eviction of the selected pods with Usher's built-in wait responder.
+                description: Delays the eviction of the selected pods, including those that already run.
                 properties:
                   atMost:
-                    description: Longest wait, such as 4h, counted from the start of the responder's turn. The cluster's administrator
-                      can set a lower limit. Required.
+                    description: Longest wait, such as 4h or 7d, counted from the first attempt to evict the pod. The cluster's
+                      administrator can set a lower limit. Required.
                     type: string
                   minAge:
                     description: Hold the pod until it is this old, such as 30m.
                     type: string
+                  until:
+                    description: Hold the pod until it answers that it is safe to evict.
+                    properties:
+                      httpGet:
+                        description: Hold the pod until this endpoint on its own IP answers 200. The cluster's administrator
+                          must enable probes. Required.
+                        properties:
+                          path:
+                            description: The path, such as /safe-to-evict, with an optional query. Defaults to /.
+                            type: string
+                          port:
+                            description: Name or number of a port that a container of the pod declares. Required.
+                            x-kubernetes-int-or-string: true
+                        required:
+                        - port
+                        type: object
+                    required:
+                    - httpGet
+                    type: object
                   while:
                     description: Hold the pod while its current labels match; {} holds it until it ends.
                     properties:
@@ -1105,6 +1217,10 @@ spec:
                         type: object
                     type: object
                     x-kubernetes-map-type: atomic
+                  whileAnnotated:
+                    description: Hold the pod while its annotation karpenter.sh/do-not-disrupt or cluster-autoscaler.kubernetes.io/safe-to-evict
+                      asks for it.
+                    type: boolean
                   windows:
                     description: Hold the pod until one of these maintenance windows is open.
                     items:
@@ -1144,6 +1260,54 @@ spec:
             default: {}
             description: The observed state of the policy. Written by the controller.
             properties:
+              conditions:
+                description: Effective is False if the policy does not protect every selected pod as it says. The message
+                  gives each cause and its remedy.
+                items:
+                  description: A standard Kubernetes condition.
+                  properties:
+                    lastTransitionTime:
+                      description: When status changed last.
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    message:
+                      description: A human-readable explanation. May be empty.
+                      maxLength: 32768
+                      type: string
+                    observedGeneration:
+                      description: The metadata.generation that the condition describes.
+                      format: int64
+                      minimum: 0
+                      type: integer
+                    reason:
+                      description: A machine-readable reason in CamelCase.
+                      maxLength: 1024
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      type: string
+                    status:
+                      description: True, False or Unknown.
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                      type: string
+                    type:
+                      description: The condition's type, such as TargetEvicted. Unique in the list.
+                      maxLength: 317
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      type: string
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  type: object
+                maxItems: 100
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
               matchedPods:
                 description: The number of pods that the policy selects.
                 format: int32
@@ -1154,6 +1318,12 @@ spec:
                   removed.
                 format: int64
                 minimum: 1
+                type: integer
+              podsWithoutResponders:
+                description: The number of selected pods that lack one of the policy's responders, usually because they are
+                  older than the policy. Recreate them. Finished and terminating pods do not count.
+                format: int32
+                minimum: 0
                 type: integer
             type: object
             x-kubernetes-validations:

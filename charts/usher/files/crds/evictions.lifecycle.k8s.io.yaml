@@ -86,7 +86,7 @@ spec:
                 properties:
                   pod:
                     type: object
-                    description: A pod in the same namespace. Pods of a PodGroup can't be evicted this
+                    description: A pod in the same namespace. Pods of a PodGroup cannot be evicted this
                       way.
                     required:
                     - name

@@ -29,6 +29,14 @@ spec:
       type: integer
       description: The number of pods that the policy selects.
       jsonPath: .status.matchedPods
+    - name: Without Responders
+      type: integer
+      description: The number of selected pods that lack one of the policy's responders.
+      jsonPath: .status.podsWithoutResponders
+    - name: Status
+      type: string
+      description: Effective, or the first reason why the policy is not.
+      jsonPath: .status.conditions[?(@.type=="Effective")].reason
     - name: Age
       type: date
       description: Time since the object was created.
@@ -36,8 +44,8 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: Registers responders for new pods of its namespace. Comes before every ClusterResponderPolicy;
-          policies of one kind apply in name order. Existing pods are not changed.
+        description: Delays evictions in its namespace, and adds responders to new pods. Its responders
+          come before those of ClusterResponderPolicies; policies of one kind apply in name order.
         properties:
           apiVersion:
             type: string
@@ -49,7 +57,7 @@ spec:
             type: object
           spec:
             type: object
-            description: The pods to select and the responders to add to them.
+            description: The pods to select, and how to protect them.
             required:
             - podSelector
             properties:
@@ -104,11 +112,16 @@ spec:
                     name:
                       type: string
                       maxLength: 317
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                       x-kubernetes-validations:
                       - rule: '!self.matches(''^([^/]*[.])?(k8s[.]io|kubernetes[.]io)/'')'
                         message: domain names *.k8s.io, *.kubernetes.io are reserved; use your own domain
                           (rule unreserved-domains)
+                        reason: FieldValueInvalid
+                      - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                        message: 'must be ''<domain>/<name>'': a lower case DNS subdomain, one ''/'',
+                          and a name of at most 63 alphanumeric characters, ''-'', ''_'' or ''.'' that
+                          starts and ends with an alphanumeric character (for example ''db.acme.io/failover'')
+                          (rule prefixed-keys)'
                         reason: FieldValueInvalid
                       description: The responder's name, of the form <domain>/<name>, such as db.acme.io/failover.
                         Domains below k8s.io and kubernetes.io are reserved. Unique in the list.
@@ -116,11 +129,7 @@ spec:
                       type: integer
                       format: int32
                       maximum: 100000
-                      minimum: 0
-                      x-kubernetes-validations:
-                      - rule: self < 0 || self >= 1000
-                        message: must be at least 1000 (rule unreserved-priorities)
-                        reason: FieldValueInvalid
+                      minimum: 1000
                       description: The priority, from 1000 to 100000; higher ones act first, the pod's
                         own controller has 10000. Required.
                 maxItems: 10
@@ -137,8 +146,8 @@ spec:
                 properties:
                   atMost:
                     type: string
-                    description: Longest wait, such as 4h, counted from the first attempt to evict the
-                      pod. The cluster's administrator can set a lower limit. Required.
+                    description: Longest wait, such as 4h or 7d, counted from the first attempt to evict
+                      the pod. The cluster's administrator can set a lower limit. Required.
                   while:
                     type: object
                     description: Hold the pod while its current labels match; {} holds it until it ends.
@@ -251,6 +260,61 @@ spec:
                 format: int32
                 minimum: 0
                 description: The number of pods that the policy selects.
+              podsWithoutResponders:
+                type: integer
+                format: int32
+                minimum: 0
+                description: The number of selected pods that lack one of the policy's responders, usually
+                  because they are older than the policy. Recreate them. Finished and terminating pods
+                  do not count.
+              conditions:
+                type: array
+                items:
+                  type: object
+                  description: A standard Kubernetes condition.
+                  required:
+                  - type
+                  - status
+                  - lastTransitionTime
+                  - reason
+                  properties:
+                    type:
+                      type: string
+                      maxLength: 317
+                      pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                      description: The condition's type, such as TargetEvicted. Unique in the list.
+                    status:
+                      type: string
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                      description: True, False or Unknown.
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      description: The metadata.generation that the condition describes.
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                      pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      description: When status changed last.
+                    reason:
+                      type: string
+                      maxLength: 1024
+                      pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                      description: A machine-readable reason in CamelCase.
+                    message:
+                      type: string
+                      maxLength: 32768
+                      description: A human-readable explanation. May be empty.
+                maxItems: 100
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - type
+                description: Effective is False if the policy does not protect every selected pod as it
+                  says. The message gives each cause and its remedy.
             x-kubernetes-validations:
             - rule: '!has(oldSelf.observedGeneration) || has(self.observedGeneration)'
               message: may not be removed once set (rule kept-fields)

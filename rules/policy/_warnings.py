@@ -1,0 +1,195 @@
+"""Finds valid policies and workloads that will not do what they say.
+
+These checks never deny a write. The webhook, the offline commands and a policy's status share them.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import timedelta
+from difflib import get_close_matches
+from typing import Any, Final
+
+from rules._durations import policy_duration
+from rules.api import EvictionResponder, Pod, TargetResponder
+from rules.field import ErrorType, FieldError, Path, format_value
+from rules.pod.responder_lists import responder_lists
+from rules.policies import (
+    SURGE_RESPONDER,
+    WAIT_RESPONDER,
+    AnyPolicy,
+    ClusterResponderPolicy,
+    Operator,
+    WaitSpec,
+)
+from rules.policy._installation import Installation
+from rules.policy._window_gaps import longest_gap
+from rules.policy.wait import WAIT_FIELD, validate_wait
+from rules.states import sort_responders
+from rules.times import format_duration
+
+EFFECTIVE_POLICY: Final = "effective-policy"
+EFFECTIVE_RESPONDERS: Final = "effective-responders"
+"""The names under which warnings about policies, and about workloads, are reported."""
+SURGE_LABEL: Final = "usher.dev/surge"
+
+_BUILT_IN_RESPONDERS: Final = (SURGE_RESPONDER, WAIT_RESPONDER)
+_TYPO_SIMILARITY: Final = 0.9
+"""``surge.usher.io/replace`` scores 0.89 and is caught by its domain; ``surge.acme.dev/replace``
+scores 0.84."""
+_RESPONDERS: Final = Path("spec.responders")
+_NAME_LABEL: Final = "kubernetes.io/metadata.name"
+_UNKNOWN: Final = Installation()
+
+
+class FieldWarning(FieldError, frozen=True, gc=False):  # noqa: N818 - not an exception
+    """A problem with a valid field. ``detail`` gives the consequence and the remedy."""
+
+    reason: str = ""
+    """A CamelCase name for the problem, as in a condition."""
+
+    @property
+    def message(self) -> str:
+        return self.detail
+
+
+def _warning(reason: str, field: Path, detail: str) -> FieldWarning:
+    return FieldWarning(ErrorType.INVALID, field, detail, reason=reason)
+
+
+def policy_warnings(
+    policy: AnyPolicy, installation: Installation = _UNKNOWN
+) -> Iterator[FieldWarning]:
+    """Yield the reasons why ``policy`` does nothing, does harm, or protects less than it says."""
+    spec = policy.spec
+    if not spec.responders and spec.wait is None:
+        yield _warning("NothingToDo", Path("spec"), "has no effect: set wait or responders")
+        return
+    for namespace in _named_namespaces(policy):
+        if namespace in installation.excluded_namespaces:
+            yield excluded_namespace_warning(policy, namespace)
+    if spec.responders and not installation.pod_policies:
+        detail = (
+            "has no effect: the webhook that adds responders to pods is off; ask the "
+            "administrator to set the chart value registration.pods.policies=true"
+        )
+        yield _warning("PodWebhookOff", _RESPONDERS, detail)
+    yield from responder_warnings(spec.responders, _RESPONDERS)
+    if spec.wait is not None:
+        yield from _disabled_feature_warnings(spec.wait, installation)
+        yield from _limit_warnings(spec.wait, installation.wait_limit)
+
+
+def excluded_namespace_warning(policy: AnyPolicy, namespace: str) -> FieldWarning:
+    """Say that drains ignore ``policy`` in one of the gate's excluded namespaces."""
+    detail = f"the gate excludes namespace '{namespace}', so drains evict its pods at once"
+    if isinstance(policy, ClusterResponderPolicy):
+        detail += "; leave it out of this selector"
+        return _warning("NamespaceExcluded", Path("spec.namespaceSelector"), detail)
+    detail += "; move the workload to another namespace"
+    return _warning("NamespaceExcluded", Path("metadata.namespace"), detail)
+
+
+def _named_namespaces(policy: AnyPolicy) -> list[str]:
+    """The policy's own namespace, or those that its namespace selector asks for by name."""
+    if not isinstance(policy, ClusterResponderPolicy):
+        return [policy.metadata.namespace]
+    if (selector := policy.spec.namespace_selector) is None:
+        return []
+    names = [name for key, name in selector.match_labels.items() if key == _NAME_LABEL]
+    for each in selector.match_expressions:
+        if (each.key, each.operator) == (_NAME_LABEL, Operator.IN):
+            names += each.values
+    return list(dict.fromkeys(names))
+
+
+def _disabled_feature_warnings(
+    wait: WaitSpec, installation: Installation
+) -> Iterator[FieldWarning]:
+    if installation.gate != "hold":
+        is_off = installation.gate == "off"
+        detail = (
+            f"does not hold drains: the gate {'is off' if is_off else 'only warns'}; ask the "
+            "administrator to set the chart values gate=hold and audit=false"
+        )
+        yield _warning("GateOff" if is_off else "GateOnlyWarns", WAIT_FIELD, detail)
+    if wait.until is not None and not installation.probes:
+        detail = (
+            "is never called: probes are off; ask the administrator to set the chart value "
+            "controller.waitProbes=true"
+        )
+        yield _warning("ProbesOff", WAIT_FIELD.child("until.httpGet"), detail)
+
+
+def _limit_warnings(wait: WaitSpec, cap: timedelta | None) -> Iterator[FieldWarning]:
+    has_whole_windows = all(window.start and window.duration for window in wait.windows)
+    if not (wait.at_most and has_whole_windows) or any(validate_wait(wait)):
+        return  # the rules report it
+    path, at_most = WAIT_FIELD.child("atMost"), policy_duration(wait.at_most)
+    if cap is not None and at_most > cap:
+        detail = (
+            f"is cut to the cluster's limit of {format_duration(cap)}; lower it, or ask the "
+            "administrator to raise the chart value controller.waitLimit"
+        )
+        yield _warning("WaitAboveLimit", path, detail)
+    if at_most < (gap := longest_gap(wait.windows)):
+        detail = (
+            f"is shorter than the gap of {_format_exactly(gap)} between windows, so pods can be "
+            "evicted outside a window; raise it, or add a window"
+        )
+        yield _warning("WaitShorterThanGap", path, detail)
+
+
+def _format_exactly(span: timedelta) -> str:
+    """Format a duration so that copying it into a policy gives the same value."""
+    text = format_duration(span)
+    rest = span - policy_duration(text)
+    return text + _format_exactly(rest) if rest else text
+
+
+def responder_warnings(
+    responders: Sequence[EvictionResponder], path: Path
+) -> Iterator[FieldWarning]:
+    """Warn about misspelled built-in responders, and about responders that surge would skip."""
+    names = [responder.name for responder in responders]
+    for position, name in enumerate(names):
+        if meant := _intended_built_in(name):
+            detail = (
+                f"Usher has no responder {format_value(name)}, so evictions wait for it until it "
+                f"times out; did you mean '{meant}'?"
+            )
+            yield _warning("UnknownResponder", path.at(position).child("name"), detail)
+    if SURGE_RESPONDER not in names:
+        return
+    ranked = (TargetResponder(name=each.name, priority=each.priority) for each in responders)
+    order = [responder.name for responder in sort_responders(ranked)]
+    if skipped := order[order.index(SURGE_RESPONDER) + 1 :]:
+        detail = (
+            f"surge removes the pod before {format_value(skipped[0])} gets its turn; give surge "
+            "the lowest priority"
+        )
+        yield _warning(
+            "SurgeNotLast", path.at(names.index(SURGE_RESPONDER)).child("priority"), detail
+        )
+
+
+def _intended_built_in(name: str) -> str | None:
+    """The built-in responder that ``name`` seems to be a misspelling of."""
+    if name in _BUILT_IN_RESPONDERS:
+        return None
+    has_built_in_domain = name.startswith(("surge.usher.", "wait.usher.", "usher.dev/"))
+    cutoff = 0 if has_built_in_domain else _TYPO_SIMILARITY
+    return next(iter(get_close_matches(name, _BUILT_IN_RESPONDERS, cutoff=cutoff)), None)
+
+
+def pod_warnings(pod: Pod, root: Path) -> Iterator[FieldWarning]:
+    """Yield :func:`responder_warnings` for the pod or pod template at ``root``."""
+    for declared in responder_lists(pod, root):
+        yield from responder_warnings(declared.responders, declared.path)
+
+
+def surge_label_warnings(
+    deployment_labels: Mapping[str, Any], template_labels: Mapping[str, Any]
+) -> Iterator[FieldWarning]:
+    """Warn if a Deployment has the surge label and its pod template does not."""
+    if deployment_labels.get(SURGE_LABEL) == "true" and SURGE_LABEL not in template_labels:
+        detail = "has no effect here: surge selects pods; move it to spec.template.metadata.labels"
+        yield _warning("SurgeLabelMisplaced", Path("metadata.labels").key(SURGE_LABEL), detail)

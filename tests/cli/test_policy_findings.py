@@ -1,0 +1,104 @@
+"""``usher validate`` and ``usher audit`` report policies and labels that will not work."""
+
+import json
+
+import pytest
+
+SURGE = {"usher.dev/surge": "true"}
+WAIT = {"atMost": "4h"}
+
+
+def policy(**spec):
+    return {
+        "apiVersion": "usher.dev/v1alpha1",
+        "kind": "ClusterResponderPolicy",
+        "metadata": {"name": "p"},
+        "spec": {"podSelector": {}, **spec},
+    }
+
+
+def findings(usher, document, *arguments):
+    run = usher(*arguments, "-o", "json", "-", stdin=json.dumps(document))
+    found = json.loads(run.stdout)["findings"]
+    return run.exit_code, [(each["severity"], each["rule"], each["field"]) for each in found]
+
+
+@pytest.mark.parametrize("command", ["validate", "audit"])
+@pytest.mark.parametrize(
+    ("spec", "field"),
+    [
+        ({}, "spec"),
+        (
+            {"responders": [{"name": "surge.usher.dev/replase", "priority": 1000}]},
+            "spec.responders[0].name",
+        ),
+        (
+            {
+                "responders": [
+                    {"name": "surge.usher.dev/replace", "priority": 9000},
+                    {"name": "db.acme.io/failover", "priority": 5000},
+                ]
+            },
+            "spec.responders[0].priority",
+        ),
+        (
+            {"wait": {**WAIT, "windows": [{"days": ["Sat"], "from": "02:00", "for": "3h"}]}},
+            "spec.wait.atMost",
+        ),
+    ],
+)
+def test_ineffective_policy_is_a_warning(usher, command, spec, field):
+    wanted = [("warning", "effective-policy", field)]
+    assert findings(usher, policy(**spec), command) == (0, wanted)
+    assert findings(usher, policy(**spec), command, "--fail-on-warnings") == (1, wanted)
+
+
+def test_unknown_installation_settings_cause_no_warning(usher):
+    wait = {"atMost": "7d", "until": {"httpGet": {"port": "admin"}}}
+    document = policy(wait=wait, responders=[{"name": "acme.io/db", "priority": 1000}])
+    assert findings(usher, document, "validate") == (0, [])
+
+
+def test_warning_can_be_suppressed(usher):
+    document = policy()
+    document["metadata"]["annotations"] = {"ignore.usher.dev/effective-policy": "a placeholder"}
+    assert findings(usher, document, "validate", "--fail-on-warnings")[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("spec", "field"),
+    [
+        ({"podSelector": {"app": "x"}}, "spec.podSelector.app"),
+        ({"namespaceSelector": {"team": "x"}}, "spec.namespaceSelector.team"),
+        ({"wait": {**WAIT, "while": {"busy": "true"}}}, "spec.wait.while.busy"),
+        *(
+            (
+                {"wait": {**WAIT, "until": {"httpGet": {"port": 80, name: "x"}}}},
+                f"spec.wait.until.httpGet.{name}",
+            )
+            for name in ("host", "scheme", "httpHeaders")
+        ),
+    ],
+)
+def test_unknown_field_that_changes_a_policy_is_an_error(usher, spec, field):
+    document = policy(**{"wait": WAIT, **spec})
+    assert findings(usher, document, "validate") == (1, [("error", "known-fields", field)])
+
+
+@pytest.mark.parametrize("port", [True, 1.5, ["admin"], 2**31])
+def test_port_of_the_wrong_type(usher, port):
+    document = policy(wait={**WAIT, "until": {"httpGet": {"port": port}}})
+    wanted = [("error", "field-types", "spec.wait.until.httpGet.port")]
+    assert findings(usher, document, "validate") == (2, wanted)
+
+
+@pytest.mark.parametrize(("template_labels", "count"), [({}, 1), (SURGE, 0)])
+def test_surge_label_on_a_deployment(usher, template_labels, count):
+    deployment = {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "web", "labels": SURGE},
+        "spec": {"template": {"metadata": {"labels": template_labels}}},
+    }
+    wanted = [("warning", "effective-responders", "metadata.labels[usher.dev/surge]")] * count
+    assert findings(usher, deployment, "validate") == (0, wanted)

@@ -1,0 +1,222 @@
+"""Warnings about valid policies that will not do what they say, and policies' status."""
+
+import random
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from msgspec.structs import replace
+
+from rules._durations import policy_duration
+from rules.api import Pod
+from rules.decode import decode_model
+from rules.field import Path
+from rules.policies import (
+    SURGE_RESPONDER,
+    WAIT_RESPONDER,
+    WEEKDAYS,
+    ClusterResponderPolicy,
+    MaintenanceWindow,
+    ResponderPolicy,
+)
+from rules.policy._installation import Installation
+from rules.policy._status import SelectedPods, plan_status
+from rules.policy._warnings import pod_warnings, policy_warnings, surge_label_warnings
+from rules.policy._window_gaps import longest_gap
+
+NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)
+FAILOVER = {"name": "db.acme.io/failover", "priority": 5000}
+SATURDAY = {"days": ["Sat"], "from": "02:00", "for": "3h"}
+PROBE = {"atMost": "1h", "until": {"httpGet": {"port": "admin"}}}
+NAME_LABEL = "kubernetes.io/metadata.name"
+EXCLUDING = Installation(excluded_namespaces=("kube-system",))
+
+
+def policy(namespace="shop", **spec):
+    model = ResponderPolicy if namespace else ClusterResponderPolicy
+    metadata = {"name": "p", "namespace": namespace, "generation": 2}
+    return decode_model(model, {"metadata": metadata, "spec": {"podSelector": {}, **spec}})
+
+
+def surge(priority):
+    return {"name": SURGE_RESPONDER, "priority": priority}
+
+
+def reasons(subject, **installation):
+    return [each.reason for each in policy_warnings(subject, Installation(**installation))]
+
+
+@pytest.mark.parametrize(
+    ("spec", "installation", "wanted"),
+    [
+        ({}, {}, ["NothingToDo"]),
+        ({"responders": [FAILOVER], "wait": PROBE}, {}, []),
+        ({"responders": [FAILOVER]}, {"pod_policies": False}, ["PodWebhookOff"]),
+        ({"wait": {"atMost": "1h"}}, {"pod_policies": False, "probes": False}, []),
+        ({"wait": {"atMost": "1h"}}, {"gate": "off"}, ["GateOff"]),
+        ({"wait": {"atMost": "1h"}}, {"gate": "warn"}, ["GateOnlyWarns"]),
+        ({"wait": PROBE}, {"probes": False}, ["ProbesOff"]),
+        ({"wait": PROBE}, {"excluded_namespaces": ("shop",)}, ["NamespaceExcluded"]),
+        ({"wait": {"atMost": "1d"}}, {"wait_limit": timedelta(hours=24)}, []),
+        ({"wait": {"atMost": "86401"}}, {"wait_limit": timedelta(hours=24)}, ["WaitAboveLimit"]),
+        ({"wait": {"atMost": "1s"}}, {"wait_limit": timedelta()}, ["WaitAboveLimit"]),
+        ({"wait": {"atMost": "165h", "windows": [SATURDAY]}}, {}, []),
+        ({"wait": {"atMost": "164h59m", "windows": [SATURDAY]}}, {}, ["WaitShorterThanGap"]),
+        ({"wait": {"atMost": "1h", "windows": [{**SATURDAY, "from": "noon"}]}}, {}, []),
+        ({"wait": {"atMost": "1h", "windows": [{"for": "1h"}]}}, {}, []),
+        ({"responders": [FAILOVER, surge(1000)]}, {}, []),
+        ({"responders": [FAILOVER, surge(9000)]}, {}, ["SurgeNotLast"]),
+        # Ties sort by domain from right to left: com, dev, io.
+        ({"responders": [FAILOVER, surge(5000)]}, {}, ["SurgeNotLast"]),
+        ({"responders": [{"name": "acme.com/db", "priority": 5000}, surge(5000)]}, {}, []),
+    ],
+)
+def test_policy_warnings(spec, installation, wanted):
+    assert reasons(policy(**spec), **installation) == wanted
+
+
+@pytest.mark.parametrize(
+    ("name", "meant"),
+    [
+        ("surge.usher.dev/replase", SURGE_RESPONDER),
+        ("surge.usher.io/replace", SURGE_RESPONDER),
+        ("surge.ushr.dev/replace", SURGE_RESPONDER),
+        ("usher.dev/surge", SURGE_RESPONDER),
+        ("wait.usher.dev/wait", WAIT_RESPONDER),
+        (WAIT_RESPONDER, None),
+        ("surge.acme.dev/replace", None),
+        ("conformance.usher.dev/first", None),
+    ],
+)
+def test_misspelled_built_in_responders(name, meant):
+    warnings = list(policy_warnings(policy(responders=[{"name": name, "priority": 1000}])))
+    assert [each.message.split("did you mean ")[1] for each in warnings] == (
+        [f"'{meant}'?"] if meant else []
+    )
+
+
+@pytest.mark.parametrize(
+    ("selector", "wanted"),
+    [
+        (None, []),
+        ({"matchLabels": {NAME_LABEL: "kube-system"}}, ["NamespaceExcluded"]),
+        ({"matchLabels": {"team": "kube-system"}}, []),
+        ("In", ["NamespaceExcluded"]),
+        ("NotIn", []),
+    ],
+)
+def test_cluster_policy_that_names_an_excluded_namespace(selector, wanted):
+    if isinstance(selector, str):
+        term = {"key": NAME_LABEL, "operator": selector, "values": ["shop", "kube-system"]}
+        selector = {"matchExpressions": [term]}
+    subject = policy("", wait={"atMost": "1h"}, namespaceSelector=selector)
+    assert reasons(subject, excluded_namespaces=("kube-system",)) == wanted
+
+
+def test_gap_in_the_warning_is_long_enough_for_at_most():
+    windows = [{**SATURDAY, "for": "2h29m30s"}]
+    (warning,) = policy_warnings(policy(wait={"atMost": "4h", "windows": windows}))
+    assert "gap of 6d21h30m30s between" in warning.message
+    assert reasons(policy(wait={"atMost": "6d21h30m30s", "windows": windows})) == []
+
+
+def test_longest_gap_matches_an_hourly_calendar():
+    chance = random.Random(42)
+    zones = {"": 0, "Asia/Tokyo": 9, "America/Bogota": -5}
+    for _ in range(300):
+        windows, is_open = [], [False] * 168
+        for _ in range(chance.randint(1, 4)):
+            days = chance.sample(WEEKDAYS, chance.randint(0, 2))
+            start, hours = chance.randrange(24), chance.choice([1, 3, 12, 30, 100])
+            zone = chance.choice(list(zones))
+            windows.append(MaintenanceWindow(tuple(days), f"{start:02}:00", f"{hours}h", zone))
+            for day in days or WEEKDAYS:
+                for hour in range(hours):
+                    is_open[(WEEKDAYS.index(day) * 24 + start - zones[zone] + hour) % 168] = True
+        closed = "".join(" " if each else "x" for each in is_open * 2).split()
+        assert longest_gap(windows) == timedelta(hours=max(map(len, closed), default=0)), windows
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"),
+    [("7d", 604_800), ("168h", 604_800), ("90", 90), ("1.4s", 1), ("", 0), ("9" * 20, 0)],
+)
+def test_policy_durations(text, seconds):
+    assert policy_duration(text) == timedelta(seconds=seconds)
+
+
+def test_pod_template_gets_the_responder_warnings():
+    pod = decode_model(Pod, {"spec": {"evictionResponders": [surge(9000), FAILOVER]}})
+    (warning,) = pod_warnings(pod, Path("spec.template"))
+    assert warning.field == "spec.template.spec.evictionResponders[0].priority"
+
+
+def test_surge_label_belongs_on_the_template():
+    label = {"usher.dev/surge": "true"}
+    assert [each.reason for each in surge_label_warnings(label, {})] == ["SurgeLabelMisplaced"]
+    assert not any(surge_label_warnings(label, label))
+    assert not any(surge_label_warnings({"usher.dev/surge": "false"}, {}))
+
+
+def test_status_counts_running_pods_that_lack_a_responder():
+    pods = [
+        SelectedPods("shop", frozenset({FAILOVER["name"], SURGE_RESPONDER}), 1),
+        SelectedPods("shop", frozenset({SURGE_RESPONDER}), 2),
+        SelectedPods("shop", frozenset(), 4),
+        SelectedPods("shop", None, 8),
+    ]
+    status = plan_status(policy(responders=[FAILOVER, surge(1000)]), pods, EXCLUDING, NOW)
+    assert (status.matched_pods, status.pods_without_responders) == (15, 6)
+    (condition,) = status.conditions
+    assert (condition.status, condition.reason) == ("False", "PodsWithoutResponders")
+    assert "missing from 6 pods" in condition.message
+
+
+def test_wait_policy_is_effective_for_older_pods():
+    pods = [SelectedPods("shop", frozenset())]
+    status = plan_status(policy(wait={"atMost": "1h"}), pods, EXCLUDING, NOW)
+    assert (status.observed_generation, status.pods_without_responders) == (2, None)
+    assert [(each.status, each.reason) for each in status.conditions] == [("True", "Effective")]
+
+
+def test_status_gives_the_cause_first_and_each_problem_once():
+    subject = policy(
+        "", responders=[FAILOVER], namespaceSelector={"matchLabels": {NAME_LABEL: "kube-system"}}
+    )
+    pods = [SelectedPods("kube-system", frozenset(), 3), SelectedPods("shop", frozenset())]
+    installation = Installation(pod_policies=False, excluded_namespaces=("kube-system",))
+    status = plan_status(subject, pods, installation, NOW)
+    (condition,) = status.conditions
+    assert (status.pods_without_responders, condition.reason) == (1, "NamespaceExcluded")
+    fields = [line.partition(":")[0] for line in condition.message.splitlines()]
+    assert fields == ["spec.namespaceSelector", "spec.responders", "spec.responders"]
+
+
+def test_cluster_policy_is_not_effective_for_pods_in_an_excluded_namespace():
+    subject = policy("", wait={"atMost": "1h"})
+    for namespace, reason in (("shop", "Effective"), ("kube-system", "NamespaceExcluded")):
+        status = plan_status(subject, [SelectedPods(namespace, frozenset())], EXCLUDING, NOW)
+        assert status.conditions[0].reason == reason
+
+
+@pytest.mark.parametrize(
+    ("spec", "field"),
+    [
+        ({"wait": {"atMost": "soon"}}, "spec.wait.atMost"),
+        ({"wait": {}}, "spec.wait.atMost"),
+        ({"podSelector": {"matchLabels": {"app": "not valid"}}}, "spec.podSelector.matchLabels"),
+        ({"wait": {"atMost": "1h", "until": {"httpGet": {"port": 1, "path": "/" + "a" * 1024}}}},
+         "spec.wait.until.httpGet.path: Too long"),
+    ],
+)  # fmt: skip
+def test_status_of_an_invalid_stored_policy(spec, field):
+    (condition,) = plan_status(policy(**spec), [], EXCLUDING, NOW).conditions
+    assert condition.reason == "Invalid"
+    assert condition.message.startswith(field)
+
+
+def test_transition_time_changes_only_with_the_condition_status():
+    subject, later = policy(responders=[FAILOVER]), NOW + timedelta(hours=1)
+    old_pod = [SelectedPods("shop", frozenset())]
+    subject = replace(subject, status=plan_status(subject, old_pod, EXCLUDING, NOW))
+    assert plan_status(subject, old_pod, EXCLUDING, later) == subject.status
+    assert plan_status(subject, [], EXCLUDING, later).conditions[0].last_transition_time == later

@@ -1,0 +1,86 @@
+"""The webhook warns about ineffective policies and workloads, and still admits them."""
+
+import json
+
+import pytest
+
+from cli.settings.serve import ServeOptions
+from rules.facts import NO_FACTS
+from tests.webhook.reviews import NOW, encoded, metadata, review
+from webhook.endpoints import ValidatingEndpoint
+from webhook.metrics import WebhookMetrics
+from webhook.review import decode
+
+FAILOVER = [{"name": "db.acme.io/failover", "priority": 5000}]
+SURGE = {"usher.dev/surge": "true"}
+
+
+def respond(call, **flags):
+    endpoint = ValidatingEndpoint(
+        ServeOptions(self_signed=True, **flags).policy(), WebhookMetrics()
+    )
+    pending = endpoint.start_review(decode(encoded(call), NOW), 0)
+    return json.loads(pending.decide(NO_FACTS))["response"]
+
+
+def policy_review(operation="CREATE", subresource="", **spec):
+    document = {"metadata": metadata("p"), "spec": {"podSelector": {}, **spec}}
+    return review(
+        operation,
+        document,
+        document if operation == "UPDATE" else None,
+        kind=("usher.dev", "v1alpha1", "ResponderPolicy"),
+        resource="responderpolicies",
+        subresource=subresource,
+    )
+
+
+@pytest.mark.parametrize(
+    ("spec", "flags", "text"),
+    [
+        ({}, {}, "spec: has no effect: set wait or responders"),
+        ({"responders": FAILOVER}, {"pod_policies": False}, "registration.pods.policies=true"),
+        ({"responders": FAILOVER}, {"mutations": ()}, "registration.pods.policies=true"),
+        ({"wait": {"atMost": "7d"}}, {}, "limit of 1d; lower it"),
+        ({"wait": {"atMost": "1h"}}, {"gate": "warn"}, "the gate only warns"),
+        ({"wait": {"atMost": "1h"}}, {"gate_exclude_namespace": ("default",)}, "'default'"),
+        ({"wait": {"atMost": "1h", "until": {"httpGet": {"port": 80}}}}, {}, "probes are off"),
+    ],
+)
+@pytest.mark.parametrize("operation", ["CREATE", "UPDATE"])
+def test_policy_is_admitted_with_a_warning(operation, spec, flags, text):
+    response = respond(policy_review(operation, **spec), **flags)
+    assert response["allowed"] is True
+    (warning,) = response["warnings"]
+    assert text in warning
+    assert warning.endswith(" (rule effective-policy)")
+
+
+def test_installation_without_flags_gets_no_false_warning():
+    assert "warnings" not in respond(policy_review(responders=FAILOVER, wait={"atMost": "4h"}))
+
+
+def test_status_writes_and_audit_only_get_no_warning():
+    assert "warnings" not in respond(policy_review("UPDATE", "status"))
+    response = respond(policy_review(), audit_only=True)
+    assert "warnings" not in response
+    assert response["auditAnnotations"]["rules"] == "effective-policy"
+
+
+def test_denied_policy_gets_only_the_name_of_its_rule():
+    response = respond(policy_review(wait={"atMost": "soon"}), gate="off")
+    assert response["warnings"] == [
+        "denied by rule well-formed-wait; see 'usher explain well-formed-wait'"
+    ]
+
+
+@pytest.mark.parametrize(("template_labels", "count"), [({}, 1), (SURGE, 0)])
+def test_surge_label_on_a_deployment(template_labels, count):
+    deployment = {
+        "metadata": {**metadata("web"), "labels": SURGE},
+        "spec": {"template": {"metadata": {"labels": template_labels}}},
+    }
+    response = respond(review("CREATE", deployment, kind=("apps", "v1", "Deployment")))
+    assert response["allowed"] is True
+    fields = [warning.partition(":")[0] for warning in response.get("warnings", ())]
+    assert fields == ["metadata.labels[usher.dev/surge]"] * count

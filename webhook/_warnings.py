@@ -1,0 +1,52 @@
+"""Adds the warnings about ineffective policies and workloads to an admitted write's verdict."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from rules.api import ApiType, ObjectMeta, Pod
+from rules.decode import DecodeError, read
+from rules.evaluate import Policy, Verdict, Violation
+from rules.policies import AnyPolicy
+from rules.policy._warnings import (
+    EFFECTIVE_POLICY,
+    EFFECTIVE_RESPONDERS,
+    FieldWarning,
+    pod_warnings,
+    policy_warnings,
+    surge_label_warnings,
+)
+from rules.rule import DenialReason, Enforcement
+from webhook.review import Review
+
+
+class _Deployment(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+
+
+def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
+    """Return ``verdict`` with the same decision and any further warnings."""
+    request = review.request
+    if request is None or request.subresource:
+        return verdict
+    if isinstance(request.object, AnyPolicy):
+        rule, warnings = EFFECTIVE_POLICY, policy_warnings(request.object, policy.installation)
+    elif isinstance(request.object, Pod) and request.root:  # nobody reads a controller's warnings
+        rule, warnings = EFFECTIVE_RESPONDERS, _workload_warnings(review, request.object)
+    else:
+        return verdict
+    if not verdict.allowed:
+        return verdict
+    enforcement = Enforcement.AUDIT if policy.audit_only else Enforcement.WARN
+    added = (Violation(rule, each, enforcement, DenialReason.INVALID) for each in warnings)
+    return replace(verdict, violations=(*verdict.violations, *added))
+
+
+def _workload_warnings(review: Review, template: Pod) -> Iterator[FieldWarning]:
+    assert review.request is not None  # noqa: S101 - checked by the caller
+    yield from pod_warnings(template, review.request.root)
+    if review.kind == "Deployment":
+        with suppress(DecodeError):
+            labels = read(_Deployment, review.raw).metadata.labels
+            yield from surge_label_warnings(labels, template.metadata.labels)
