@@ -8,6 +8,8 @@ from datetime import datetime, timedelta
 from hashlib import sha256
 from typing import Any, Final
 
+from rules._holds import HELD_LABEL, HOLD_ANNOTATIONS
+from rules._slot_requests import REFUSAL_ANNOTATIONS, SLOTS_ANNOTATION
 from rules.api import EvictionRequest, Intent
 from rules.formats import MAX_LABEL_BYTES
 from rules.times import parse_time
@@ -57,6 +59,9 @@ CACHED_ANNOTATIONS: Final[tuple[str, ...]] = (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
     *QUEUE_ANNOTATIONS,
+    SLOTS_ANNOTATION,
+    *REFUSAL_ANNOTATIONS,
+    *HOLD_ANNOTATIONS,
 )
 """The annotations that the controller caches."""
 
@@ -113,9 +118,12 @@ def allows_default_evictor(request: EvictionRequest) -> bool:
 
 
 def is_queued(request: EvictionRequest) -> bool:
-    """Whether the gate's EvictionRequest is waiting for the controller to activate it."""
+    """Whether the EvictionRequest is waiting for the controller to activate it."""
     return (
-        request.spec.requester == GATE_REQUESTER
+        (
+            request.spec.requester == GATE_REQUESTER
+            or SLOTS_ANNOTATION in request.metadata.annotations
+        )
         and request.spec.intent == Intent.WITHDRAWN
         and request.metadata.deletion_timestamp is None
         and QUEUED_ANNOTATION in request.metadata.annotations
@@ -128,9 +136,10 @@ def queued_reason(request: EvictionRequest) -> str:
 
 
 def withdrawal_patch() -> dict[str, Any]:
-    """Return the merge patch that withdraws a request, whether it is active or queued."""
+    """Return the merge patch that withdraws a request, whether it is active, queued or waiting."""
+    annotations = dict.fromkeys((*QUEUE_ANNOTATIONS, *REFUSAL_ANNOTATIONS, *HOLD_ANNOTATIONS))
     return {
-        "metadata": {"annotations": dict.fromkeys(QUEUE_ANNOTATIONS)},
+        "metadata": {"annotations": annotations, "labels": {HELD_LABEL: None}},
         "spec": {"intent": str(Intent.WITHDRAWN)},
     }
 

@@ -7,7 +7,7 @@ from datetime import timedelta
 from itertools import islice
 from typing import Final
 
-from cli.drain.pdb_limits import PdbLimiter
+from cli.drain._slot_queue import SlotQueue
 from cli.drain.planning import DrainHistory, DrainProgress, drain_progress, plan_drain
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
@@ -64,7 +64,7 @@ class Drain:
         self._history = DrainHistory(cluster.time.now())
         self._preflight_cache: dict[str, PreflightResult] = {}
         """Cached by pod UID, because the checks are slow and pods rarely change."""
-        self._limiter = PdbLimiter(cluster, observer)
+        self._queue = SlotQueue(cluster, observer, order, MANAGER)
         self._selected: set[str] = set()
         """The UIDs of the pods that matched the pod selector."""
         self._authorized: set[str] = set()
@@ -105,7 +105,10 @@ class Drain:
         await self._cordon(dry_run=True)
         for pod in due if is_complete else due[:1]:
             with _ignoring_terminating_namespace():
-                await self._request_eviction(pod, dry_run=True)
+                key, document = self._spec.request_key(pod), self._spec.request_document(pod)
+                await self._cluster.apply(
+                    EVICTION_REQUESTS, key, document, manager=MANAGER, dry_run=True
+                )
                 if is_complete:
                     await self._authorize_eviction(pod)
 
@@ -131,7 +134,8 @@ class Drain:
         progress = self.progress()
         show(progress)
         with suppress(*TRANSIENT):  # the pods stay due
-            await self._request_due_evictions(progress.standing.due)
+            await self._request_due_evictions(progress)
+        await self._dequeue_remaining_pods(progress)
         await self._evict_after_deadline(progress)
         return not progress.standing.is_over
 
@@ -145,19 +149,24 @@ class Drain:
             history.asked.setdefault(pod.metadata.uid, ZERO)
         return drain_progress(overview, state)
 
-    async def _request_due_evictions(self, due: Sequence[DrainedPod]) -> None:
+    async def _request_due_evictions(self, progress: DrainProgress) -> None:
         """Create EvictionRequests for the pods that the user may evict, as far as PDBs allow."""
-        history = self._history
+        history, due = self._history, progress.standing.due
         unchecked = (pod for pod in due if pod.metadata.uid not in self._authorized)
         await self._call_api_for_each_pod(self._authorize_eviction, unchecked)
         due = await self._skip_uncordoned_nodes(
             [p for p in due if p.metadata.uid in self._authorized]
         )
-        # After the deadline no responder starts, so no slot is needed.
-        is_overdue = self._spec.is_past_deadline(self._cluster.time.now())
-        history.blockers = {} if is_overdue else await self._limiter.reasons_to_wait(due)
-        unblocked = (pod for pod in due if pod.metadata.uid not in history.blockers)
-        await self._call_api_for_each_pod(self._request_eviction, unblocked)
+        ready, history.blockers = await self._queue.plan(due, progress.overview.leadership)
+        await self._call_api_for_each_pod(self._request_eviction, ready)
+
+    async def _dequeue_remaining_pods(self, progress: DrainProgress) -> None:
+        """Take the pods that the drain has given up on out of the leader's queue."""
+        for left in progress.standing.left:
+            if (pod := self._history.seen.get(left.uid)) and self._queue.has_queued(pod):
+                self._history.refusals[left.uid] = left.reason
+                with suppress(ClusterFailure):  # without renewals, it leaves the queue by itself
+                    await self._queue.leave(pod)
 
     async def _skip_uncordoned_nodes(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
         """Give up on the pods whose node has been uncordoned, and return the others."""
@@ -201,13 +210,9 @@ class Drain:
             pass  # the pod is gone, or the evictor will report the same error (several PDBs)
         self._authorized.add(uid)
 
-    async def _request_eviction(self, pod: DrainedPod, *, dry_run: bool = False) -> None:
-        key, document = self._spec.request_key(pod), self._spec.request_document(pod)
-        stored = await self._cluster.apply(
-            EVICTION_REQUESTS, key, document, manager=MANAGER, dry_run=dry_run
-        )
-        if not dry_run:
-            self._cache.cache_own_write(stored)
+    async def _request_eviction(self, pod: DrainedPod) -> None:
+        with suppress(Conflict):  # the pod stays due
+            await self._queue.request(pod)
             self._history.asked[pod.metadata.uid] = self._cluster.time.now().replace(microsecond=0)
 
     async def _evict_after_deadline(self, progress: DrainProgress) -> None:

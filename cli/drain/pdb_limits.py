@@ -1,7 +1,7 @@
-"""Limit how many pods under a PDB a drain evicts at once, as the gate does.
+"""Limit a drain's concurrent evictions in the client, if the leader is too old to grant slots.
 
-The controller starts every explicit EvictionRequest at once, so the command holds them back. It
-polls PDBs, because the drainer's role may list but not watch them.
+There is no lock, so two commands can take the same slot. PDBs are polled, because the drainer's
+role may list but not watch them.
 """
 
 from collections.abc import Sequence
@@ -72,7 +72,9 @@ class PdbLimiter:
                 pod = cached.get(pod_key) or await self._get_pod(pod_key)
                 is_stuck = now - (pod.metadata.deletion_timestamp or now) >= STUCK_TIME
                 if pod.metadata.uid == target.uid and not is_stuck:
-                    started[target.uid] = _to_eviction_candidate(pod)
+                    # Count it as ready: the PDB's status may not show yet that it is not.
+                    holder = _to_eviction_candidate(pod)
+                    started[target.uid] = holder._replace(pod=holder.pod._replace(is_ready=True))
         return started
 
     async def _get_pod(self, key: Key) -> DrainedPod:

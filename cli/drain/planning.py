@@ -15,7 +15,8 @@ from cli.status.overview import Overview, Phase, PodEviction, stuck_terminating_
 from cluster.key import Key
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
 from rules.api import ConditionType, EvictionRequest
-from rules.request_metadata import wants_eviction
+from rules.policies import WAIT_RESPONDER
+from rules.request_metadata import is_queued, wants_eviction
 from rules.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
 from rules.times import ZERO, add_duration
 
@@ -65,7 +66,7 @@ class DrainState(NamedTuple):
     """The pods of a drain, grouped by what happens to them next."""
 
     due: tuple[DrainedPod, ...]
-    """To be requested as soon as they get a slot."""
+    """Not requested yet, or queued for a slot."""
     waiting: tuple[DrainedPod, ...]
     """Requested or terminating."""
     left: tuple[RemainingPod, ...]
@@ -114,6 +115,8 @@ def plan_drain(
             skipped.add(uid)
         elif not deleted and (reason := next(reasons, None)):
             left.append(RemainingPod.from_pod(pod, reason))
+        elif request is not None and is_queued(request) and not deleted:
+            due.append(pod)
         elif deleted or uid in memory.asked or order.is_requested(pod, requests):
             waiting.append(pod)
         else:
@@ -162,7 +165,7 @@ def _reasons_not_evictable(
         yield "started on the cordoned node; its replacement would probably do the same"
     if uid in history.refusals:
         yield history.refusals[uid]
-    if uid not in history.asked:
+    if uid not in history.asked or (request is not None and is_queued(request)):
         return
     if request is None or not wants_eviction(request):
         yield _WITHDRAWN
@@ -238,8 +241,10 @@ class TimeEstimate(NamedTuple):
 
 def estimate_time_left(evictions: Iterable[PodEviction], now: datetime) -> TimeEstimate | None:
     """Estimate the time until the last responder finishes, or return None if none is active."""
+    evictions = list(evictions)
     ends = [end for eviction in evictions for end in _estimated_end_times(eviction)]
-    if not ends:
+    # A policy's wait may last for hours, whatever its heartbeats say.
+    if not ends or any(each.turn and each.turn.responder == WAIT_RESPONDER for each in evictions):
         return None
     latest = max(end for end, _ in ends)
     return TimeEstimate(max(latest - now, timedelta()), all(is_expected for _, is_expected in ends))

@@ -12,6 +12,7 @@ from cluster.failures import NotFound, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from controller.eviction.planning.request import is_done
+from rules._holds import is_in_wait_phase
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.request_metadata import (
@@ -69,7 +70,7 @@ async def withdraw_requests(
 async def _list_unfinished_requests(
     cluster: Cluster, spec: DrainSpec, namespace: str
 ) -> list[tuple[DrainedPod, EvictionRequest]]:
-    """List the queued and active EvictionRequests for the drain's pods.
+    """List the waiting, queued and active EvictionRequests for the drain's pods.
 
     Queued requests come first, so that none of them takes a slot that a withdrawal frees.
     """
@@ -80,7 +81,8 @@ async def _list_unfinished_requests(
         for request in (decode_model(EvictionRequest, item) for item in page.items):
             target = request.spec.target.pod
             pod = pods.get((request.metadata.namespace, target.uid)) if target else None
-            if pod and (is_queued(request) or (wants_eviction(request) and not is_done(request))):
+            is_active = wants_eviction(request) and not is_done(request)
+            if pod and (is_active or is_queued(request) or is_in_wait_phase(request)):
                 found.append((pod, request))
     return sorted(found, key=lambda pair: not is_queued(pair[1]))
 

@@ -31,6 +31,7 @@ from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import AssumptionVerifier
 from controller.eviction.writer import Writer
+from controller.evictor._started_pods import reason_to_defer
 from controller.evictor.planning import (
     TERMINATION_MARGIN,
     AttemptResult,
@@ -113,8 +114,14 @@ class Evictor:
         )
         plan = plan_at(self._now(), self._attempts.get(uid))
         if plan.calls is not None:
-            options = requested_options(snapshot.requests_of(key.namespace, pod))
-            await self._evict_pod(key, eviction, plan.calls, options)
+            if reason := reason_to_defer(self._cache, eviction, Key(key.namespace, pod.name)):
+                attempts = self._attempts.get(uid, EvictionAttempts())
+                self._attempts[uid] = attempts.with_attempt(
+                    self._now(), AttemptResult.NOT_YET, reason
+                )
+            else:
+                options = requested_options(snapshot.requests_of(key.namespace, pod))
+                await self._evict_pod(key, eviction, plan.calls, options)
             plan = plan_at(self._now(), self._attempts.get(uid))
         if plan.stuck is not None and plan.stuck.reason not in seen.event_reasons:
             seen.event_reasons.add(plan.stuck.reason)

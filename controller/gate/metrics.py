@@ -11,8 +11,8 @@ def withdrawals_counter(registry: CollectorRegistry) -> Counter:
     """Register the counter of withdrawn requests, by :class:`WithdrawalCause`."""
     counter = MetricFactory(registry, PREFIX).counter(
         "gate_evictions_withdrawn",
-        "Gate requests withdrawn by the controller, by cause: silence (no retry), uncordoned, or "
-        "preempted (another caller needed the slot).",
+        "Requests withdrawn by the controller, by cause: silence (no retry), uncordoned, preempted "
+        "(another caller needed the slot), or refused (a PDB refused the unready pod).",
         "cause",
     )
     for cause in WithdrawalCause:

@@ -1,6 +1,6 @@
-"""Read the cached pods and PDBs that decide which queued gate requests may start."""
+"""Read the cached pods and PDBs that decide which queued requests may start."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -11,6 +11,7 @@ from cluster.store import Change, Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry, unpack_pod
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning.target import ResolvedTarget
+from rules._pdb_outlook import recount
 from rules.api import EVICTOR, EvictionRequest, PodReference
 from rules.disruption_slots import STUCK_TIME, EvictionCandidate
 from rules.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
@@ -73,21 +74,11 @@ class PdbStatusCorrector:
         if not pdbs:
             return []
         entries = (each for each in self._cache.pods if each.key.namespace == namespace)
-        cached = map(pod_for_pdb_check, entries)
-        healthy = [pod for pod in cached if pod.is_ready and not pod.is_deleted]
-        return [self._recount_healthy_pods(pdb, healthy, now) for pdb in pdbs]
+        cached = list(map(pod_for_pdb_check, entries))
+        return [self._expect_lost_pods(recount(pdb, cached), now) for pdb in pdbs]
 
-    def _recount_healthy_pods(
-        self, pdb: DisruptionBudget, healthy: Iterable[PodForPdbCheck], now: datetime
-    ) -> DisruptionBudget:
-        status, key = pdb.status, Key(pdb.metadata.namespace, pdb.metadata.name)
-        count = min(status.current_healthy, sum(pdb_selects_pod(pdb, pod) for pod in healthy))
-        since, before = self._shrunk.get(key, (now, 0))
+    def _expect_lost_pods(self, pdb: DisruptionBudget, now: datetime) -> DisruptionBudget:
+        since, before = self._shrunk.get(Key(pdb.metadata.namespace, pdb.metadata.name), (now, 0))
         still_expected = before if now - since < _RECREATION_TIME else 0
-        status = replace(
-            status,
-            current_healthy=count,
-            disruptions_allowed=min(status.disruptions_allowed, count - status.desired_healthy),
-            expected_pods=max(status.expected_pods, still_expected),
-        )
-        return replace(pdb, status=status)
+        expected = max(pdb.status.expected_pods, still_expected)
+        return replace(pdb, status=replace(pdb.status, expected_pods=expected))

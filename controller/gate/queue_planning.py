@@ -1,9 +1,11 @@
-"""Plan which queued gate requests get a slot: permission to start their pod's responders.
+"""Plan which queued requests get a slot: permission to start their pod's responders.
 
-The webhook queues a request, and the leader decides::
+The gate or ``usher drain`` queues a request, and the leader decides::
 
     queued --> granted (intent Eviction: the responders start)
-      ^  `---> blocked --> offered
+      ^  |        | the pod is unready, and its PDB keeps refusing
+      |  |        v
+      |  `---> blocked --> offered
       `---- the caller retries ---'
 
 A blocked request is never granted directly. Its caller was told that nothing happened and may have
@@ -16,14 +18,25 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
+from rules._holds import HOLD_ANNOTATIONS, WAIT_START_ANNOTATION
+from rules._pdb_outlook import needs_always_allow
+from rules._slot_requests import (
+    REFUSAL_ANNOTATIONS,
+    REFUSAL_TIME_ANNOTATION,
+    REFUSALS_ANNOTATION,
+    is_backing_off,
+    refusal_count,
+)
+from rules._wait import NOT_HELD, WaitDecision
 from rules.api import EvictionRequest, Intent
 from rules.disruption_slots import EvictionBlocker, EvictionCandidate, find_blocker
 from rules.node_drain import NodeDrainState
-from rules.pdbs import DisruptionBudget
+from rules.pdbs import DisruptionBudget, PdbDenial, find_pdb_denial, pdbs_for_pod
 from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BLOCKER_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
+    GATE_REQUESTER,
     OFFER_ANNOTATION,
     QUEUE_ANNOTATIONS,
     QUEUED_ANNOTATION,
@@ -44,6 +57,13 @@ CYCLE_TIME: Final = timedelta(seconds=15)
 """How long a periodic caller, such as the descheduler, may take from a queued pod to the pod that
 holds the slot. The slot is not taken away in between."""
 _LEAVE_QUEUE: Final[Mapping[str, None]] = dict.fromkeys(QUEUE_ANNOTATIONS)
+_GIVE_UP: Final[Mapping[str, None]] = dict.fromkeys(
+    (*QUEUE_ANNOTATIONS, *REFUSAL_ANNOTATIONS, *HOLD_ANNOTATIONS)
+)
+_REFUSAL_TIME: Final = timedelta(seconds=60)
+"""How long after its last responder an unready pod may wait for its PDB."""
+_HOPELESS_REFUSAL_TIME: Final = timedelta(seconds=10)
+"""The same, if the workload has no other pod that could become healthy."""
 
 
 class QueueAction(Enum):
@@ -57,9 +77,15 @@ class QueueAction(Enum):
     """Withdraw it: its caller has stopped retrying, and another caller needs the slot."""
     RECORD_DRAIN = auto()
     """Record who drains the node, which decides whether uncordoning withdraws the request."""
+    REQUEUE = auto()
+    """Withdraw and block it, so that its responders put the pod back in service."""
 
 
-_INTENTS: Final = {QueueAction.GRANT: Intent.EVICTION, QueueAction.PREEMPT: Intent.WITHDRAWN}
+_INTENTS: Final = {
+    QueueAction.GRANT: Intent.EVICTION,
+    QueueAction.PREEMPT: Intent.WITHDRAWN,
+    QueueAction.REQUEUE: Intent.WITHDRAWN,
+}
 
 
 class GateRequestUpdate(NamedTuple):
@@ -77,13 +103,17 @@ class GateRequestUpdate(NamedTuple):
 
 
 class GatedPod(NamedTuple):
-    """A pod with an active or queued gate request."""
+    """A pod with an active or queued request of the gate or ``usher drain``."""
 
     request: EvictionRequest
     pod: EvictionCandidate
     node: str
     drain: NodeDrainState | None
-    """None if the node could not be read."""
+    """None if the node could not be read, or if the request is not the gate's."""
+    finished_time: datetime | None = None
+    """When its last responder finished."""
+    wait: WaitDecision = NOT_HELD
+    """Whether a policy holds it. The gate checks that before it queues a request."""
 
     @property
     def last_attempt_time(self) -> datetime:
@@ -108,7 +138,7 @@ class QueueSnapshot(NamedTuple):
 
 
 def dequeue_request(request: EvictionRequest) -> GateRequestUpdate:
-    return GateRequestUpdate(QueueAction.DEQUEUE, request, _LEAVE_QUEUE)
+    return GateRequestUpdate(QueueAction.DEQUEUE, request, _GIVE_UP)
 
 
 def plan_queue_updates(
@@ -126,7 +156,9 @@ def plan_queue_updates(
         if not is_queued(held.request):
             # A webhook replica with a stale cache may queue a request that is already active.
             if held.has_annotation(QUEUED_ANNOTATION):
-                planned.append(dequeue_request(held.request))
+                planned.append(GateRequestUpdate(QueueAction.DEQUEUE, held.request, _LEAVE_QUEUE))
+            elif denial := _lasting_denial(held, state, now):
+                planned.append(_requeue_request(held.request, denial, now))
         elif _is_request_abandoned(held, now, patience):
             planned.append(dequeue_request(held.request))
         else:
@@ -147,6 +179,7 @@ class _EvictionSlotAllocator:
         self._now = now
         self._started = {**state.requested, **{each.pod.name: each.pod for each in active}}
         self._offered: list[EvictionCandidate] = []
+        others = {each.pod.name for each in active if each.request.spec.requester != GATE_REQUESTER}
         self._idle = [
             each
             for each in sorted(active, key=lambda each: each.last_attempt_time)
@@ -155,6 +188,7 @@ class _EvictionSlotAllocator:
                 or is_descheduler_request(each.request)
                 or each.pod.pod.is_deleted
                 or each.pod.name in state.requested
+                or each.pod.name in others
             )
         ]
 
@@ -165,7 +199,9 @@ class _EvictionSlotAllocator:
 
     def plan_updates(self, held: GatedPod) -> Iterator[GateRequestUpdate]:
         request = held.request
-        if (blocker := self._find_blocker(held.pod)) is not None:
+        if held.wait.holds:
+            yield from _block_for_wait(held)
+        elif (blocker := self._find_blocker(held.pod) or self._backoff(held)) is not None:
             if queued_reason(request) != blocker.message or held.has_annotation(OFFER_ANNOTATION):
                 changes = {BLOCKER_ANNOTATION: blocker.message, OFFER_ANNOTATION: None}
                 yield GateRequestUpdate(QueueAction.BLOCK, request, changes)
@@ -181,13 +217,19 @@ class _EvictionSlotAllocator:
     def _find_blocker(
         self, pod: EvictionCandidate, reserved: Sequence[EvictionCandidate] = ()
     ) -> EvictionBlocker | None:
-        if pod.name in self._started or not pod.needs_slot:
+        if pod.name in self._started:
             return None
-        if self._pdbs is None:
+        if self._pdbs is None and pod.needs_slot:
             return EvictionBlocker(
                 "Usher's controller cannot list PodDisruptionBudgets; see its log"
             )
-        return find_blocker(pod, (*self._started.values(), *reserved), self._pdbs)
+        return find_blocker(pod, (*self._started.values(), *reserved), self._pdbs or ())
+
+    def _backoff(self, held: GatedPod) -> EvictionBlocker | None:
+        refused = time_from_annotation(held.request, REFUSAL_TIME_ANNOTATION)
+        if not is_backing_off(refusal_count(held.request), refused, self._now):
+            return None
+        return EvictionBlocker("a PodDisruptionBudget refused the last attempt; backing off")
 
     def _reserve_slot_for_retry(self, held: GatedPod) -> Iterator[GateRequestUpdate]:
         offered = time_from_annotation(held.request, OFFER_ANNOTATION)
@@ -218,11 +260,52 @@ class _EvictionSlotAllocator:
             )
             if holder.pod.name in holders and is_left_out and not is_same_autoscaler:
                 self._idle.remove(holder)
-                yield GateRequestUpdate(QueueAction.PREEMPT, holder.request, _LEAVE_QUEUE)
+                yield GateRequestUpdate(QueueAction.PREEMPT, holder.request, _GIVE_UP)
                 return
 
     def _is_client_retrying(self, held: GatedPod) -> bool:
         return self._now - held.last_attempt_time < RETRY_WINDOW
+
+
+def _block_for_wait(held: GatedPod) -> Iterator[GateRequestUpdate]:
+    """Keep a waiting pod in the queue, with the clock that the wait responder continues."""
+    wanted = {
+        BLOCKER_ANNOTATION: held.wait.message,
+        OFFER_ANNOTATION: None,
+        WAIT_START_ANNOTATION: format_time(held.wait.start) if held.wait.start else None,
+    }
+    stored = held.request.metadata.annotations
+    if any(stored.get(name) != value for name, value in wanted.items()):
+        yield GateRequestUpdate(QueueAction.BLOCK, held.request, wanted)
+
+
+def _lasting_denial(held: GatedPod, state: QueueSnapshot, now: datetime) -> PdbDenial | None:
+    """Return the PDB's denial if it keeps a pod out of service after its responders finished."""
+    pod = held.pod.pod
+    # Withdrawing cancels nothing while another requester wants the pod evicted.
+    is_withdrawable = held.pod.needs_slot and held.pod.name not in state.requested
+    if held.finished_time is None or pod.is_ready or not is_withdrawable:
+        return None
+    denial = find_pdb_denial(pod, pdbs_for_pod(pod, state.budgets or ()))
+    if denial is None:
+        return None
+    budget = denial.budgets[0]
+    is_hopeless = needs_always_allow(budget, pod) and budget.status.expected_pods == 1
+    limit = _HOPELESS_REFUSAL_TIME if is_hopeless else _REFUSAL_TIME
+    return denial if now - held.finished_time >= limit else None
+
+
+def _requeue_request(
+    request: EvictionRequest, denial: PdbDenial, now: datetime
+) -> GateRequestUpdate:
+    names = " and ".join(each.metadata.name for each in denial.budgets)
+    changes = {
+        QUEUED_ANNOTATION: format_time(now),
+        BLOCKER_ANNOTATION: f"PodDisruptionBudget {names} blocks the unready pod: {denial.reason}",
+        REFUSALS_ANNOTATION: str(refusal_count(request) + 1),
+        REFUSAL_TIME_ANNOTATION: format_time(now),
+    }
+    return GateRequestUpdate(QueueAction.REQUEUE, request, changes)
 
 
 def _is_request_abandoned(held: GatedPod, now: datetime, idle_timeout: timedelta) -> bool:

@@ -1,13 +1,11 @@
-"""Start queued gate requests as slots (concurrent evictions) become free in their namespace.
+"""Start queued requests as slots (concurrent evictions) become free in their namespace.
 
 Only the leader does this, so the limits hold with any number of webhook replicas.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from datetime import timedelta
 from typing import Final
-
-import structlog
 
 from cluster.event import Event, pod_reference
 from cluster.failures import ClusterFailure, Conflict, NotFound
@@ -15,25 +13,20 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
 from controller.add_on import AddOnContext
-from controller.eviction.planning.deadline import has_request_expired
 from controller.eviction.routing import WorkItem, target_uid
-from controller.gate.nodes import NodeDrainCache
+from controller.gate._queue_reader import QueueReader
 from controller.gate.planning import WithdrawalCause
 from controller.gate.queue_inputs import (
     PdbStatusCorrector,
-    cached_target_pod,
-    to_eviction_candidate,
 )
 from controller.gate.queue_planning import (
-    GatedPod,
     GateRequestUpdate,
     QueueAction,
-    QueueSnapshot,
     dequeue_request,
     plan_queue_updates,
 )
+from rules._slot_requests import SLOTS_ANNOTATION
 from rules.api import EvictionRequest, PodReference
-from rules.node_drain import NodeDrainState
 from rules.pdbs import DisruptionBudget
 from rules.request_metadata import (
     BLOCKER_ANNOTATION,
@@ -51,8 +44,6 @@ _BATCH_SECONDS: Final = 0.2
 _RESYNC: Final = timedelta(seconds=5)
 """Nodes are not watched, and offers expire."""
 
-_log = structlog.get_logger()
-
 
 class GateQueueReconciler:
     """Starts a namespace's queued gate requests as PDBs and concurrency limits allow."""
@@ -63,14 +54,14 @@ class GateQueueReconciler:
         core: AddOnContext,
         withdrawn: Callable[[EvictionRequest, WithdrawalCause], None],
     ) -> None:
-        """Create a reconciler that calls ``withdrawn`` for each gate request that it preempts."""
+        """Create a reconciler that calls ``withdrawn`` for each request that it withdraws."""
         self._idle_timeout = patience
         self._core = core
         self._on_withdrawn = withdrawn
-        self._nodes = NodeDrainCache(core.cluster)
         self._pdbs = PdbStatusCorrector(core.view)
+        self._reader = QueueReader(core, self._pdbs)
         self._requests: dict[str, dict[str, EvictionRequest]] = {}
-        """The gate's active and queued requests, by namespace and name."""
+        """The active and queued requests that take slots, by namespace and name."""
         self._unconfirmed: set[Key] = set()
         """Requests whose grant may have been written. They hold a slot until the cache updates."""
 
@@ -112,7 +103,7 @@ class GateQueueReconciler:
         requests = list(self._requests.get(namespace, {}).values())
         if not requests:
             return None
-        state = await self._read_snapshot(namespace, requests)
+        state = await self._reader.read(namespace, requests, self._unconfirmed)
         now = self._core.cluster.time.now()
         updates = list(plan_queue_updates(state, now, self._idle_timeout))
         updates += (
@@ -123,48 +114,12 @@ class GateQueueReconciler:
         failures = [failure for each in updates if (failure := await self._patch_request(each))]
         if failures:
             raise failures[0]
-        # An active request without recent calls needs no pass until it changes.
-        has_recent_call = any(now - each.last_attempt_time < RETRY_WINDOW for each in state.held)
-        return _RESYNC if has_recent_call or any(map(is_queued, requests)) else None
-
-    async def _read_snapshot(
-        self, namespace: str, requests: Sequence[EvictionRequest]
-    ) -> QueueSnapshot:
-        caches = self._core.view
-        nodes = {
-            pod.value.health.node for each in requests if (pod := cached_target_pod(caches, each))
-        }
-        drains = {node: await self._read_drain_state(node) for node in nodes if node}
-        now = self._core.cluster.time.now()
-        held = []
-        for request in requests:
-            if entry := cached_target_pod(caches, request):
-                node = entry.value.health.node
-                is_draining = drains.get(node) not in (None, NodeDrainState.NONE)
-                candidate = to_eviction_candidate(entry, now, is_node_draining=is_draining)
-                held.append(GatedPod(request, candidate, node, drains.get(node)))
-        counted = {each.metadata.name for each in requests if wants_eviction(each)}
-        others = (
-            cached_target_pod(caches, each.kept)
-            for each in caches.requests
-            if each.key.namespace == namespace
-            and each.key.name not in counted
-            and isinstance(each.kept, EvictionRequest)
-            and (
-                (wants_eviction(each.kept) and not has_request_expired(each.kept, now))
-                or each.key in self._unconfirmed
-            )
+        # Only a pod that its responders leave serving needs no pass without recent calls.
+        needs_pass = any(
+            each.pod.needs_slot or now - each.last_attempt_time < RETRY_WINDOW
+            for each in state.held
         )
-        requested = {each.key.name: to_eviction_candidate(each, now) for each in others if each}
-        queued = [each.pod.pod for each in held if is_queued(each.request)]
-        return QueueSnapshot(held, requested, self._pdbs.pdbs_for_pods(namespace, queued, now))
-
-    async def _read_drain_state(self, node: str) -> NodeDrainState | None:
-        try:
-            return await self._nodes.get(node)
-        except ClusterFailure as failure:
-            _log.warning("cannot read the node of a held pod", node=node, error=str(failure))
-            return None
+        return _RESYNC if needs_pass or any(map(is_queued, requests)) else None
 
     async def _patch_request(self, update: GateRequestUpdate) -> ClusterFailure | None:
         """Patch one gate request. A failure is returned, so that it does not hold up other pods."""
@@ -182,6 +137,8 @@ class GateQueueReconciler:
             return failure
         if update.action is QueueAction.PREEMPT:
             self._on_withdrawn(request, WithdrawalCause.PREEMPTED)
+        elif update.action is QueueAction.REQUEUE:
+            self._on_withdrawn(request, WithdrawalCause.REFUSED)
         elif update.action is QueueAction.BLOCK and not queued_reason(request):
             message = f"The eviction is queued: {update.annotations[BLOCKER_ANNOTATION]}."
             pod = pod_reference(key.namespace, request.spec.target.pod or PodReference())
@@ -190,5 +147,6 @@ class GateQueueReconciler:
 
 
 def _is_active_or_queued(request: EvictionRequest) -> bool:
-    is_active = request.spec.requester == GATE_REQUESTER and wants_eviction(request)
-    return is_active or is_queued(request)
+    is_gate = request.spec.requester == GATE_REQUESTER
+    takes_slots = is_gate or SLOTS_ANNOTATION in request.metadata.annotations
+    return (takes_slots and wants_eviction(request)) or is_queued(request)

@@ -204,9 +204,10 @@ def test_requests_are_looked_at_when_their_time_has_come() -> None:
 def test_an_event_says_why() -> None:
     request = called(IDLE_TIMEOUT, cordoned=True)
     assert request.metadata.annotations[CORDONED_NODE_ANNOTATION] == NODE
-    silence, uncordoned, preempted = (
+    silence, uncordoned, preempted, refused = (
         withdrawal_event(cause, request, IDLE_TIMEOUT).message for cause in WithdrawalCause
     )
+    assert "PodDisruptionBudget refuses" in refused
     assert silence == "The eviction was withdrawn: the caller has not retried for 20m."
     assert uncordoned == "The eviction was withdrawn: node node-1 was uncordoned."
     assert preempted.endswith("another pod needs the slot.")

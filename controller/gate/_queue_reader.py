@@ -1,0 +1,199 @@
+"""Gather what the slot planner needs to know about one namespace."""
+
+from collections.abc import Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from datetime import datetime
+from time import monotonic
+from typing import Final
+
+import structlog
+from cachetools import TTLCache
+
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.resources import DEPLOYMENTS
+from cluster.store import Entry
+from controller.add_on import AddOnContext
+from controller.eviction.caches import PodCacheEntry
+from controller.eviction.pdbs import pod_for_pdb_check
+from controller.eviction.planning.deadline import has_request_expired
+from controller.gate.nodes import NodeDrainCache
+from controller.gate.queue_inputs import (
+    PdbStatusCorrector,
+    cached_target_pod,
+    to_eviction_candidate,
+)
+from controller.gate.queue_planning import GatedPod, QueueSnapshot
+from rules._pdb_outlook import is_healthy, is_primary
+from rules._slot_requests import refusal_count
+from rules._wait import NOT_HELD, WaitDecision
+from rules.api import Eviction, EvictionRequest
+from rules.disruption_slots import EvictionCandidate
+from rules.node_drain import NodeDrainState
+from rules.pdbs import DisruptionBudget, pdbs_for_pod
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.request_metadata import GATE_REQUESTER, is_queued, queued_reason, wants_eviction
+from rules.turns import ActiveResponder, find_active_responder
+
+_WAIT_CACHE_SECONDS: Final = 4.0
+_MAX_CACHED_WAITS: Final = 10_000
+
+_log = structlog.get_logger()
+
+
+class QueueReader:
+    def __init__(self, core: AddOnContext, pdbs: PdbStatusCorrector) -> None:
+        self._core = core
+        self._pdbs = pdbs
+        self._nodes = NodeDrainCache(core.cluster)
+        self._waits: TTLCache[str, WaitDecision] = TTLCache(
+            _MAX_CACHED_WAITS, _WAIT_CACHE_SECONDS, monotonic
+        )
+
+    async def read(
+        self, namespace: str, requests: Sequence[EvictionRequest], unconfirmed: AbstractSet[Key]
+    ) -> QueueSnapshot:
+        """Describe the pods of ``requests``. Those of ``unconfirmed`` may have been granted."""
+        drains, replicas = await self._read_uncached(namespace, requests)
+        waits = {each.metadata.name: await self._check_wait(each) for each in requests}
+        # Nothing is awaited from here on, so pods and PDBs are counted at the same moment.
+        now = self._core.cluster.time.now()
+        held = [
+            self._gated_pod(request, entry, drains, now)._replace(wait=waits[request.metadata.name])
+            for request in requests
+            if (entry := cached_target_pod(self._core.view, request))
+        ]
+        undecided = [
+            each.pod.pod
+            for each in held
+            if is_queued(each.request) or (each.finished_time and not each.pod.pod.is_ready)
+        ]
+        budgets = self._pdbs.pdbs_for_pods(namespace, undecided, now)
+        held = self._with_ways_to_unblock(namespace, held, budgets or (), replicas)
+        counted = {each.metadata.name for each in requests if wants_eviction(each)}
+        return QueueSnapshot(held, self._requested(namespace, counted, unconfirmed, now), budgets)
+
+    async def _read_uncached(
+        self, namespace: str, requests: Sequence[EvictionRequest]
+    ) -> tuple[dict[str, NodeDrainState | None], dict[str, int | None]]:
+        """Return the drain state of each node, and the replicas of each workload that may surge."""
+        now = self._core.cluster.time.now()
+        nodes, workloads = set(), set()
+        for request in requests:
+            if (entry := cached_target_pod(self._core.view, request)) is None:
+                continue
+            if request.spec.requester == GATE_REQUESTER:
+                nodes.add(entry.value.health.node)
+            pod = to_eviction_candidate(entry, now)
+            if is_queued(request) and pod.needs_slot and SURGE_RESPONDER in pod.responders:
+                workloads.add(pod.workload)
+        drains = {node: await self._read_drain_state(node) for node in nodes if node}
+        return drains, {each: await self._read_replicas(namespace, each) for each in workloads}
+
+    async def _check_wait(self, request: EvictionRequest) -> WaitDecision:
+        """Decide whether a policy holds the pod of a request that ``usher drain`` has queued."""
+        pod = request.spec.target.pod
+        if request.spec.requester == GATE_REQUESTER or not is_queued(request) or pod is None:
+            return NOT_HELD
+        # A blocked request is not granted in this pass, so a recent decision is good enough.
+        decision = self._waits.get(pod.uid) if queued_reason(request) else None
+        if decision is None:
+            key = Key(request.metadata.namespace, pod.name)
+            decision = self._waits[pod.uid] = await self._core.waits.check(key, pod.uid)
+        return decision
+
+    async def _read_drain_state(self, node: str) -> NodeDrainState | None:
+        try:
+            return await self._nodes.get(node)
+        except ClusterFailure as failure:
+            _log.warning("cannot read the node of a held pod", node=node, error=str(failure))
+            return None
+
+    async def _read_replicas(self, namespace: str, workload: str) -> int | None:
+        kind, _, name = workload.partition("/")
+        if kind != "Deployment":
+            return None
+        try:
+            deployment = await self._core.cluster.get(DEPLOYMENTS, Key(namespace, name))
+        except ClusterFailure as failure:  # the permission comes with surge
+            _log.debug("cannot read the Deployment of a held pod", name=name, error=str(failure))
+            return None
+        return int(deployment["spec"]["replicas"])
+
+    def _gated_pod(
+        self,
+        request: EvictionRequest,
+        entry: Entry[PodCacheEntry],
+        drains: Mapping[str, NodeDrainState | None],
+        now: datetime,
+    ) -> GatedPod:
+        node, is_gate = entry.value.health.node, request.spec.requester == GATE_REQUESTER
+        drain = drains.get(node) if is_gate else None
+        # The user of `usher evict` has named every pod, so only PDBs limit it.
+        is_draining = not is_gate or drain not in (None, NodeDrainState.NONE)
+        pod = to_eviction_candidate(entry, now, is_node_draining=is_draining)
+        pod = pod._replace(was_refused=refusal_count(request) > 0)
+        turn = self._active_turn(entry)
+        finished = turn.start_time if turn is not None and turn.is_evictor else None
+        return GatedPod(request, pod, node, drain, finished)
+
+    def _with_ways_to_unblock(
+        self,
+        namespace: str,
+        held: list[GatedPod],
+        budgets: Sequence[DisruptionBudget],
+        replicas: Mapping[str, int | None],
+    ) -> list[GatedPod]:
+        """Add the facts that decide whether a pod's responders can unblock a PDB that allows 0."""
+        closed = [each for each in budgets if each.status.disruptions_allowed <= 0]
+        if not closed:
+            return held
+        entries = (each for each in self._core.view.pods if each.key.namespace == namespace)
+        pods = [(each.value.health.workload, pod_for_pdb_check(each)) for each in entries]
+
+        def complete(pod: EvictionCandidate) -> EvictionCandidate:
+            if not pod.needs_slot or not (guards := pdbs_for_pod(pod.pod, closed)):
+                return pod
+            ready = sum(is_healthy(each) for owner, each in pods if owner == pod.workload)
+            wanted = replicas.get(pod.workload)
+            # Counting is slow, and a PDB with several healthy pods has no primary.
+            is_alone = guards[0].status.current_healthy <= 1
+            return pod._replace(
+                is_primary=is_alone and is_primary(guards[0], pod.workload, pods),
+                has_all_replicas=wanted is not None and ready >= wanted,
+            )
+
+        return [each._replace(pod=complete(each.pod)) for each in held]
+
+    def _requested(
+        self,
+        namespace: str,
+        counted: AbstractSet[str],
+        unconfirmed: AbstractSet[Key],
+        now: datetime,
+    ) -> dict[str, EvictionCandidate]:
+        """Return the started pods of other requests than ``counted``, except those that wait."""
+        caches = self._core.view
+        pods = (
+            cached_target_pod(caches, each.kept)
+            for each in caches.requests
+            if each.key.namespace == namespace
+            and each.key.name not in counted
+            and isinstance(each.kept, EvictionRequest)
+            and (
+                (wants_eviction(each.kept) and not has_request_expired(each.kept, now))
+                or each.key in unconfirmed
+            )
+        )
+        return {
+            pod.key.name: to_eviction_candidate(pod, now)
+            for pod in filter(None, pods)
+            if (turn := self._active_turn(pod)) is None or turn.responder != WAIT_RESPONDER
+        }
+
+    def _active_turn(self, pod: Entry[PodCacheEntry]) -> ActiveResponder | None:
+        for entry in self._core.view.evictions_of(pod.key.namespace, pod.uid):
+            # An Eviction that has ended is compressed.
+            if isinstance(entry.kept, Eviction):
+                return find_active_responder(entry.kept.status)
+        return None
