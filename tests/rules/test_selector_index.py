@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cli.preflight._index import SelectorIndex
+from rules._selector_index import SelectorIndex
 from rules.policies import LabelRequirement, LabelSelector, Operator, selector_matches
 
 WORDS = st.sampled_from("abc")
@@ -32,3 +32,15 @@ def test_label_shared_by_all_selectors_does_not_widen_the_search():
         ("shop", LabelSelector({"team": "a", "app": f"web-{n}"}), n) for n in range(100)
     )
     assert index.candidates("shop", {"team": "a", "app": "web-7"}) == (7,)
+
+
+def test_expressions_narrow_the_search():
+    operators = (Operator.IN, Operator.EXISTS, Operator.NOT_IN)
+    index = SelectorIndex(
+        ("", selector, number)
+        for number, selector in enumerate(
+            [None, *(LabelSelector({}, (LabelRequirement("app", op, ("a",)),)) for op in operators)]
+        )
+    )
+    assert index.candidates("shop", {}) == (0, 3)
+    assert index.candidates("shop", {"app": "b"}) == (0, 2, 3)
