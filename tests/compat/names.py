@@ -23,6 +23,8 @@ PACKAGES = ("certs", "cli", "cluster", "controller", "rules", "webhook", "sdk/us
 def signature(value):
     if isinstance(value, EnumType) or not (inspect.isroutine(value) or inspect.isclass(value)):
         return None
+    if getattr(value, "__pydantic_complete__", None) is False:
+        value.model_rebuild()  # a model has its signature only after its first use
     try:
         return inspect.signature(value)
     except (TypeError, ValueError, NameError):
