@@ -88,6 +88,10 @@ class LeaderRole(Protocol):
         """Keep the leadership, and return when it is lost."""
 
     @property
+    def takeovers(self) -> int:
+        """How often this replica has taken over the Lease, whose state another may have changed."""
+
+    @property
     def inherited(self) -> str:
         """The node health rate limits that the previous leader saved in the Lease, or ""."""
 
@@ -110,6 +114,7 @@ class UnelectedLeader:
     """Leadership without an election: always the leader, never paused, with no stored state."""
 
     pause: Final = None
+    takeovers: Final = 0
     inherited: Final = ""
     reference: Final = None
     margin: Final = timedelta()
@@ -159,6 +164,7 @@ class ControllerElector(LeaderElector):
         self._rate_limits = budgets
         self._annotations = annotations
         self._pause_changes = asyncio.Event()
+        self.takeovers = 0
         self.pause: Pause | None = None
         """The pause as of the last renewal."""
 
@@ -192,6 +198,7 @@ class ControllerElector(LeaderElector):
 
     def _before_takeover(self, lease: Document) -> None:
         """Read from the previous leader's Lease when the API server's clock last jumped."""
+        self.takeovers += 1
         renewed = parse_lease_time((lease.get("spec") or {}).get("renewTime"))
         since = parse_lease_time(annotation(lease, STEADY_SINCE))
         self._cluster.time.restore_last_clock_jump(renewed or ZERO, since)

@@ -17,6 +17,9 @@ class NodeHealthAddOn(AddOn):
 
     def __init__(self, settings: NodeHealthSettings, core: AddOnContext) -> None:
         self._mode = core.mode
+        self._leader = core.lead
+        self._restored_after: int | None = None
+        """The takeover after which the rate limits were last read from the Lease."""
         self._reconciler = NodeReconciler(
             settings,
             core.cluster,
@@ -32,6 +35,7 @@ class NodeHealthAddOn(AddOn):
 
     async def run(self) -> None:
         await self._reconciler.start()
+        self._restored_after = self._leader.takeovers
 
     def stop(self) -> None:
         self._reconciler.stop()
@@ -49,5 +53,7 @@ class NodeHealthAddOn(AddOn):
 
     def lease_annotations(self) -> Mapping[str, str]:
         """Return the zones' rate limiter state as a Lease annotation, for the next leader."""
+        if self._restored_after != self._leader.takeovers:
+            return {}  # A new leader that is paused or still starting has not read the state yet.
         buckets = self._reconciler.serialize_rate_limits()
         return {} if buckets is None else {RATE_LIMITS_ANNOTATION: buckets}

@@ -163,6 +163,7 @@ class Lead:
     reference = None
     margin = MARGIN
     beat = 0.0
+    takeovers = 0
 
     def __init__(self, world: World) -> None:
         self._world = world
