@@ -5,6 +5,7 @@ Each top-level package lists its aliases in ``_compat.py``, as ``old: new``::
     "cluster.pauses": "cluster.backoff"                    a module or a whole package
     "webhook.review:encode": "webhook.response:encode"     a function, class or constant
     "cluster.store:Store.old": "new"                       a method or attribute of that class
+    "rules.api:ApiType.old": "rules._old:function"         a method that only old programs need
 
 A target is imported only when its alias is used. Type checkers do not see aliases, so mypy
 reports any use of an old name inside Usher.
@@ -12,10 +13,9 @@ reports any use of an old name inside Usher.
 
 import sys
 from collections.abc import Mapping, Sequence
-from functools import partial
+from functools import partial, reduce
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
-from operator import attrgetter
 from types import ModuleType
 from typing import Any
 
@@ -68,6 +68,8 @@ class _AliasLoader:
         self._source = source
         self._names = names
         self._successor = successor
+        self.replaced: dict[str, list[Any]] = {}
+        """The values that assignments to old names have replaced, oldest first."""
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._source, name)  # get_source() and the like, for tracebacks and runpy
@@ -78,21 +80,80 @@ class _AliasLoader:
     def exec_module(self, module: ModuleType) -> None:
         if self._source:
             self._source.exec_module(module)
-        vars(module)["__getattr__"] = lambda name: self._resolve_old_name(module, name)
+        vars(module)["_alias_loader"] = self
+        module.__class__ = _AliasedModule
         for old, new in self._names.items():
             owner, _, member = old.partition(".")
-            if member:
+            if member and ":" in new:
+                setattr(getattr(module, owner), member, _ExternalMethod(new))
+            elif member:
                 cls = getattr(module, owner)
                 setattr(cls, member, _MemberAlias(cls, member, new))
                 cls.__init_subclass__ = classmethod(partial(_forward_overrides, cls))
 
-    def _resolve_old_name(self, module: ModuleType, name: str) -> Any:
+    def new_place(self, name: str) -> tuple[object, str] | None:
+        """Return the object that now has an old name of the module, and its name there."""
         if name in self._names:
-            target, _, attribute = self._names[name].partition(":")
-            return attrgetter(attribute)(import_module(target))
+            return _locate(self._names[name])
         if self._successor and not name.startswith("__"):
-            return getattr(import_module(self._successor), name)
-        raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
+            return import_module(self._successor), name
+        return None
+
+    def star_names(self, module: ModuleType) -> list[str]:
+        """Return the names that ``from module import *`` binds, old ones included."""
+        names = [*vars(module), *(old for old in self._names if "." not in old)]
+        if self._successor:
+            successor = import_module(self._successor)
+            names += getattr(successor, "__all__", vars(successor))
+        return [name for name in dict.fromkeys(names) if not name.startswith("_")]
+
+
+def _locate(target: str) -> tuple[Any, str]:
+    """Return the owner and the last name of ``module:name`` or ``module:Class.name``."""
+    module, _, path = target.partition(":")
+    *owners, name = path.split(".")
+    return reduce(getattr, owners, import_module(module)), name
+
+
+class _AliasedModule(ModuleType):
+    """A module that forwards reading and assigning its old names."""
+
+    _alias_loader: _AliasLoader
+
+    def __getattr__(self, name: str) -> Any:
+        if name == "__all__":
+            return self._alias_loader.star_names(self)
+        if place := self._alias_loader.new_place(name):
+            return getattr(*place)
+        raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        # An import binds a submodule in its package. That must not replace the new package's.
+        is_submodule = isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}"
+        place = None if is_submodule or name in vars(self) else self._alias_loader.new_place(name)
+        if place and hasattr(*place):
+            self._alias_loader.replaced.setdefault(name, []).append(getattr(*place))
+            setattr(*place, value)
+        else:
+            super().__setattr__(name, value)
+
+    def __delattr__(self, name: str) -> None:
+        # mock.patch and pytest undo a patch by deleting a name that was not in ``__dict__``.
+        loader = self._alias_loader
+        if (values := loader.replaced.get(name)) and (place := loader.new_place(name)):
+            setattr(*place, values.pop())
+        else:
+            super().__delattr__(name)
+
+
+class _ExternalMethod:
+    """Descriptor for a method that another module defines."""
+
+    def __init__(self, target: str) -> None:
+        self._target = target
+
+    def __get__(self, instance: object, cls: type) -> Any:
+        return getattr(*_locate(self._target)).__get__(instance, cls)
 
 
 class _MemberAlias:

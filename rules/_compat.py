@@ -5,6 +5,9 @@ from rules._aliases import install
 ALIASES: dict[str, str] = {
     "rules.turns:Turn": "rules.turns:ActiveResponder",
     "rules.api:Shape": "rules.api:ApiType",
+    "rules.api:ApiType.model_copy": "rules._pydantic_methods:model_copy",
+    "rules.api:ApiType.model_dump": "rules._pydantic_methods:model_dump",
+    "rules.api:ApiType.model_validate": "rules._pydantic_methods:model_validate",
     "rules.requests": "rules.request_metadata",
     "rules.recall": "rules.memoize",
     "rules.memoize:recalled": "rules.memoize:memoized",

@@ -2,6 +2,7 @@
 
 import sys
 from importlib import import_module
+from unittest import mock
 
 import pytest
 
@@ -77,3 +78,45 @@ def test_the_old_name_calls_an_override_of_the_new_one():
             return 2 * super().add()
 
     assert Doubled().put() == 4
+
+
+@pytest.mark.parametrize(
+    ("module", "names"),
+    [
+        ("shop.cart", {"Cart", "VAT"}),
+        ("shop.gone", {"Basket"}),
+        ("shop.old.prices", {"TAX"}),
+    ],
+)
+def test_star_import_binds_old_names(module, names):
+    scope = {}
+    exec(f"from {module} import *", scope)
+    assert scope.keys() - {"__builtins__"} == names
+
+
+@pytest.mark.parametrize(("module", "name"), [("shop.old.prices", "TAX"), ("shop.cart", "VAT")])
+def test_assignment_and_patching_reach_the_new_name(module, name):
+    prices = import_module("shop.new.prices")
+    with mock.patch(f"{module}.{name}", 7):
+        assert prices.TAX == 7
+    assert prices.TAX == 19
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(import_module(module), name, 7)
+        patch.setattr(import_module(module), name, 8)
+        assert prices.TAX == 8
+    assert prices.TAX == 19
+    setattr(import_module(module), name, 5)
+    assert prices.TAX == 5
+
+
+def test_other_assignments_stay_in_their_module():
+    cart = import_module("shop.cart")
+    cart.extra = 1
+    assert vars(cart)["extra"] == 1
+    del cart.extra
+    assert not hasattr(cart, "extra")
+
+
+def test_importing_an_old_submodule_leaves_the_new_package_alone():
+    import_module("shop.old.prices")
+    assert import_module("shop.new").prices.__name__ == "shop.new.prices"
