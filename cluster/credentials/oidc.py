@@ -5,10 +5,13 @@ refresh token. Source: ``k8s.io/client-go/plugin/pkg/client/auth/oidc/oidc.go``.
 """
 
 import json
+import os
 import re
+import shutil
 from base64 import b64decode, b64encode, urlsafe_b64decode
 from collections.abc import Iterable
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Final
 from urllib.parse import quote_plus
 
@@ -90,14 +93,43 @@ def _save_tokens(file: Path, old: Settings, new: Settings) -> None:
             field = rf"""({key}["']?:\s*)(["']?){re.escape(old[key])}\2(?![^\s,}}])"""
             quoted = json.dumps(token).replace("\\", r"\\")
             content = re.sub(field.encode(), rb"\1" + quoted.encode(), content)
-    if content != original:
-        try:
-            # Grow the file first, so that a full disk fails before anything is overwritten.
-            # Renaming a new file over it would change its owner, and fail for a bind mount.
-            with file.open("ab") as stream:
-                stream.write(b"\n" * (len(content) - len(original)))
-            with file.open("r+b") as stream:
+    if content == original:
+        return
+    try:
+        if not _replace_file(file.resolve(), content):
+            _overwrite_file(file, content)
+    except OSError as error:
+        _log.warning("cannot save the refreshed OIDC tokens", error=str(error))
+
+
+def _replace_file(file: Path, content: bytes) -> bool:
+    """Replace a file atomically, keeping its owner and mode. Return False if that is impossible.
+
+    It is for a bind mount, a hard link, another user's file, or a read-only file or directory.
+    """
+    status = file.stat()
+    if status.st_nlink > 1 or not os.access(file, os.W_OK):
+        return False
+    try:
+        with TemporaryDirectory(prefix=f".{file.name}-", dir=file.parent) as folder:
+            copy = Path(folder, file.name)
+            with copy.open("wb") as stream:
+                if hasattr(os, "chown"):  # not on Windows
+                    os.chown(copy, status.st_uid, status.st_gid)
+                shutil.copystat(file, copy)
                 stream.write(content)
-                stream.truncate()
-        except OSError as error:
-            _log.warning("cannot save the refreshed OIDC tokens", error=str(error))
+                stream.flush()
+                os.fsync(stream.fileno())
+            copy.replace(file)
+    except OSError:
+        return False
+    return True
+
+
+def _overwrite_file(file: Path, content: bytes) -> None:
+    # Grow the file first, so that a full disk fails before anything is overwritten.
+    with file.open("ab") as stream:
+        stream.write(b"\n" * (len(content) - stream.tell()))
+    with file.open("r+b") as stream:
+        stream.write(content)
+        stream.truncate()
