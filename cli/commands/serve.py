@@ -1,11 +1,15 @@
 """``usher serve``: run the admission webhook."""
 
+import os
 from typing import Final
+
+import click
 
 from cli.options import deprecated_option
 from cli.serving import serve
 from cli.settings.model import typed_command
 from cli.settings.serve import ServeOptions
+from cluster.kubeconfig import IN_POD, ConfigurationError, context_names
 
 _EPILOG: Final = """\b
 Examples:
@@ -23,4 +27,20 @@ def command(options: ServeOptions) -> None:
     HTTP on a separate port. On SIGTERM or SIGINT it shuts down without dropping requests.
     """
     options.configure_logs()
+    if _is_trial_without_cluster(options):
+        click.echo("Warning: no cluster is configured; running as with --offline.", err=True)
+        options = options.model_copy(update={"offline": True})
     serve(options)
+
+
+def _is_trial_without_cluster(options: ServeOptions) -> bool:
+    """Whether --self-signed is set, and nothing names a cluster or asks for the gate."""
+    names_cluster = (
+        options.kubeconfig or options.context or os.getenv("KUBECONFIG") or IN_POD in os.environ
+    )
+    if options.offline or not options.self_signed or options.gate or names_cluster:
+        return False
+    try:
+        return not context_names(None, os.environ)
+    except ConfigurationError:
+        return False  # serve() reports it

@@ -86,6 +86,26 @@ def test_without_a_cluster_it_does_not_start_by_oversight(
     assert "--offline" in result.output
 
 
+@pytest.mark.parametrize(
+    ("flags", "is_offline"),
+    [
+        (["--self-signed"], True),
+        (["--self-signed", "--gate", "hold"], False),
+        (["--self-signed", "--context", "dev"], False),
+        (["--tls-cert", "tls.crt", "--tls-key", "tls.key"], False),
+    ],
+)
+def test_only_a_local_trial_falls_back_to_offline(monkeypatch, tmp_path, flags, is_offline):
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+    monkeypatch.delenv("KUBECONFIG")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    with socket.create_server((HOST, 0)) as other:  # ends the server once it has started
+        result = attempt(*flags, "--bind", HOST, "--port", str(other.getsockname()[1]))
+    assert result.exit_code == 2
+    assert ("running as with --offline" in result.output) == is_offline
+    assert ("The port is in use" in result.output) == is_offline
+
+
 def test_one_pair_is_enough(pair: list[str]) -> None:
     result = attempt("--self-signed", *pair)
     assert result.exit_code == 2
