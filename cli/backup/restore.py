@@ -111,7 +111,7 @@ async def _restore(
             try:
                 outcome, reason = await _create_request(cluster, key, document, dry_run=dry_run)
             except ClusterFailure as failure:
-                location = f"line {item.line}, {kind} {'/'.join(key)}"
+                location = printable(f"line {item.line}, {kind} {'/'.join(key)}")
                 reason = explain_failure(failure, page=ROLE_PAGE)
                 hint = "Restored objects are kept; it is safe to run the command again."
                 raise ClusterError(f"{location}: {reason} {hint}") from None
@@ -150,7 +150,7 @@ def _outcome_text(item: _ExportedLine, outcome: RestoreOutcome, reason: str) -> 
     restoration = item.restoration
     name = "/".join(restoration.key)
     text = f"line {item.line}: {restoration.kind} {name}: {_LABELS[outcome]}"
-    return f"{text}: {reason}" if reason else text
+    return printable(f"{text}: {reason}" if reason else text)
 
 
 def _outcome_json(item: _ExportedLine, outcome: RestoreOutcome, reason: str) -> str:

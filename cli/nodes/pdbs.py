@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from cli.preflight._index import pdb_index
 from cluster.key import Key
 from controller.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
 from controller.node_health.planning.zones import Node
@@ -43,12 +44,14 @@ def find_blocked_pods(
     budgets: Iterable[DisruptionBudget],
 ) -> Iterator[PdbBlockedPod]:
     """Yield the pods that must leave an unhealthy node but are blocked by a PDB."""
-    known = list(budgets)
+    index = pdb_index(budgets)
     for node_pod, pod in pods:
         node = nodes.get(node_pod.node)
         if node is None or GRACE[node.health](node_pod) is None:
             continue
-        refusal = find_pdb_denial(pod, pdbs_for_pod(pod, known))
+        refusal = find_pdb_denial(
+            pod, pdbs_for_pod(pod, index.candidates(pod.namespace, pod.labels))
+        )
         if refusal is not None:
             names = ", ".join(budget.metadata.name for budget in refusal.budgets)
             yield PdbBlockedPod(node_pod.key, node.name, names, refusal.reason)

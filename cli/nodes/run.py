@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import datetime, timedelta
-from typing import Annotated, Literal
+from datetime import UTC, datetime, timedelta
+from typing import Annotated, Final, Literal
 
 import click
 
@@ -31,6 +31,8 @@ from controller.node_health.planning.simulation import (
 )
 from controller.node_health.planning.token_bucket import ZoneBucket
 from rules.texts import printable
+
+_LATEST: Final = datetime.max.replace(tzinfo=UTC)
 
 
 class NodesOptions(ClusterOptions, LeaseOptions, NodeEvictionRateOptions):
@@ -69,8 +71,11 @@ def show_nodes(options: NodesOptions) -> None:
     simulate, output = options.simulate, options.output
     timeline = read_timeline(simulate) if simulate is not None else Timeline()
     state, now = _read_cluster_state(options)
+    start = options.now or timeline.start or now
+    if (_LATEST - start).total_seconds() <= timeline.until_seconds + 1:
+        origin = "--now" if options.now else f"{simulate}: start"
+        raise InputError(printable(f"{origin}: the simulation must end before the year 10000"))
     try:
-        start = options.now or timeline.start or now
         forecast = _forecast_evictions(state, timeline, start, options)
     except TimelineError as error:
         raise InputError(printable(f"{simulate}: {error}")) from None

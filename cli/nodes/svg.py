@@ -2,12 +2,12 @@
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
-from html import escape
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
 from cli.nodes.forecast import NodeForecast
 from cli.nodes.text import rate_text, zone_eviction_totals
+from cli.output.junit import xml_text
 from controller.node_health.planning.simulation import SimulationResult, ZoneChange
 from controller.node_health.planning.zones import Zone, ZoneState
 from rules.texts import printable
@@ -179,5 +179,5 @@ def _text_element(
     kind = ' class="quiet"' if quiet else ""
     return (
         f'<text{kind} x="{x}" y="{y}" font-size="{size}" font-weight="{font_weight}" '
-        f'text-anchor="{anchor}">{escape(text)}</text>'
+        f'text-anchor="{anchor}">{xml_text(text)}</text>'
     )

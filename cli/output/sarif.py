@@ -4,6 +4,7 @@ Source: OASIS, Static Analysis Results Interchange Format Version 2.1.0, Errata 
 """
 
 import json
+import re
 from collections.abc import Iterator
 from hashlib import sha256
 from pathlib import PurePath
@@ -35,7 +36,7 @@ def render(report: Report) -> Iterator[str]:
     indexes = {rule: index for index, rule in enumerate(used)}
     rules = [_rule_descriptor(known[rule], report.rules_url) for rule in used]
     notifications = [
-        {"level": "warning" if notice.is_warning else "note", "message": {"text": notice.message}}
+        {"level": "warning" if notice.is_warning else "note", "message": _message(notice.message)}
         for notice in report.notices
     ]
     run = {
@@ -47,6 +48,18 @@ def render(report: Report) -> Iterator[str]:
         ],
     }
     yield json.dumps({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2)
+
+
+def _message(text: str) -> dict[str, str]:
+    """Build a message in which no text becomes a link (§ 3.11.6) or a placeholder (§ 3.11.5).
+
+    Other messages stay as they are, because some viewers show the escapes.
+    """
+    if "](" in text:
+        text = re.sub(r"[][\\]", r"\\\g<0>", text)
+    if re.search(r"\{\d+\}", text):
+        text = text.replace("{", "{{").replace("}", "}}")
+    return {"text": text}
 
 
 def _rule_descriptor(entry: RuleDoc, rules_url: str) -> dict[str, Any]:
@@ -90,7 +103,7 @@ def _finding_result(
         "ruleId": finding.rule,
         "ruleIndex": index,
         "level": "error" if report.is_failure(finding) else finding.severity,
-        "message": {"text": finding.text},
+        "message": _message(finding.text),
         "locations": [location],
         "partialFingerprints": {"object/v1": _fingerprint(place.file, document, finding)},
     }

@@ -6,6 +6,7 @@ from collections.abc import Hashable, Sequence
 from typing import Final, Generic, TypeVar
 
 from cli.plan.as_json import PlanInput, PodsAndPdbs
+from cli.preflight._index import pdb_index
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
@@ -26,7 +27,7 @@ class DumpIndex:
         self._pods = _ObjectIndex(snapshot.pods)
         self._evictions = _ObjectIndex(snapshot.evictions)
         self._requests = _ObjectIndex(snapshot.eviction_requests)
-        self._pdbs = budgets
+        self._pdbs = pdb_index(budgets.pod_disruption_budgets) if budgets else None
         self._budget_pods = _ObjectIndex(budgets.pods if budgets else ())
 
     def plan_input_for(self, sync: str, key: Key) -> PlanInput:
@@ -43,7 +44,12 @@ class DumpIndex:
         if self._pdbs is None:
             return PlanInput(sync, key, snapshot)
         pods = self._budget_pods.find_objects(namespace, by_name)
-        return PlanInput(sync, key, snapshot, PodsAndPdbs(pods, self._pdbs.pod_disruption_budgets))
+        pdbs = {
+            id(pdb): pdb
+            for each in pods
+            for pdb in self._pdbs.candidates(namespace, each.metadata.labels)
+        }
+        return PlanInput(sync, key, snapshot, PodsAndPdbs(pods, tuple(pdbs.values())))
 
 
 class _ObjectIndex(Generic[_ObjectT]):

@@ -4,6 +4,7 @@ import json
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Any, Final
@@ -119,7 +120,7 @@ def read_documents(
             line = text.count("\n", 0, stray_bom.start()) + 1
             hint = f" (line {line} has a byte order mark: put a '---' line between joined files)"
         text = _leading_bom.sub("", text)
-    read = partial(_read_yaml, as_text=True) if as_text else partial(_parse, name)
+    read = _parse_as_text if as_text else partial(_parse, name)
     for part in read(text, nulls=nulls):
         yield _with_error_hint(part, hint) if hint else part
 
@@ -161,6 +162,28 @@ def _parse(name: str, text: str, *, nulls: bool) -> Iterator[Document | Unreadab
             isinstance(part, Document) and part.value is not None for part in found
         )
         yield from found if is_yaml or not is_json else [_json_error(1, error)]
+
+
+def _parse_as_text(text: str, *, nulls: bool) -> Iterator[Document | UnreadableDocument]:
+    # Not all JSON is YAML: libyaml rejects surrogate pairs, for example.
+    if text.lstrip().startswith("{"):
+        with suppress(DecodeError):
+            yield from _read_json(text, _load_json_as_text)
+            return
+    yield from _read_yaml(text, nulls=nulls, as_text=True)
+
+
+def _load_json_as_text(text: str) -> Any:
+    load(text.encode())  # for its checks
+    return _scalars_as_text(json.loads(text, parse_int=str, parse_float=str))
+
+
+def _scalars_as_text(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: _scalars_as_text(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_scalars_as_text(item) for item in value]
+    return value if isinstance(value, str) else json.dumps(value)
 
 
 def _load_json(text: str, *, nulls: bool) -> Any:
