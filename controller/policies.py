@@ -1,36 +1,48 @@
-"""Reports in each policy's status how many pods it selects.
+"""Writes each policy's status: the pods that it selects, and whether it is effective.
 
-The count is informational: no eviction depends on it, and failures are only logged.
+The status is informational: no eviction depends on it, and failures are only logged.
 """
 
 import asyncio
-from collections import Counter
-from collections.abc import AsyncIterator, Iterator, Mapping
-from contextlib import contextmanager
-from typing import Final, TypeAlias
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from time import monotonic
+from typing import Any, Final, TypeAlias
 
+import msgspec
 import structlog
+from prometheus_client import Counter as CounterMetric
 
+from cluster._policy_cache import PolicyCache
 from cluster.backoff import jittered
-from cluster.client import Cluster, Document
+from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, NotFound
+from cluster.informer import Informer
 from cluster.key import Key
-from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
 from cluster.store import Store
 from controller.add_on import AddOn
-from controller.eviction.caches import PodCacheEntry
+from controller.eviction.caches import PodCacheEntry, unpack_pod
 from controller.eviction.ownership import MANAGER
-from rules.decode import DecodeError, decode_model
-from rules.policies import LabelSelector, selector_matches
+from rules._selector_index import SelectorIndex
+from rules.api import TERMINAL_PHASES, ObjectMeta, Pod, PodSpec
+from rules.policies import POLICY_API_VERSION, AnyPolicy, PolicyStatus, policy_selects_pod
+from rules.policy._installation import Installation
+from rules.policy._status import SelectedPods, plan_status
+from rules.responders import responders_of
 
 COUNT_SECONDS: Final = 60.0
-"""The interval between counts."""
+"""The interval between counts. A new or edited policy is counted at once."""
 
-_BATCH_SIZE: Final = 5000
+_MIN_INTERVAL_SECONDS: Final = 1.0
+"""The pause after each count, so that a burst of edits shares one pass over the pods."""
+_BATCH_SIZE: Final = 500
 """How many pods to count before yielding to the event loop, a few milliseconds of work."""
-_EVERYTHING: Final = LabelSelector()
+_UNEXPORTED_FAILURES: Final = CounterMetric("failures", "", ("resource", "type"), registry=None)
 Labels: TypeAlias = Mapping[str, str]
-_PodCounts: TypeAlias = Counter[tuple[str, tuple[tuple[str, str], ...]]]
+_PodCounts: TypeAlias = Counter[tuple[str, frozenset[str] | None]]
+"""Pods by namespace and by the names of their responders, as in SelectedPods."""
 
 _log = structlog.get_logger()
 
@@ -38,112 +50,147 @@ _log = structlog.get_logger()
 class PolicyReconciler(AddOn):
     """Updates the status of ResponderPolicies and ClusterResponderPolicies."""
 
-    def __init__(self, cluster: Cluster, pods: Store[PodCacheEntry]) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        pods: Store[PodCacheEntry],
+        policies: PolicyCache | None = None,
+        installation: Installation | None = None,
+    ) -> None:
         self._cluster = cluster
         self._pods = pods
+        self._installation = installation or Installation()
+        self._watched = policies
+        self._changed = asyncio.Event()
+        if policies is not None:
+            policies.listeners.append(self._changed.set)
+        self._seen: set[tuple[str, int]] = set()
+        """The UID and generation of each policy that was counted, even if its write failed."""
         self._last_errors: list[str] = []
 
     async def run(self) -> None:
-        """Update each policy's ``status.matchedPods`` periodically, until cancelled."""
+        """Update new and edited policies at once, and all of them periodically."""
+        next_count = monotonic()
         while True:
+            self._changed.clear()
+            if monotonic() >= next_count:
+                next_count = monotonic() + jittered(COUNT_SECONDS)
+                self._seen.clear()
             try:
-                await self.update_pod_counts()
-            except Exception:  # noqa: BLE001 - an informational count must not stop the leader
+                await self._update_unseen()
+            except Exception:  # noqa: BLE001 - an informational status must not stop the leader
                 _log.exception("cannot update policy status")
-            await asyncio.sleep(jittered(COUNT_SECONDS))
+            await asyncio.sleep(_MIN_INTERVAL_SECONDS)
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._changed.wait(), next_count - monotonic())
 
     async def update_pod_counts(self) -> None:
         """Update every policy's status, and log the failures."""
-        errors: list[str] = []
-        policies: list[tuple[Resource, Document]] = []
-        for resource in (POLICIES, CLUSTER_POLICIES):
-            with _collect_api_errors(errors):
-                policies += [(resource, each) async for each in self._list_objects(resource)]
-        if policies:
-            await self._update_statuses(policies, errors)
+        self._seen.clear()
+        await self._update_unseen()
+
+    async def _update_unseen(self) -> None:
+        cache = await self._current_cache()
+        has_namespaces = cache.namespaces.stale_reason is None
+        policies = [
+            policy
+            for policy in cache
+            if _revision(policy) not in self._seen
+            if has_namespaces or not getattr(policy.spec, "namespace_selector", None)
+        ]
+        if not policies:
+            return
+        self._seen.update(map(_revision, policies))
+        counts, errors = await self._count_pods(policies, cache.namespaces.store), []
+        for position, policy in enumerate(policies):
+            pods = (SelectedPods(*group, number) for group, number in counts[position].items())
+            status = plan_status(policy, pods, self._installation, self._cluster.time.now())
+            informer = cache.policies if policy.metadata.namespace else cache.cluster_policies
+            if status != policy.status and (error := await self._write(informer, policy, status)):
+                errors.append(error)
         if errors and errors != self._last_errors:
             _log.warning("cannot update policy status", errors=errors)
         self._last_errors = errors
 
-    async def _update_statuses(
-        self, policies: list[tuple[Resource, Document]], errors: list[str]
-    ) -> None:
-        pod_counts = await self._pod_counts()
-        namespaces: dict[str, Labels] = {}
-        with _collect_api_errors(errors):
-            if any(_selects_namespaces(policy) for _, policy in policies):
-                async for each in self._list_objects(NAMESPACES):
-                    namespaces[each["metadata"]["name"]] = each["metadata"].get("labels") or {}
-        for resource, policy in policies:
-            if _selects_namespaces(policy) and not namespaces:
-                continue  # listing the namespaces failed
-            with _collect_api_errors(errors):
-                matched = _matched_pod_count(policy, pod_counts, namespaces)
-                await self._write_status(resource, policy, matched)
+    async def _current_cache(self) -> PolicyCache:
+        """Return the watched cache, or a listed copy if a watch fails: older roles only list."""
+        cache = self._watched
+        if cache and not any(each.stale_reason and each.is_served for each in _informers(cache)):
+            return cache
+        cache = PolicyCache(self._cluster, _UNEXPORTED_FAILURES)
+        for informer in _informers(cache):
+            await informer.list_once()
+        return cache
 
-    async def _pod_counts(self) -> _PodCounts:
-        """Count the cached pods by namespace and label set."""
-        pod_counts: _PodCounts = Counter()
-        for number, entry in enumerate(self._pods):
-            pod_counts[entry.key.namespace, entry.value.labels] += 1
+    async def _count_pods(
+        self, policies: Sequence[AnyPolicy], namespaces: Store[Labels]
+    ) -> Mapping[int, _PodCounts]:
+        """Count the cached pods that each policy selects, by the policy's position."""
+        index = SelectorIndex(
+            (policy.metadata.namespace, policy.spec.pod_selector, position)
+            for position, policy in enumerate(policies)
+        )
+
+        @lru_cache(maxsize=4096)
+        def selecting(namespace: str, labels: tuple[tuple[str, str], ...]) -> list[int]:
+            entry, pod_labels = namespaces.get(Key("", namespace)), dict(labels)
+            return [
+                position
+                for position in index.candidates(namespace, pod_labels)
+                if policy_selects_pod(policies[position], pod_labels, entry.value if entry else {})
+            ]
+
+        counts: defaultdict[int, _PodCounts] = defaultdict(Counter)
+        for number, pod in enumerate(self._pods):
+            if positions := selecting(pod.key.namespace, pod.value.labels):
+                group = pod.key.namespace, _responder_names(pod.value)
+                for position in positions:
+                    counts[position][group] += 1
             if number % _BATCH_SIZE == 0:
                 await asyncio.sleep(0)
-        return pod_counts
+        return counts
 
-    async def _write_status(self, resource: Resource, policy: Document, matched: int) -> None:
-        metadata = policy["metadata"]
-        status = {"observedGeneration": metadata["generation"], "matchedPods": matched}
-        if policy.get("status") == status:
-            return
-        key = Key(metadata.get("namespace", ""), metadata["name"])
+    async def _write(
+        self, informer: Informer[AnyPolicy], policy: AnyPolicy, status: PolicyStatus
+    ) -> str | None:
+        """Apply ``status``, and return the error if that fails."""
+        key = Key(policy.metadata.namespace, policy.metadata.name)
         document = {
-            "apiVersion": policy["apiVersion"],
-            "kind": policy["kind"],
-            "metadata": {"name": key.name},
-            "status": status,
+            "apiVersion": POLICY_API_VERSION,
+            "kind": type(policy).__name__,
+            # The UID keeps this generation, which may never decrease, off a recreated policy.
+            "metadata": {"name": key.name, "uid": policy.metadata.uid},
+            "status": msgspec.to_builtins(status),
         }
-        await self._cluster.apply(resource, key, document, subresource="status", manager=MANAGER)
+        try:
+            stored = await self._cluster.apply(
+                informer.resource, key, document, subresource="status", manager=MANAGER
+            )
+        except NotFound:
+            return None  # the policy has just been deleted
+        except Forbidden as failure:
+            return f"{failure} ({failure.explanation})"
+        except ClusterFailure as failure:
+            return str(failure)
+        informer.cache_response(stored)
+        return None
 
-    async def _list_objects(self, resource: Resource) -> AsyncIterator[Document]:
-        async for page in self._cluster.pages(resource):
-            for item in page.items:
-                yield item
+
+def _informers(cache: PolicyCache) -> tuple[Informer[Any], ...]:
+    return cache.policies, cache.cluster_policies, cache.namespaces
 
 
-def _matched_pod_count(
-    policy: Document, pod_counts: _PodCounts, namespaces: Mapping[str, Labels]
-) -> int:
-    policy_namespace = policy["metadata"].get("namespace", "")
-    pod_selector = _decode_selector(policy, "podSelector")
-    ns_selector = _decode_selector(policy, "namespaceSelector")
-    return sum(
-        count
-        for (namespace, labels), count in pod_counts.items()
-        if policy_namespace in ("", namespace)
-        and (
-            ns_selector == _EVERYTHING
-            or selector_matches(ns_selector, namespaces.get(namespace, {}))
-        )
-        and selector_matches(pod_selector, dict(labels))
+def _revision(policy: AnyPolicy) -> tuple[str, int]:
+    return policy.metadata.uid, policy.metadata.generation
+
+
+def _responder_names(entry: PodCacheEntry) -> frozenset[str] | None:
+    """The names of a pod's responders, or None if it has finished or is terminating."""
+    if entry.health.is_deleted or entry.health.phase in TERMINAL_PHASES:
+        return None
+    pod = unpack_pod(entry.kept)
+    declaration = Pod(
+        metadata=ObjectMeta(annotations=pod.metadata.annotations),
+        spec=PodSpec(eviction_responders=pod.spec.eviction_responders),
     )
-
-
-def _selects_namespaces(policy: Document) -> bool:
-    return bool((policy.get("spec") or {}).get("namespaceSelector"))
-
-
-def _decode_selector(policy: Document, name: str) -> LabelSelector:
-    return decode_model(LabelSelector, (policy.get("spec") or {}).get(name) or {})
-
-
-@contextmanager
-def _collect_api_errors(errors: list[str]) -> Iterator[None]:
-    """Collect failures other than NotFound in ``errors`` and continue."""
-    try:
-        yield
-    except NotFound:
-        pass  # the kind is not installed, or the policy has just been deleted
-    except Forbidden as failure:
-        errors.append(f"{failure} ({failure.explanation})")
-    except (ClusterFailure, DecodeError) as failure:
-        errors.append(str(failure))
+    return frozenset(responder.name for responder in responders_of(declaration))

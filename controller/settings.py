@@ -10,6 +10,7 @@ from cluster.kubeconfig import Kubeconfig
 from cluster.leader_election import ElectionTimings
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.extensions import PlanningOptions
+from controller.gate._absent import AbsentResponderAddOn
 from controller.gate.add_on import GateAddOn
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.node_health.add_on import NodeHealthAddOn
@@ -55,9 +56,10 @@ class Settings:
 
 
 def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[AddOn]:
-    yield PolicyReconciler(core.cluster, core.view.pods)
+    yield PolicyReconciler(core.cluster, core.view.pods, core.policies, settings.installation)
     yield WaitAddOn(settings.wait, core)
     yield GateAddOn(settings.gate_patience, core)
+    yield AbsentResponderAddOn(core)
     if settings.node_health:
         yield NodeHealthAddOn(settings.node_health, core)
     if settings.surges:

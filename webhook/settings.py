@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from cluster.key import Key
+from rules._wait import DEFAULT_WAIT_LIMIT
 from rules.mutate import MUTATIONS
 from rules.mutation import ApiMode
 from webhook.gate.decision import GateMode
@@ -100,7 +101,7 @@ class WebhookSettings:
     """Whether the gate's requests wait for a slot from Usher's controller."""
     leases: tuple[Key, ...] = ()
     """Where the gate looks for the controller's Lease, to see a pause."""
-    wait_limit: timedelta = timedelta(hours=24)
+    wait_limit: timedelta = DEFAULT_WAIT_LIMIT
     """The cap on every policy's ``wait.atMost``, as in the controller."""
     gate_mutating: bool = False
     """Whether the gate is registered as a mutating webhook, and so may return a patch."""

@@ -5,6 +5,7 @@ from typing import Annotated
 
 from cli.durations import Duration
 from cli.settings.model import Option, Options
+from rules._wait import DEFAULT_WAIT_LIMIT
 from rules.policy._installation import Installation
 
 
@@ -16,7 +17,7 @@ class ResponderPolicyOptions(Options):
             "webhook and the controller the same value.",
             type=Duration(most="365d"),
         ),
-    ] = timedelta(hours=24)
+    ] = DEFAULT_WAIT_LIMIT
     wait_probes: Annotated[
         bool,
         Option(

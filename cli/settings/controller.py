@@ -11,7 +11,6 @@ from pydantic import AfterValidator, Field
 
 from cli.clients import ClusterOptions
 from cli.durations import Duration
-from cli.exits import InputError
 from cli.leases import LeaseHolderOptions
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.settings._policies import ResponderPolicyOptions
@@ -152,13 +151,8 @@ class SurgeOptions(Options):
         )
         if not self.surge:
             return settings
-        try:
-            from controller.surge import responder  # noqa: PLC0415 - the SDK is optional
-        except ModuleNotFoundError:
-            raise InputError(
-                "--surge needs the package usher-responder. Usher's image includes it; in a "
-                "checkout, run: pip install ./sdk"
-            ) from None
+        from controller.surge import responder  # noqa: PLC0415 - only --surge loads the SDK
+
         return replace(settings, respond=responder.run, pods=self.surge_pods or None)
 
 
@@ -255,7 +249,8 @@ class ControllerOptions(
                 deadline=self.eviction_deadline,
             ),
             gate_patience=self.gate_patience,
-            wait=WaitSettings(self.wait_limit),
+            wait=WaitSettings(self.wait_limit, self.wait_probes),
+            installation=self._installation(self.gate, self.gate_exclude_namespace),
             node_health=self.node_health_settings(),
             surges=self.surge_settings(lease),
             kubeconfig=self.load_kubeconfig(),

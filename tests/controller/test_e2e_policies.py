@@ -34,11 +34,11 @@ def policy(kind: str, name: str, **spec: Object) -> Object:
 def wait_for_status(users: Users, document: Object, *, generation: int, pods: int) -> Object:
     """The policy, as soon as its status says so."""
     path = path_of(document, users.namespace, document["metadata"]["name"])
-    wanted = {"observedGeneration": generation, "matchedPods": pods}
+    wanted = {"observedGeneration": generation, "matchedPods": pods}.items()
 
     def look() -> Object | None:
         found: Object = users.cluster.api("GET", path).body
-        return found if found.get("status") == wanted else None
+        return found if wanted <= found["status"].items() else None
 
     return eventually(look, f"{document['metadata']['name']} fits {pods} pods")
 

@@ -1,165 +1,180 @@
-"""How many pods a policy fits, told in its status."""
+"""The controller writes the status of policies from its caches, in virtual time."""
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping
-from typing import Any
+import json
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime
+from types import SimpleNamespace
 
-import pytest
 import structlog
+from prometheus_client import Counter
 from structlog.testing import capture_logs
 
+from cluster._policy_cache import PolicyCache
 from cluster.client import Page
 from cluster.failures import Forbidden, NotFound
-from cluster.key import Key
-from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
+from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from cluster.store import Store, build_cache_entry
-from controller import policies as policies_module
 from controller.eviction.caches import read_pod
-from controller.policies import PolicyReconciler
-from tests.controller import objects
-from tests.controller.virtual_time import patch_sleep
+from controller.policies import COUNT_SECONDS, PolicyReconciler
+from rules.api import RESPONDERS_ANNOTATION
+from tests.controller import virtual_time
 
-NARROW = {"matchLabels": {"app": "db"}}
+FAILOVER = [{"name": "db.acme.io/failover", "priority": 5000}]
+TEAM = {"matchLabels": {"team": "data"}}
 
 
 class FakeCluster:
-    """Lists of objects by resource; notes what is applied."""
+    """Lists objects, and records the status writes."""
 
-    def __init__(self) -> None:
-        self.lists: dict[Resource, list[dict[str, Any]] | Exception] = {
-            POLICIES: [],
-            CLUSTER_POLICIES: [],
+    time = SimpleNamespace(now=lambda: datetime(2026, 7, 1, tzinfo=UTC))
+
+    def __init__(self):
+        self.objects = {POLICIES: {}, CLUSTER_POLICIES: {}, NAMESPACES: {}}
+        self.failures = {}
+        self.writes = []
+        self.lists = 0
+        self.pods = Store()
+        self._version = 1
+
+    def put(self, resource, name, namespace="", labels=None, **fields):
+        self._version += 1
+        stored = self.objects[resource].get(name, {"metadata": {"generation": 0}})
+        metadata = {
+            "name": name,
+            "namespace": namespace,
+            "uid": f"uid-{name}",
+            "labels": labels or {},
+            "generation": stored["metadata"]["generation"] + ("spec" in fields),
+            "resourceVersion": str(self._version),
         }
-        self.applied: dict[Key, Mapping[str, Any]] = {}
+        self.objects[resource][name] = stored | {"metadata": metadata} | fields
+        return self.objects[resource][name]
 
-    async def pages(self, resource: Resource) -> AsyncIterator[Page]:
-        found = self.lists[resource]
-        if isinstance(found, Exception):
-            raise found
-        for item in found:  # a page each
-            yield Page([item], "1")
+    def put_policy(self, name, namespace="", **spec):
+        spec = {"podSelector": {"matchLabels": {"app": "db"}}, "responders": FAILOVER, **spec}
+        return self.put(POLICIES if namespace else CLUSTER_POLICIES, name, namespace, spec=spec)
 
-    async def apply(
-        self,
-        resource: Resource,
-        key: Key,
-        document: Mapping[str, Any],
-        *,
-        subresource: str,
-        manager: str,
-    ) -> None:
+    def add_pod(self, namespace, app="db", phase="Running", spec=None, **metadata):
+        name = f"pod-{len(self.pods)}"
+        metadata |= {"name": name, "uid": name, "namespace": namespace, "labels": {"app": app}}
+        document = {"metadata": metadata, "spec": spec or {}, "status": {"phase": phase}}
+        self.pods.put(build_cache_entry(document, read_pod(document)))
+
+    def counts(self):
+        return [
+            (name, each["matchedPods"], each["podsWithoutResponders"]) for name, each in self.writes
+        ]
+
+    async def encoded_pages(self, resource, *_, **__):
+        self.lists += 1
+        if failure := self.failures.get(resource):
+            raise failure
+        yield Page(list(self.objects[resource].values()), str(self._version))
+
+    async def apply(self, resource, key, document, *, subresource, manager):
         assert (subresource, manager) == ("status", "usher-controller")
-        assert document["kind"].lower() in resource.name.replace("policies", "policy")
-        self.applied[key] = document["status"]
+        assert document["metadata"]["uid"] == f"uid-{key.name}"
+        if failure := self.failures.get(key.name):
+            raise failure
+        self.writes.append((key.name, document["status"]))
+        return self.put(resource, key.name, key.namespace, status=document["status"])
 
 
-@pytest.fixture
-def cluster() -> FakeCluster:
-    return FakeCluster()
+def new_cache(cluster):
+    return PolicyCache(cluster, Counter("failures", "", ("resource", "type"), registry=None))
 
 
-@pytest.fixture
-def reconciler(cluster: FakeCluster) -> PolicyReconciler:
-    return PolicyReconciler(cluster, Store())  # type: ignore[arg-type]
+@asynccontextmanager
+async def running(cluster, cache):
+    task = asyncio.create_task(PolicyReconciler(cluster, cluster.pods, cache).run())
+    yield
+    assert not task.done()
+    task.cancel()
 
 
-def add_pods(reconciler: PolicyReconciler, *namespaces: str, app: str = "db") -> None:
-    """A pod in each of ``namespaces``."""
-    for namespace in namespaces:
-        number = len(reconciler._pods)
-        document = objects.pod(f"pod-{number}", number)
-        document["metadata"] |= {"namespace": namespace, "labels": {"app": app}}
-        reconciler._pods.put(build_cache_entry(document, read_pod(document)))
+async def test_pods_are_counted_by_namespace_and_labels():
+    cluster = FakeCluster()
+    cluster.put_policy("own", "shop")
+    cluster.put_policy("all")
+    cluster.put_policy("some", namespaceSelector=TEAM)
+    cluster.put(NAMESPACES, "data", labels={"team": "data"})
+    for namespace in ("shop", "shop", "data", "other"):
+        cluster.add_pod(namespace)
+    cluster.add_pod("shop", app="web")
+    await PolicyReconciler(cluster, cluster.pods).update_pod_counts()
+    assert cluster.counts() == [("own", 2, 2), ("all", 4, 4), ("some", 1, 1)]
 
 
-def policy(name: str, namespace: str = "", **spec: Any) -> dict[str, Any]:
-    metadata = {"name": name, "generation": 3} | ({"namespace": namespace} if namespace else {})
-    return {
-        "apiVersion": "usher.dev/v1alpha1",
-        "kind": "ResponderPolicy" if namespace else "ClusterResponderPolicy",
-        "metadata": metadata,
-        "spec": {"podSelector": NARROW, **spec},
+async def test_only_live_pods_can_lack_responders():
+    cluster = FakeCluster()
+    cluster.put_policy("own", "shop")
+    cluster.add_pod("shop", spec={"evictionResponders": FAILOVER})
+    cluster.add_pod("shop", annotations={RESPONDERS_ANNOTATION: json.dumps(FAILOVER)})
+    cluster.add_pod("shop", phase="Succeeded")
+    cluster.add_pod("shop", deletionTimestamp="2026-07-01T00:00:00Z")
+    cluster.add_pod("shop", annotations={RESPONDERS_ANNOTATION: "unreadable"})
+    cluster.add_pod("shop", phase="Pending")
+    await PolicyReconciler(cluster, cluster.pods).update_pod_counts()
+    assert cluster.counts() == [("own", 6, 2)]
+
+
+def test_status_follows_an_edit_at_once_and_pods_periodically():
+    async def scenario():
+        cluster = FakeCluster()
+        cache = new_cache(cluster)
+        for informer in (cache.policies, cache.cluster_policies, cache.namespaces):
+            await informer.list_once()
+        cluster.add_pod("shop")
+        lists = cluster.lists
+        async with running(cluster, cache):
+            await asyncio.sleep(5)
+            cache.policies.cache_response(cluster.put_policy("own", "shop"))
+            await asyncio.sleep(2)
+            assert cluster.counts() == [("own", 1, 1)]
+            cache.policies.cache_response(cluster.put_policy("own", "shop", podSelector=TEAM))
+            await asyncio.sleep(2)
+            assert cluster.counts()[1:] == [("own", 0, 0)]
+            cache.policies.cache_response(cluster.put_policy("own", "shop"))
+            await asyncio.sleep(2)
+            cluster.add_pod("shop")
+            await asyncio.sleep(10 * COUNT_SECONDS)
+        assert cluster.counts()[2:] == [("own", 1, 1), ("own", 2, 2)]
+        assert cluster.lists == lists
+
+    virtual_time.run(scenario(), "controller")
+
+
+def test_policies_are_listed_while_the_watch_fails_and_errors_do_not_end_the_loop():
+    async def scenario():
+        cluster = FakeCluster()
+        cluster.put_policy("own", "shop")
+        cluster.failures[POLICIES] = RuntimeError("a bug")
+        async with running(cluster, new_cache(cluster)):
+            await asyncio.sleep(2 * COUNT_SECONDS)
+            cluster.failures.clear()
+            await asyncio.sleep(2 * COUNT_SECONDS)
+        assert cluster.counts() == [("own", 0, 0)]
+
+    virtual_time.run(scenario(), "controller")
+
+
+async def test_one_failure_does_not_block_other_policies_and_is_logged_once():
+    cluster = FakeCluster()
+    for name in ("deleted", "forbidden", "own"):
+        cluster.put_policy(name, "shop")
+    cluster.put_policy("some", namespaceSelector=TEAM)
+    cluster.failures = {
+        "deleted": NotFound("not found"),
+        "forbidden": Forbidden("forbidden", "patch responderpolicies/status"),
+        NAMESPACES: Forbidden("forbidden", "list namespaces"),
     }
-
-
-async def test_pods_are_counted(cluster: FakeCluster, reconciler: PolicyReconciler) -> None:
-    selector = {"matchLabels": {"team": "data"}}
-    cluster.lists = {
-        POLICIES: [policy("own", "shop")],
-        CLUSTER_POLICIES: [policy("all"), policy("some", namespaceSelector=selector)],
-        NAMESPACES: [
-            {"metadata": {"name": "data", "labels": {"team": "data"}}},
-            {"metadata": {"name": "shop"}},
-        ],
-    }
-    add_pods(reconciler, "shop", "shop", "data", "other")
-    add_pods(reconciler, "shop", "data", app="web")
-    await reconciler.update_pod_counts()
-    assert cluster.applied == {
-        Key("shop", "own"): {"observedGeneration": 3, "matchedPods": 2},
-        Key("", "all"): {"observedGeneration": 3, "matchedPods": 4},
-        Key("", "some"): {"observedGeneration": 3, "matchedPods": 1},
-    }
-
-
-async def test_nothing_is_written_where_nothing_changed(
-    cluster: FakeCluster, reconciler: PolicyReconciler
-) -> None:
-    known = policy("own", "shop") | {"status": {"observedGeneration": 3, "matchedPods": 1}}
-    cluster.lists[POLICIES] = [known]
-    add_pods(reconciler, "shop")
-    await reconciler.update_pod_counts()
-    assert cluster.applied == {}
-
-
-async def test_nothing_ends_the_count(
-    cluster: FakeCluster, reconciler: PolicyReconciler, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    cluster.lists[POLICIES] = RuntimeError("a bug")
-    pauses = []
-
-    async def sleep(seconds: float) -> None:
-        pauses.append(seconds)
-        if len(pauses) > 2:
-            raise asyncio.CancelledError
-
-    patch_sleep(monkeypatch, policies_module, sleep)
-    with pytest.raises(asyncio.CancelledError):
-        await reconciler.run()
-    assert len(pauses) == 3
-
-
-async def test_a_cluster_without_the_kinds_is_no_failure(
-    cluster: FakeCluster, reconciler: PolicyReconciler
-) -> None:
-    for resource in (POLICIES, CLUSTER_POLICIES):
-        cluster.lists[resource] = NotFound("not found")
-    structlog.reset_defaults()
-    with capture_logs() as lines:
-        await reconciler.update_pod_counts()
-    assert lines == []
-
-
-async def test_one_failure_does_not_keep_others_from_their_count(
-    cluster: FakeCluster, reconciler: PolicyReconciler
-) -> None:
-    odd = policy("odd", "shop", podSelector={"matchLabels": {"app": 7}})
-    without = {name: value for name, value in policy("none", "shop").items() if name != "spec"}
-    cluster.lists = {
-        POLICIES: [odd, policy("own", "shop"), without],
-        CLUSTER_POLICIES: Forbidden("forbidden", "list clusterresponderpolicies"),
-    }
-    add_pods(reconciler, "shop")
+    reconciler = PolicyReconciler(cluster, cluster.pods)
     structlog.reset_defaults()
     with capture_logs() as lines:
         await reconciler.update_pod_counts()
         await reconciler.update_pod_counts()
-    assert list(cluster.applied) == [Key("shop", "own"), Key("shop", "none")]
+    assert cluster.counts() == [("own", 0, 0)]
     (line,) = lines
-    assert line["errors"] == [
-        (
-            "forbidden (the permission to list clusterresponderpolicies is missing; "
-            "a Role has to grant it)"
-        ),
-        "matchLabels.app: must be a string",
-    ]
+    (error,) = line["errors"]
+    assert "the permission to patch responderpolicies/status is missing" in error
