@@ -35,6 +35,7 @@ def _preflight_result_json(result: PreflightResult) -> dict[str, Any]:
         "stays": result.is_skipped,
         "responders": list(result.responders),
         "longestSeconds": int(result.total_timeout.total_seconds()),
+        "waitSeconds": int(result.wait.limit.total_seconds()),
         "budgets": [
             {
                 "name": budget.metadata.name,

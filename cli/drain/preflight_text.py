@@ -86,6 +86,6 @@ def _pod_table(results: Sequence[PreflightResult]) -> Table:
             "/".join(result.pod.key),
             "\n".join(result.responders) or "-",
             "\n".join(allowed) or "-",
-            format_duration(result.total_timeout) if result.responders else "-",
+            format_duration(result.total_timeout) if result.total_timeout else "-",
         )
     return table

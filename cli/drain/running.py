@@ -2,9 +2,13 @@
 
 import asyncio
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
+import click
+
+from cli.drain._policies import list_namespace_labels, list_policies
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
 from cli.drain.pdb_limits import list_pdbs
@@ -14,14 +18,16 @@ from cli.drain.spec import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError
+from cli.preflight._closed_pdbs import with_sibling_pods
+from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.live import StatusCache
-from cli.status.overview import PodSummary
+from cli.status.overview import PodFilter, PodSummary
 from cluster.client import Cluster
-from cluster.failures import Rejected
-from cluster.resources import EVICTIONS
+from cluster.failures import Forbidden, Rejected
+from cluster.resources import EVICTIONS, PODS
 from rules.decode import decode
 from rules.mutation import ApiMode
 from rules.texts import printable
@@ -110,13 +116,34 @@ class DrainRun:
     ) -> PreflightContext:
         budgets = await list_pdbs(cluster, self.namespace)
         is_native = await cluster.is_built_in(EVICTIONS, self.namespace or "default")
-        return PreflightContext(
+        leadership = observer.overview(PodFilter()).leadership
+        context = PreflightContext(
             cluster.time.now(),
             self._settings.permits,
             budgets,
             ApiMode.NATIVE if is_native else ApiMode.CRD,
             responders_that_reported(observer.evictions()),
+            settings=leadership.settings if leadership else ControllerSettings(),
         )
+        context = await self._with_policies(cluster, context)
+        pods = observer.pods().values()
+        closed = {b.metadata.namespace for b in budgets if b.status.disruptions_allowed <= 0}
+        namespaces = closed & {pod.metadata.namespace for pod in pods if pod.responders}
+        pages = [page for name in namespaces async for page in cluster.encoded_pages(PODS, name)]
+        siblings = (decode(DrainedPod, item) for page in pages for item in page.items)
+        return with_sibling_pods(context, siblings)
+
+    async def _with_policies(self, cluster: Cluster, context: PreflightContext) -> PreflightContext:
+        """Add the policies. They only inform the preflight, so a drain works without them."""
+        try:
+            policies = await list_policies(cluster, self.namespace)
+            has_selector = any(getattr(each.spec, "namespace_selector", None) for each in policies)
+            labels = await list_namespace_labels(cluster) if has_selector else {}
+        except Forbidden as denied:
+            if self._settings.dry_run is not DryRun.NONE:
+                click.echo(f"Unknown: the waits of policies: {denied.explanation}", err=True)
+            return context
+        return replace(context, policies=policies, namespace_labels=labels)
 
 
 def _field_selectors(nodes: tuple[str, ...]) -> list[str]:

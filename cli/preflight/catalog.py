@@ -4,6 +4,7 @@ from typing import Final
 
 from cli.preflight.check import PreflightCheck
 from cli.preflight.reasons import (
+    _stranding_budget,
     bare_pod,
     daemon_set_pod,
     ended_pod,
@@ -28,6 +29,7 @@ REASONS: Final[tuple[PreflightCheck, ...]] = (
     misplaced_responders.REASON,
     several_budgets.REASON,
     spent_budget.REASON,
+    _stranding_budget.REASON,
     unheard_responders.REASON,
 )
 """Checks that skip all later ones (``ends_look``) come first."""

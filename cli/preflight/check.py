@@ -1,14 +1,17 @@
 """The types of a drain's preflight checks, which the CLI's output calls "reasons"."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
 from typing import NamedTuple
 
+from cli.preflight._settings import ControllerSettings
 from cli.preflight.pods import DrainedPod
+from cluster.key import Key
 from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget
+from rules.policies import AnyPolicy
 
 
 class DrainEffect(StrEnum):
@@ -47,12 +50,24 @@ class PreflightContext:
     """Whether the API is native or served by CRDs; AUTO if unknown."""
     heard: frozenset[str] | None = None
     """The responders that have reported in any stored Eviction; None if unknown."""
+    policies: tuple[AnyPolicy, ...] | None = None
+    """The policies of the cluster and of the pods' namespaces; None if unknown."""
+    namespace_labels: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    settings: ControllerSettings = field(default_factory=ControllerSettings)
+    primaries: frozenset[Key] = frozenset()
+    """The pods that are alone under a PDB, in a workload that has a pod to switch over to."""
+
+    def labels_of(self, namespace: str) -> Mapping[str, str]:
+        """Return a namespace's labels. If they are unknown, return the one that all have."""
+        return self.namespace_labels.get(namespace) or {"kubernetes.io/metadata.name": namespace}
 
 
 class CheckFinding(NamedTuple):
     effect: DrainEffect
     text: str
-    """The problem and its remedy, worded to follow the pod's name."""
+    """The problem, worded to follow the pod's name."""
+    remedy: str = ""
+    """Empty if there is nothing to fix, or if ``text`` names a flag that accepts the risk."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,8 @@
 from typing import Any
 
 from cluster.key import Key
-from rules.api import TERMINAL_PHASES, ApiType, OwnerReference, Pod
+from rules.api import TERMINAL_PHASES, ApiType, OwnerReference, Pod, Time
+from rules.disruption_slots import workload_of
 from rules.pdbs import READY, PodForPdbCheck
 from rules.pod_parts import ScheduledPodSpec, StatusWithConditions
 from rules.responders import effective_responders_pod, responders_of
@@ -20,9 +21,13 @@ class DrainedPodSpec(ScheduledPodSpec):
     volumes: tuple[Volume, ...] = ()
 
 
+class _DrainedPodStatus(StatusWithConditions):
+    start_time: Time | None = None
+
+
 class DrainedPod(Pod):
     spec: DrainedPodSpec = DrainedPodSpec()
-    status: StatusWithConditions = StatusWithConditions()
+    status: _DrainedPodStatus = _DrainedPodStatus()
 
     @property
     def key(self) -> Key:
@@ -41,6 +46,11 @@ class DrainedPod(Pod):
     def controller(self) -> OwnerReference | None:
         """The pod's controlling owner reference, or None for a bare pod."""
         return next((owner for owner in self.metadata.owner_references if owner.controller), None)
+
+    @property
+    def workload(self) -> str:
+        """The pod's workload as ``Kind/name``, or "" for a bare pod."""
+        return workload_of(self.metadata.owner_references, self.metadata.labels)
 
     @property
     def responders(self) -> tuple[str, ...]:

@@ -4,11 +4,13 @@ from collections.abc import Iterable, Iterator
 from datetime import timedelta
 from typing import NamedTuple
 
+from cli.preflight._waits import PodWait, predict_wait
 from cli.preflight.catalog import REASONS
 from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import Eviction, TargetResponder
 from rules.pdbs import DisruptionBudget, pdbs_for_pod
+from rules.policies import WAIT_RESPONDER
 from rules.responders import effective_responders_pod, responders_of
 from rules.states import HEARTBEAT_DEADLINE, sort_responders
 
@@ -17,6 +19,12 @@ class PreflightFinding(NamedTuple):
     reason: str
     effect: DrainEffect
     text: str
+    """The problem, followed by its remedy."""
+    remedy: str = ""
+
+    @property
+    def problem(self) -> str:
+        return self.text.removesuffix(f"; {self.remedy}")
 
 
 class PreflightResult(NamedTuple):
@@ -26,6 +34,9 @@ class PreflightResult(NamedTuple):
     """In the order of their turns."""
     budgets: tuple[DisruptionBudget, ...] = ()
     """The PDBs that apply to the pod's eviction."""
+    wait: PodWait = PodWait()
+    deadline: timedelta = timedelta.max
+    """The controller's limit on the duration of an Eviction."""
 
     @property
     def is_skipped(self) -> bool:
@@ -36,8 +47,14 @@ class PreflightResult(NamedTuple):
 
     @property
     def total_timeout(self) -> timedelta:
-        """The total heartbeat timeout: how long the pod waits if no responder reports."""
-        return len(self.responders) * HEARTBEAT_DEADLINE
+        """How long the pod can be held by its policies, and by responders that do not report."""
+        return min(self.wait.limit + self.turns_timeout, self.deadline)
+
+    @property
+    def turns_timeout(self) -> timedelta:
+        """The total heartbeat timeout of the responders that follow the wait."""
+        turns = sum(name != WAIT_RESPONDER for name in self.responders)
+        return min(turns * HEARTBEAT_DEADLINE, self.deadline)
 
 
 def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResult:
@@ -50,8 +67,12 @@ def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResul
         for each in responders_of(effective_responders_pod(pod))
     )
     names = tuple(responder.name for responder in responders)
+    wait = predict_wait(pod, surroundings)
+    if wait.limit and WAIT_RESPONDER not in names:
+        names = (WAIT_RESPONDER, *names)  # as the controller does for pods that do not list it
     budgets = pdbs_for_pod(pod.pdb_check_input, surroundings.budgets)
-    return PreflightResult(pod, findings, names, budgets)
+    deadline = surroundings.settings.eviction_deadline
+    return PreflightResult(pod, findings, names, budgets, wait, deadline)
 
 
 def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[PreflightFinding]:
@@ -60,7 +81,8 @@ def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[Prefligh
             return
         finding = check.look(pod, context)
         if finding is not None:
-            yield PreflightFinding(check.name, *finding)
+            text = "; ".join(filter(None, (finding.text, finding.remedy)))
+            yield PreflightFinding(check.name, finding.effect, text, finding.remedy)
             if check.ends_look:
                 return
 

@@ -3,6 +3,7 @@
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
+from cli.preflight._settings import ControllerSettings, read_controller_settings
 from cluster.client import Document
 from cluster.controller_lease import Pause, parse_lease_time, read_pause_state
 from cluster.key import Key
@@ -18,6 +19,7 @@ class Leadership(NamedTuple):
     pause: Pause | None = None
     stood_down: str = ""
     """Why Usher leaves Evictions to the upstream controller; empty if it does not."""
+    settings: ControllerSettings = ControllerSettings()
 
 
 def read_leader_status(key: Key, lease: Document, now: datetime) -> Leadership:
@@ -32,4 +34,5 @@ def read_leader_status(key: Key, lease: Document, now: datetime) -> Leadership:
         since=parse_lease_time(spec.get("acquireTime")) if is_held else None,
         heard=renewed,
         pause=read_pause_state(lease),
+        settings=read_controller_settings(lease["metadata"].get("annotations") or {}),
     )

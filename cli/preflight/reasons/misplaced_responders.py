@@ -33,7 +33,8 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     right, wrong = _PLACES[mode]
     return CheckFinding(
         DrainEffect.BLOCK,
-        f"lists its responders in {wrong}, which this cluster may ignore; recreate it with {right}",
+        f"lists its responders in {wrong}, which this cluster may ignore",
+        f"recreate it with {right}",
     )
 
 

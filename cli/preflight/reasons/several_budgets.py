@@ -18,7 +18,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     names = " and ".join(budget.metadata.name for budget in budgets)
     return CheckFinding(
         DrainEffect.BLOCK,
-        f"has the PodDisruptionBudgets {names}: a pod with more than one cannot be evicted; "
+        f"has the PodDisruptionBudgets {names}: a pod with more than one cannot be evicted",
         "delete one or change its selector",
     )
 

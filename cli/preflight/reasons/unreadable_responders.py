@@ -19,8 +19,8 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         return None
     return CheckFinding(
         DrainEffect.REFUSE,
-        f"has an invalid responder list ({problem}); recreate it with a valid list, "
-        "or exclude it with --pod-selector",
+        f"has an invalid responder list ({problem})",
+        "recreate it with a valid list, or exclude it from 'usher drain' with --pod-selector",
     )
 
 

@@ -48,7 +48,7 @@ def remarks(outlook: PreflightResult) -> list[tuple[str, str]]:
     "module", list(pkgutil.iter_modules(reasons.__path__)), ids=lambda m: m.name
 )
 def test_every_module_is_listed_once_under_its_own_name(module: pkgutil.ModuleInfo) -> None:
-    name = module.name.replace("_", "-")
+    name = module.name.lstrip("_").replace("_", "-")
     assert [reason.name for reason in REASONS].count(name) == 1
 
 
@@ -132,8 +132,8 @@ def test_budgets() -> None:
     (spent,) = looked(budget()).remarks
     assert (spent.reason, spent.effect) == ("spent-budget", DrainEffect.BLOCK)
     assert spent.text == (
-        "is held by the PodDisruptionBudget web: it needs 1 healthy pods and has 1; the drain "
-        "waits until it allows a disruption"
+        "is held by the PodDisruptionBudget web: it needs 1 healthy pod and has 1; fix its "
+        "unready pods, or wait for them"
     )
     (for_good,) = looked(budget(expectedPods=1)).remarks
     assert for_good.text.endswith("add a replica or change the PDB")
@@ -151,7 +151,8 @@ def test_responders_that_nobody_has_heard_from() -> None:
     assert (remark.reason, remark.effect) == ("unheard-responders", DrainEffect.WARN)
     assert remark.text == (
         f"has responders with no earlier report in this cluster ({FAILOVER}); "
-        "it waits 20m if they are not running"
+        "it waits 20m if they are not running; check their names and logs, and try one pod with "
+        "'usher evict'"
     )
     (both,) = check_pod(one, replace(STRICT, heard=frozenset())).remarks
     assert "waits 40m if" in both.text

@@ -1,0 +1,28 @@
+"""Read the policies and namespace labels that the preflight needs."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+
+from cluster.client import Cluster, Document
+from cluster.failures import NotFound
+from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
+from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
+from rules.policy.reading import read_policies
+
+
+async def list_policies(cluster: Cluster, namespace: str) -> tuple[AnyPolicy, ...]:
+    """List the valid policies of the cluster and of ``namespace``, or of all if it is empty."""
+    own = read_policies(ResponderPolicy, await _list(cluster, POLICIES, namespace))
+    return own + read_policies(ClusterResponderPolicy, await _list(cluster, CLUSTER_POLICIES, ""))
+
+
+async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]]:
+    pages = cluster.pages(NAMESPACES, is_metadata_enough=True)
+    found = [item["metadata"] async for page in pages for item in page.items]
+    return {metadata["name"]: metadata.get("labels") or {} for metadata in found}
+
+
+async def _list(cluster: Cluster, resource: Resource, namespace: str) -> list[Document]:
+    with suppress(NotFound):  # the CRD is not installed
+        return [item async for page in cluster.pages(resource, namespace) for item in page.items]
+    return []

@@ -1,0 +1,28 @@
+"""The controller's settings that decide how long a pod can be held, as its Lease records them."""
+
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import NamedTuple
+
+from rules._durations import to_timedelta
+from rules._wait import DEFAULT_WAIT_LIMIT
+
+
+class ControllerSettings(NamedTuple):
+    """The defaults apply if the Lease is unreadable, or the controller is too old to write them."""
+
+    wait_limit: timedelta = DEFAULT_WAIT_LIMIT
+    eviction_deadline: timedelta = timedelta.max
+    has_probes: bool = True
+    has_surge: bool = True
+
+
+def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettings:
+    wait_limit = to_timedelta(annotations.get("usher.dev/wait-limit", ""))
+    deadline = to_timedelta(annotations.get("usher.dev/eviction-deadline", ""))
+    return ControllerSettings(
+        wait_limit=DEFAULT_WAIT_LIMIT if wait_limit is None else wait_limit,
+        eviction_deadline=deadline or timedelta.max,
+        has_probes=annotations.get("usher.dev/wait-probes") != "false",
+        has_surge=annotations.get("usher.dev/surge") != "false",
+    )
