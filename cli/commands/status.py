@@ -14,15 +14,15 @@ from cli.manifests.sources import Source
 from cli.options import PATH
 from cli.settings.model import Option, typed_command
 from cli.settings.values import Now
+from cli.status._nodes import NodeStatusCache
 from cli.status.from_dump import overview_of_dump
 from cli.status.live import StatusCache
-from cli.status.overview import PartialPod, PodFilter, summarize_pod
+from cli.status.overview import PartialPod, PodFilter
 from cli.status.selecting import StatusQuery, resolve_pod_filter
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
 from cluster import clock
 from cluster.kubeconfig import Kubeconfig
-from rules.decode import decode
 
 Show = Callable[[StatusCache[PartialPod], PodFilter], Awaitable[None]]
 
@@ -34,7 +34,7 @@ Examples:
   usher status -f dump.yaml --now 2026-07-01T12:00:00Z
 
 AGE is the time since the current step began. A responder that sends no heartbeat for 20 minutes
-loses its turn.
+loses its turn. A policy holds a pod until its limit at most.
 
 Exit codes: 0 shown, 2 usage error, 3 the API server is unavailable or Evictions cannot be listed.
 """
@@ -62,8 +62,8 @@ def command(options: StatusOptions) -> int:
     """Show what each eviction is waiting for.
 
     Also shows the requesters and the controller's state. Without names, it lists the namespace's
-    pods. A node selects its pods in all namespaces, unless --namespace is given. Write node/NAME or
-    pod/NAME if a name is ambiguous.
+    pods. A node selects its pods in all namespaces, unless --namespace is given; if it is cordoned,
+    every pod that remains on it is listed. Write node/NAME or pod/NAME if a name is ambiguous.
     """
     options.configure_logs(quiet=True)
     as_json = options.output == "json"
@@ -86,9 +86,7 @@ async def _show_cluster_status(
 ) -> int:
     async with connect(kubeconfig, "usher-status") as cluster:
         pod_filter = await resolve_pod_filter(cluster, query)
-        cache = StatusCache(
-            cluster, pod_filter.namespace, query.leases, partial(decode, PartialPod), summarize_pod
-        )
+        cache = NodeStatusCache(cluster, pod_filter, query.leases)
         await cache.list_once()
         for pod in pod_filter.pods:
             if not cache.pod_may_exist(pod):

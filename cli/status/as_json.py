@@ -3,10 +3,12 @@
 from datetime import datetime
 from typing import Any
 
+from cli.status._remaining import PodOnCordonedNode
 from cli.status.changes import StatusChange
 from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from controller.evictor.planning import blocking_pdb_name
+from rules._pdb_counts import clarify_counts
 from rules.api import EvictionRequest
 from rules.request_metadata import CALLER_ANNOTATION, deadline_of, last_eviction_call_time
 from rules.times import ZERO, format_time
@@ -18,7 +20,8 @@ def overview_json(overview: Overview) -> dict[str, Any]:
     return {
         "now": format_time(overview.now),
         "controller": _leadership_json(leadership) if leadership is not None else None,
-        "pods": [_pod_json(eviction) for eviction in overview.evictions],
+        "pods": [_pod_json(eviction, overview.now) for eviction in overview.evictions],
+        "remaining": [_remaining_pod_json(each) for each in overview.remaining],
         "unknown": list(overview.unknown),
     }
 
@@ -26,10 +29,12 @@ def overview_json(overview: Overview) -> dict[str, Any]:
 def change_json(change: StatusChange) -> dict[str, Any]:
     """Build one line of ``usher status --watch -o json``."""
     time = {"time": format_time(change.time)}
+    outcome = {"state": change.outcome} if change.outcome else {}
     if isinstance(change.about, Leadership):
         return time | {"controller": _leadership_json(change.about)}
-    pod = _pod_json(change.about)
-    return time | {"pod": pod | {"state": change.outcome} if change.outcome else pod}
+    if isinstance(change.about, PodOnCordonedNode):
+        return time | {"remaining": _remaining_pod_json(change.about) | outcome}
+    return time | {"pod": _pod_json(change.about, change.time) | outcome}
 
 
 def _leadership_json(leadership: Leadership) -> dict[str, Any]:
@@ -44,7 +49,7 @@ def _leadership_json(leadership: Leadership) -> dict[str, Any]:
     }
 
 
-def _pod_json(eviction: PodEviction) -> dict[str, Any]:
+def _pod_json(eviction: PodEviction, now: datetime) -> dict[str, Any]:
     turn, refusal, failure = eviction.turn, eviction.refusal, eviction.failure
     return {
         "namespace": eviction.pod.namespace,
@@ -68,16 +73,29 @@ def _pod_json(eviction: PodEviction) -> dict[str, Any]:
             "silentUntil": _format_optional_time(turn.silent_until),
             "expectedCompletionTime": _format_optional_time(turn.expected_completion_time),
             "message": turn.message,
+            "absent": bool(eviction.absence(now)),
         },
         "nextResponder": turn and turn.next_responder,
+        "wait": eviction.hold
+        and {"message": eviction.hold.reason, "limit": _format_optional_time(eviction.hold.limit)},
         "refusal": refusal
         and {
             "attempts": refusal.count,
             "time": _format_optional_time(refusal.last_time),
             "budget": blocking_pdb_name(refusal.words),
-            "message": refusal.words,
+            "message": clarify_counts(refusal.words),
         },
         "failure": failure and {"reason": failure.reason, "message": failure.message},
+    }
+
+
+def _remaining_pod_json(remaining: PodOnCordonedNode) -> dict[str, Any]:
+    return {
+        **remaining.pod._asdict(),
+        "uid": remaining.uid,
+        "node": remaining.node,
+        "state": remaining.state,
+        "message": remaining.message or None,
     }
 
 

@@ -4,6 +4,7 @@ from collections.abc import Hashable, Iterator
 from datetime import datetime
 from typing import NamedTuple
 
+from cli.status._remaining import PodOnCordonedNode
 from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 
@@ -12,7 +13,7 @@ class StatusChange(NamedTuple):
     """A change to a pod's eviction or to the controller."""
 
     time: datetime
-    about: PodEviction | Leadership
+    about: PodEviction | Leadership | PodOnCordonedNode
     """The new state, or the last state of a pod that is no longer listed."""
     outcome: str = ""
     """GONE or STAYING for a pod that is no longer listed, otherwise empty."""
@@ -29,24 +30,31 @@ def changes(before: Overview | None, after: Overview) -> Iterator[StatusChange]:
     if after.leadership and _leader_fingerprint(previous) != _leader_fingerprint(after.leadership):
         yield StatusChange(after.now, after.leadership)
     known = {each.uid: each for each in before.evictions} if before is not None else {}
+    then = (before or after).now
     for eviction in after.evictions:
         old = known.pop(eviction.uid, None)
-        if old is None or _pod_fingerprint(old) != _pod_fingerprint(eviction):
+        if old is None or _pod_fingerprint(old, then) != _pod_fingerprint(eviction, after.now):
             yield StatusChange(after.now, eviction)
     for eviction in known.values():
         yield StatusChange(after.now, eviction, STAYING if eviction.uid in after.present else GONE)
+    reported = frozenset(before.remaining if before is not None else ())
+    yield from (StatusChange(after.now, each) for each in after.remaining if each not in reported)
+    gone = (each for each in sorted(reported) if each.uid not in after.present)
+    yield from (StatusChange(after.now, each, GONE) for each in gone)
 
 
 def _leader_fingerprint(leadership: Leadership | None) -> Hashable:
     return leadership and (leadership.leader, leadership.pause, leadership.stood_down)
 
 
-def _pod_fingerprint(eviction: PodEviction) -> Hashable:
+def _pod_fingerprint(eviction: PodEviction, now: datetime) -> Hashable:
     turn, refusal, failure = eviction.turn, eviction.refusal, eviction.failure
     return (
         eviction.phase,
         eviction.is_terminating,
         eviction.cause,
+        eviction.hold,
+        eviction.absence(now),
         eviction.node,
         turn and (turn.responder, turn.message),
         refusal and refusal.words,

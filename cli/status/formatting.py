@@ -8,7 +8,9 @@ from typing import Final
 from cli.status.leadership import Leadership
 from cli.status.overview import Phase, PodEviction
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
+from rules._pdb_counts import clarify_counts
 from rules.api import EVICTOR, EvictionRequest
+from rules.policies import WAIT_RESPONDER
 from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
 from rules.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
 from rules.texts import pluralize, printable, truncate
@@ -17,13 +19,14 @@ from rules.turns import ActiveResponder
 
 MAX_MESSAGE: Final = 200
 """The longest message shown, in characters. A responder's message can have 4,000."""
+_MAX_OWN_MESSAGE: Final = 600
+"""The same for Usher's messages, which end with a limit or a remedy."""
 
 
 def describe_state(eviction: PodEviction) -> str:
     """Say what the eviction is waiting for."""
-    turn = eviction.turn
-    if eviction.phase is Phase.WAITING and turn is not None:
-        return f"waiting for {turn.responder} ({turn.place} of {turn.total})"
+    if eviction.phase is Phase.WAITING:
+        return _describe_turn(eviction.turn) if eviction.turn else "held by a policy"
     if eviction.refusal is not None:
         return _describe_rejection(eviction.refusal)
     if eviction.failure is not None:
@@ -33,6 +36,10 @@ def describe_state(eviction: PodEviction) -> str:
     if eviction.phase is Phase.WITHDRAWN:
         return "withdrawn, about to be canceled"
     return "queued" if eviction.cause else "waiting for the controller"
+
+
+def _describe_turn(turn: ActiveResponder) -> str:
+    return f"waiting for {printable(turn.responder)} ({turn.place} of {turn.total})"
 
 
 def _describe_rejection(refusal: EvictionAttempts) -> str:
@@ -54,8 +61,10 @@ def _describe_evicting_phase(eviction: PodEviction) -> str:
 
 def status_message(eviction: PodEviction) -> str:
     """Return the message that explains the eviction's state, or "" if there is none."""
-    if eviction.refusal is not None:
-        text = eviction.refusal.words
+    if eviction.hold is not None:
+        text = eviction.hold.reason
+    elif eviction.refusal is not None:
+        text = clarify_counts(eviction.refusal.words)
     elif eviction.failure is not None:
         text = eviction.failure.message
     elif eviction.cause:
@@ -63,8 +72,8 @@ def status_message(eviction: PodEviction) -> str:
         text = eviction.cause.removeprefix(STUCK_TERMINATING_PREFIX)
         text = text.removeprefix(AWAITING_RETRY_MESSAGE).lstrip()
     else:
-        text = eviction.turn.message if eviction.turn is not None else ""
-    return truncate(printable(text), MAX_MESSAGE)
+        return truncate(printable(eviction.turn.message), MAX_MESSAGE) if eviction.turn else ""
+    return truncate(printable(text), _MAX_OWN_MESSAGE)
 
 
 def describe_next_responder(turn: ActiveResponder) -> str:
@@ -75,6 +84,8 @@ def describe_turn_times(turn: ActiveResponder, now: datetime) -> Iterator[str]:
     """Describe the active responder's last heartbeat, timeout and expected completion time."""
     heartbeat = turn.heartbeat_time
     yield f"heartbeat {format_ago(heartbeat, now)}" if heartbeat else "no heartbeat"
+    if turn.responder == WAIT_RESPONDER and heartbeat:
+        return  # its message names the limit, which neither of the times below is
     if turn.silent_until is not None:
         yield f"timeout {format_due_time(turn.silent_until, now)}"
     if (expected := turn.expected_completion_time) is not None:
@@ -100,14 +111,20 @@ def _describe_requester(request: EvictionRequest, now: datetime | None) -> str:
     return f"{name} ({printable(caller.removeprefix('system:serviceaccount:'))}{when})"
 
 
-def summary_line(evictions: Sequence[PodEviction], namespace: str = "") -> str:
-    """Count the evictions by phase. If there are none, say which ``namespace`` was searched."""
+def summary_line(evictions: Sequence[PodEviction], namespace: str = "", remaining: int = 0) -> str:
+    """Count the evictions by phase. If there are none, say which ``namespace`` was searched.
+
+    ``remaining`` counts the other pods on cordoned nodes.
+    """
+    if remaining and not evictions:
+        return f"{pluralize(remaining, 'pod')} left to drain"
     if not evictions:
         where = f" in namespace {printable(namespace)}; -A shows all" if namespace else ""
         return f"No evictions in progress{where}"
     count = Counter(eviction.phase for eviction in evictions)
     phases = ", ".join(f"{count[phase]} {phase}" for phase in Phase if count[phase])
-    return f"{pluralize(len(evictions), 'eviction')}: {phases}"
+    others = f"; {pluralize(remaining, 'other pod')} left to drain" if remaining else ""
+    return f"{pluralize(len(evictions), 'eviction')}: {phases}{others}"
 
 
 def format_ago(instant: datetime, now: datetime) -> str:

@@ -5,9 +5,11 @@ from datetime import datetime
 
 from cli.dumps import read_dump
 from cli.exits import InputError
+from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
 from cli.status.overview import Overview, PartialPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, split_pods_and_nodes
+from cluster.files.documents import Document, read_documents
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
 from rules.api import ApiType
@@ -27,12 +29,16 @@ def overview_of_dump(
     ``names`` are pods or nodes. Empty ``names`` or an empty ``namespace`` select all.
     """
     try:
-        value = read_dump(source.name, source.read()).value
+        data = source.read()
+        value = read_dump(source.name, data).value
         snapshot, status_pods = decode_model(Snapshot, value), decode_model(_DumpedPods, value).pods
     except OSError as error:
         raise InputError(f"{source.name}: {error.strerror}") from None
     except DecodeError as error:
         raise InputError(printable(f"{source.name}: {error}")) from None
+    if not value and not _has_object_or_list(source.name, data):
+        problem = "holds no Kubernetes object; did the command that wrote it fail?"
+        raise InputError(printable(f"{source.name}: {problem}"))
     keys = [Key(pod.metadata.namespace, pod.metadata.name) for pod in snapshot.pods]
     pods = dict(zip(keys, map(summarize_pod, status_pods), strict=True))
     known_nodes = {pod.node for pod in pods.values()}
@@ -50,6 +56,12 @@ def overview_of_dump(
         unknown=("controller state: a dump does not include the Lease",),
         namespace=namespace,
     )
+
+
+def _has_object_or_list(name: str, data: bytes) -> bool:
+    """Whether ``data`` is kubectl's output, which is an empty List if nothing was found."""
+    documents = (each for each in read_documents(name, data) if isinstance(each, Document))
+    return any(nested_value(each.value, "kind") for each in documents)
 
 
 def _dump_has_pod(pod: Key, pods: Collection[Key]) -> bool:

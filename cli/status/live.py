@@ -99,12 +99,12 @@ class StatusCache(Generic[PodT]):
     async def list_once(self) -> None:
         """Fill the caches without watching. Raises ClusterFailure if the API server is down."""
         await asyncio.gather(*(informer.list_once() for informer in self._informers))
-        await self._read_lease()
+        await self._poll()
 
     @asynccontextmanager
     async def run_informers(self) -> AsyncIterator[None]:
         """Run the informers and poll the Lease for the duration of the ``with`` block."""
-        work = [self._poll_lease(), *(informer.run() for informer in self._informers)]
+        work = [self._keep_polling(), *(informer.run() for informer in self._informers)]
         self._tasks = [asyncio.create_task(each) for each in work]
         try:
             yield
@@ -136,14 +136,15 @@ class StatusCache(Generic[PodT]):
         for task in done - {changed}:
             task.result()  # propagate a crashed watch
 
-    async def _poll_lease(self) -> None:
+    async def _keep_polling(self) -> None:
         while True:
             with suppress(ClusterFailure):  # the informers report the same failure
-                await self._read_lease()
+                await self._poll()
             self._changed.set()
             await asyncio.sleep(_LEASE_SECONDS)
 
-    async def _read_lease(self) -> None:
+    async def _poll(self) -> None:
+        """Read the state that is not watched."""
         leadership, problem = None, ""
         try:
             key, lease = await find_lease(self._cluster, self._leases)

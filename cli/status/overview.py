@@ -8,12 +8,17 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from cli.status._remaining import PodOnCordonedNode
+from cli.status._waits import PolicyHold, find_hold
 from cli.status.leadership import Leadership
 from cluster.key import Key
 from controller.evictor.planning import AttemptResult, EvictionAttempts
+from rules._absent_responders import absent_responder_message
+from rules._holds import is_waiting
 from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
 from rules.current_eviction import relevant_eviction
 from rules.pod_parts import SpecWithNodeName
+from rules.policies import WAIT_RESPONDER
 from rules.progress import (
     STUCK_TERMINATING_PREFIX,
     EvictionProgress,
@@ -55,7 +60,7 @@ class Phase(StrEnum):
     PENDING = "pending"
     """The eviction is queued, or the controller has not started it."""
     WAITING = "waiting"
-    """A responder is active."""
+    """A responder is active, or a policy holds the pod."""
     REFUSED = "refused"
     """All responders have finished, and the API server rejects the eviction, usually for a PDB."""
     EVICTING = "evicting"
@@ -91,7 +96,7 @@ class PodEviction:
     is_terminating: bool
     phase: Phase
     requests: tuple[EvictionRequest, ...]
-    """The active and queued requests, oldest first."""
+    """The active, queued and waiting requests, oldest first."""
     eviction: Eviction | None = None
     turn: ActiveResponder | None = None
     refusal: EvictionAttempts | None = None
@@ -99,14 +104,23 @@ class PodEviction:
     failure: Condition | None = None
     cause: str = ""
     """Why a PENDING eviction is queued, or what an EVICTING one is stuck on."""
+    hold: PolicyHold | None = None
 
     @property
     def waiting_since(self) -> datetime:
-        """When the wait began: the start of the current turn, Eviction or oldest request."""
+        """When the wait began: the start of the hold, turn, Eviction or oldest request."""
+        if self.hold is not None and self.hold.since is not None:
+            return self.hold.since
         if self.turn is not None and self.turn.start_time is not None:
             return self.turn.start_time
         source = self.eviction or next(iter(self.requests), None)
         return source.metadata.creation_timestamp or ZERO if source else ZERO
+
+    def absence(self, now: datetime) -> str:
+        """Say that the active responder is not running, or return "" if it may be."""
+        if self.phase is not Phase.WAITING or self.turn is None:
+            return ""
+        return absent_responder_message(self.turn, now)
 
     @property
     def deadline(self) -> datetime | None:
@@ -126,6 +140,8 @@ class Overview(NamedTuple):
     """What could not be read and why, usually a missing RBAC permission."""
     namespace: str = ""
     """The namespace that was searched; empty for all."""
+    remaining: Sequence[PodOnCordonedNode] = ()
+    """The other pods of the selected nodes that are being drained."""
 
 
 class PodFilter(NamedTuple):
@@ -157,7 +173,8 @@ def pod_evictions(
         if target := _target_pod(eviction):
             evictions_of[target].append(eviction)
     for request in requests:
-        if (target := _target_pod(request)) and (wants_eviction(request) or is_queued(request)):
+        is_open = wants_eviction(request) or is_queued(request) or is_waiting(request)
+        if is_open and (target := _target_pod(request)):
             requests_of[target].append(request)
     found = []
     for target in dict.fromkeys((*evictions_of, *requests_of)):
@@ -198,9 +215,21 @@ def _summarize_eviction(
         return replace(entry, phase=Phase.EVICTING, eviction=eviction, cause=cause)
     if progress.stage is EvictionStage.SUCCEEDED or (progress.failure and not requests):
         return None
-    if requests and all(map(is_queued, requests)):
-        return replace(entry, cause=queued_reason(requests[0]))
-    return _with_eviction_progress(replace(entry, eviction=eviction), progress)
+    if requests and not any(map(wants_eviction, requests)):
+        return _with_hold(replace(entry, cause=queued_reason(requests[0])))
+    return _with_hold(_with_eviction_progress(replace(entry, eviction=eviction), progress))
+
+
+def _with_hold(entry: PodEviction) -> PodEviction:
+    hold = find_hold(entry.requests, entry.turn)
+    if hold is None or entry.phase in (Phase.FAILED, Phase.WITHDRAWN):
+        return entry
+    if entry.is_terminating:
+        return entry if entry.turn else replace(entry, phase=Phase.EVICTING, cause="")
+    if entry.phase is Phase.WAITING and entry.turn is not None:
+        return replace(entry, hold=hold) if entry.turn.responder == WAIT_RESPONDER else entry
+    # The gate holds the evictor's calls too, which the Eviction reports as a webhook's 429.
+    return replace(entry, phase=Phase.WAITING, turn=None, refusal=None, cause="", hold=hold)
 
 
 def _with_eviction_progress(entry: PodEviction, progress: EvictionProgress) -> PodEviction:

@@ -10,7 +10,7 @@ from rich.text import Text
 
 from cli.status import formatting
 from cli.status.overview import Phase, PodEviction
-from rules.texts import ELLIPSIS
+from rules.texts import ELLIPSIS, printable
 from rules.times import ZERO, format_duration
 
 _STYLES: Final = {Phase.REFUSED: "yellow", Phase.FAILED: "red", Phase.WITHDRAWN: "dim"}
@@ -34,7 +34,8 @@ class PodRow(NamedTuple):
 def eviction_row(eviction: PodEviction, now: datetime, details: tuple[str, ...] = ()) -> PodRow:
     age = format_duration(now - eviction.waiting_since) if eviction.waiting_since != ZERO else ""
     state = Text(formatting.describe_state(eviction), _STYLES.get(eviction.phase, ""))
-    return PodRow("/".join(eviction.pod), age, state, formatting.status_message(eviction), details)
+    message = eviction.absence(now) or formatting.status_message(eviction)
+    return PodRow("/".join(eviction.pod), age, state, message, details)
 
 
 @dataclass(frozen=True)
@@ -54,6 +55,7 @@ class PodTable:
         # One line is for the column titles, and one stays free for the cursor.
         room = None if self.height is None else max(self.height - len(heading) - 2, 2)
         rows = self.rows if room is None or len(self.rows) <= room else self.rows[: room - 1]
+        rows = [_escape_row(row) for row in rows]
         name_width = _name_column_width(rows, width)
         notes = [_wrap_lines(console, width, _detail_lines(row, name_width)) for row in rows]
         if room is not None and len(self.rows) + sum(map(len, notes)) > room:
@@ -64,6 +66,13 @@ class PodTable:
             yield from (Text(_INDENT + n, "dim", no_wrap=True, overflow="ellipsis") for n in lines)
         if hidden := len(self.rows) - len(rows):
             yield Text(f"and {hidden} more", "dim")
+
+
+def _escape_row(row: PodRow) -> PodRow:
+    """Escape control characters. In a dump, even names can have them."""
+    state = Text(printable(row.state.plain), row.state.style)
+    details = tuple(map(printable, row.details))
+    return PodRow(printable(row.pod), row.age, state, printable(row.message), details)
 
 
 def _name_column_width(rows: Sequence[PodRow], width: int) -> int:

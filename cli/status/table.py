@@ -8,8 +8,9 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from cli.status import formatting
+from cli.status._remaining import PodOnCordonedNode
 from cli.status.overview import Overview, Phase, PodEviction
-from cli.status.rows import PodTable, eviction_row
+from cli.status.rows import PodRow, PodTable, eviction_row
 from rules.times import format_time
 
 _WARNING: Final = "bold yellow"
@@ -24,7 +25,13 @@ def render(
         eviction_row(e, now, tuple(_eviction_detail_lines(e, now)))
         for e in overview.evictions[:most]
     ]
-    return PodTable(list(_heading(overview)), rows, height)
+    rows += map(_remaining_pod_row, overview.remaining)
+    return PodTable(list(_heading(overview)), rows[:most], height)
+
+
+def _remaining_pod_row(remaining: PodOnCordonedNode) -> PodRow:
+    state = Text(remaining.state, "yellow" if remaining.state == "blocked" else "")
+    return PodRow("/".join(remaining.pod), "", state, remaining.message, (f"on {remaining.node}",))
 
 
 def _heading(overview: Overview) -> Iterator[Text]:
@@ -35,10 +42,14 @@ def _heading(overview: Overview) -> Iterator[Text]:
             yield Text(f"Controller: {pause}", _WARNING)
     for reason in overview.unknown:
         yield Text(f"Unknown: {reason}", _WARNING)
-    yield Text(formatting.summary_line(overview.evictions, overview.namespace))
+    yield Text(
+        formatting.summary_line(overview.evictions, overview.namespace, len(overview.remaining))
+    )
 
 
 def _eviction_detail_lines(eviction: PodEviction, now: datetime) -> Iterator[str]:
+    if eviction.hold is not None and eviction.hold.limit is not None:
+        yield f"limit {formatting.format_due_time(eviction.hold.limit, now)}"
     if eviction.phase is Phase.WAITING and (turn := eviction.turn) is not None:
         times = ", ".join(formatting.describe_turn_times(turn, now))
         yield f"{times}; next: {formatting.describe_next_responder(turn)}"

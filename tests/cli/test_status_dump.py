@@ -47,7 +47,8 @@ def test_a_dump_says_who_is_waited_for(usher: Usher, write: Any, names: tuple[st
     assert run.exit_code == 0, run.stderr
     assert run.stdout == (
         f'db/db-0 on node-1: waiting for {RESPONDER} (1 of 1): "syncing"; '
-        "requested by ops.acme.io/drain; for 10m\n"
+        f"responder {RESPONDER} is not running, or cannot report: it sent no heartbeat in the "
+        "first 1m30s of its turn; requested by ops.acme.io/drain; for 10m\n"
     )
     assert run.stderr == "unknown: controller state: a dump does not include the Lease\n"
 

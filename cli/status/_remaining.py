@@ -1,0 +1,50 @@
+"""Explain the pods that remain on a cordoned node without an eviction in progress. No I/O.
+
+The gate admits calls for pods that it does not hold, so a drain that a PDB blocks leaves no trace.
+"""
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from typing import Final, NamedTuple
+
+from cli.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
+from cli.preflight.pods import DrainedPod
+from cli.preflight.results import PreflightResult, check_pod
+from cluster.key import Key
+from rules.pdbs import DisruptionBudget
+
+_ALL_RISKS: Final = AcceptedRisks(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
+"""The drain tool's flags are unknown, so no pod is blamed on a missing flag."""
+
+
+class PodOnCordonedNode(NamedTuple):
+    """A pod on a cordoned node that has no eviction in progress."""
+
+    pod: Key
+    uid: str
+    node: str
+    state: str
+    """blocked, terminating or remaining."""
+    message: str
+
+
+def remaining_pods(
+    pods: Iterable[DrainedPod], budgets: tuple[DisruptionBudget, ...] | None, now: datetime
+) -> Iterator[PodOnCordonedNode]:
+    """Describe each pod that a drain would evict. ``budgets`` is None if PDBs cannot be read."""
+    context = PreflightContext(now, _ALL_RISKS, budgets or ())
+    for pod in pods:
+        result = check_pod(pod, context)
+        if not result.is_skipped:
+            state, message = _describe(result, are_pdbs_known=budgets is not None)
+            yield PodOnCordonedNode(pod.key, pod.metadata.uid, pod.spec.node_name, state, message)
+
+
+def _describe(result: PreflightResult, *, are_pdbs_known: bool) -> tuple[str, str]:
+    if result.pod.is_terminating:
+        finalizers = ", ".join(result.pod.metadata.finalizers)
+        return "terminating", finalizers and f"The pod has the finalizers {finalizers}."
+    if blocks := [each.text for each in result.remarks if each.effect is DrainEffect.BLOCK]:
+        return "blocked", " ".join(f"The pod {text}." for text in blocks)
+    hint = "No PDB blocks its eviction. Check that the drain is running."
+    return "remaining", hint if are_pdbs_known else ""
