@@ -16,6 +16,7 @@ nav:
       - Limits and support: limits-and-support.md
       - Comparison: comparison.md
   - Guides:
+      - Check before an upgrade: check.md
       - Drain nodes: draining.md
       - Drain tools: drain-tools.md
       - Policies: policies.md

@@ -5,6 +5,7 @@ interrupted by Ctrl-C. Servers treat Ctrl-C as a normal shutdown and exit with 0
 """
 
 import importlib
+import io
 import os
 import re
 import sys
@@ -19,19 +20,20 @@ from cli.suggestions import did_you_mean
 from cluster.release import VERSION
 
 _COMMANDS_BY_TASK: Final = {
-    "Evict pods": {
+    "Everyday commands": {
+        "status": "Show what each eviction is waiting for.",
+        "check": "Show what is protected, and whether drains will finish.",
         "drain": "Cordon nodes, evict their pods and wait.",
         "evict": "Request the eviction of pods and wait for it.",
-        "status": "Show what each eviction is waiting for.",
+        "validate": "Validate manifests offline, as a cluster would.",
         "pause": "Pause all evictions that Usher handles.",
         "resume": "Resume evictions after 'usher pause'.",
-        "nodes": "Show zone health, and when pods would be evicted.",
     },
-    "Validate and test": {
-        "validate": "Validate manifests offline, as a cluster would.",
+    "Inspect and test": {
         "audit": "Validate the objects stored in a cluster.",
-        "test": "Run test cases against the admission rules.",
         "explain": "Explain a rule, or list all of them.",
+        "nodes": "Show zone health, and when pods would be evicted.",
+        "test": "Run test cases against the admission rules.",
         "replay": "Replay recorded admission requests offline.",
         "plan": "Print what the controller would write.",
         "conformance": "Test a running responder against the protocol.",
@@ -147,7 +149,16 @@ def main(args: Sequence[str] | None = None, **extra: Any) -> NoReturn:
 
     ``extra`` goes to :meth:`click.Command.main`, such as ``prog_name``.
     """
+    _write_utf8()
     sys.exit(_run(args, **extra))
+
+
+def _write_utf8() -> None:
+    """Write UTF-8 to files and pipes, where Windows would use a code page."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            encoding = stream.encoding if stream.isatty() else "utf-8"
+            stream.reconfigure(encoding=encoding, errors="backslashreplace")
 
 
 def _run(args: Sequence[str] | None, **extra: Any) -> int:

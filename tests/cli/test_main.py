@@ -184,3 +184,9 @@ def test_a_closed_pipe_is_no_verdict_and_no_traceback(tmp_path: Path) -> None:
     assert run.returncode == 141
     assert run.stderr == ""
     assert len(run.stdout.splitlines()) == 1
+
+
+def test_help_leads_with_the_everyday_commands(usher: Usher) -> None:
+    section = usher("--help").stdout.split("\n\n")[3]
+    names = [line.split()[0] for line in section.splitlines()[1:]]
+    assert names == ["status", "check", "drain", "evict", "validate", "pause", "resume"]

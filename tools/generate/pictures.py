@@ -9,12 +9,14 @@ from html import escape
 from io import StringIO
 from typing import Final, NamedTuple
 
-from rich.console import Console
+from rich.console import Console, RenderableType
 
+from cli._check.text import render as render_check
 from cli.status.table import render
 from rules.api import ResponderState
 from rules.states import TRANSITIONS
 from tools import ROOT
+from tools.generate import check_scene
 from tools.generate.status_scene import overview
 
 _DOCS: Final = ROOT / "docs"
@@ -60,7 +62,12 @@ _REASONS: Final = {
 
 def pictures() -> dict[str, str]:
     """File in docs/ → its content."""
-    return {"drain.svg": _drain(), "responder-states.svg": _states(), "status.svg": _status()}
+    return {
+        "check.svg": _terminal("check", render_check(check_scene.report()), 80),
+        "drain.svg": _drain(),
+        "responder-states.svg": _states(),
+        "status.svg": _terminal("status", render(overview()), 100),
+    }
 
 
 def _drain() -> str:
@@ -124,11 +131,11 @@ def _picture(width: int, height: int, title: str, description: str, parts: list[
     return "\n".join(lines) + "\n"
 
 
-def _status() -> str:
-    """A terminal with ``usher status``, in fonts of the reader's."""
-    console = Console(record=True, width=100, force_terminal=True, file=StringIO())
-    console.print(render(overview()))
-    text = console.export_svg(title="usher status", unique_id="status")
+def _terminal(command: str, output: RenderableType, width: int) -> str:
+    """A terminal with a command's output, in the reader's fonts."""
+    console = Console(record=True, width=width, force_terminal=True, file=StringIO())
+    console.print(output)
+    text = console.export_svg(title=f"usher {command}", unique_id=command)
     return re.sub(r"@font-face \{.*?\}\s*", "", text, flags=re.DOTALL)
 
 

@@ -1,0 +1,1 @@
+"""``usher check``: what protects each workload, and whether a drain will finish."""

@@ -1,0 +1,38 @@
+"""JSON output of ``usher check``. Every key is always present, with null for no value."""
+
+from typing import Any
+
+from cli._check.report import NodeReport, Outcome, Report, WorkloadReport
+from rules.times import format_time
+
+
+def report_json(report: Report) -> dict[str, Any]:
+    return {
+        "now": format_time(report.now),
+        "installation": report.installation,
+        "workloads": [_workload_json(workload) for workload in report.workloads],
+        "nodes": [
+            {"name": node.name, **_drain_json(node), "cause": node.cause or None}
+            for node in report.nodes
+        ],
+        "problems": [problem._asdict() for problem in report.problems],
+    }
+
+
+def _workload_json(workload: WorkloadReport) -> dict[str, Any]:
+    protections = [{**each._asdict(), "pods": n} for each, n in workload.protections.items()]
+    return {
+        "namespace": workload.namespace,
+        "name": workload.name,
+        **_drain_json(workload),
+        "protections": protections,
+    }
+
+
+def _drain_json(report: WorkloadReport | NodeReport) -> dict[str, Any]:
+    is_blocked = report.outcome is Outcome.BLOCKED
+    return {
+        "pods": report.pods,
+        "outcome": str(report.outcome),
+        "longestSeconds": None if is_blocked else int(report.longest_hold.total_seconds()),
+    }

@@ -1,0 +1,104 @@
+"""Find the gaps in a pod's protection, and what would block its eviction. No I/O."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from cli._check.installation import policy_name, problem_from_warning
+from cli._check.pods import PodForecast, has_finding
+from cli._check.report import Problem
+from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
+from cli.preflight._waits import selecting_policies
+from cli.preflight.check import PreflightContext
+from cli.preflight.pods import DrainedPod
+from cli.preflight.results import PreflightResult
+from rules._wait_annotations import holding_annotations
+from rules.api import MAX_POD_RESPONDERS
+from rules.field import Path
+from rules.policies import AnyPolicy
+from rules.policy._warnings import pod_warnings, responder_warnings
+
+_RECREATE: Final = "recreate the pods, for example with 'kubectl rollout restart'"
+
+
+def pod_problems(
+    declared: PreflightResult, forecast: PodForecast, context: PreflightContext, state: ClusterState
+) -> Iterator[Problem]:
+    """Yield a pod's problems, leaving out those that follow from another one."""
+    pod, subject = declared.pod, forecast.subject
+    policies = selecting_policies(pod, context)
+    if state.is_registered(GATE_WEBHOOKS) and not state.is_called_for(
+        GATE_WEBHOOKS, pod.metadata.namespace
+    ):
+        yield from _preflight_problems(forecast.result, subject)
+        if pod.responders or declared.wait.holds_now or any(map(_is_meant_for_it, policies)):
+            yield _excluded_namespace(subject, "the gate", "registration.gate")
+        return
+    warnings = list(pod_warnings(pod, Path()))
+    inherited = {w.reason for p in policies for w in responder_warnings(p.spec.responders, Path())}
+    yield from (problem_from_warning(subject, w) for w in warnings if w.reason not in inherited)
+    is_misspelled = any(warning.reason == "UnknownResponder" for warning in warnings)
+    for problem in _preflight_problems(declared, subject):
+        if not (is_misspelled and problem.name == "unheard-responders"):
+            yield problem
+    if state.is_registered(POD_WEBHOOKS) and not has_finding(declared, "unreadable-responders"):
+        yield from _missing_responders(pod, subject, policies, state)
+    if context.policies is not None and not any(map(_honors_annotations, policies)):
+        yield from _ignored_annotations(pod, subject, context)
+
+
+def _is_meant_for_it(policy: AnyPolicy) -> bool:
+    """A cluster policy may select every namespace, and never mean to hold system pods."""
+    return bool(policy.metadata.namespace)
+
+
+def _honors_annotations(policy: AnyPolicy) -> bool:
+    return policy.spec.wait is not None and policy.spec.wait.while_annotated
+
+
+def _preflight_problems(result: PreflightResult, subject: str) -> Iterator[Problem]:
+    for finding in result.remarks:
+        if finding.remedy:
+            yield Problem(finding.reason, (subject,), finding.problem, finding.remedy)
+
+
+def _excluded_namespace(subject: str, webhook: str, values: str) -> Problem:
+    return Problem(
+        "excluded-namespace",
+        (subject,),
+        f"is not protected as declared, because {webhook} excludes its namespace",
+        f"move it to another namespace, or change the chart value {values}.namespaceSelector "
+        "(kube-system and Usher's namespace are always excluded)",
+    )
+
+
+def _missing_responders(
+    pod: DrainedPod, subject: str, policies: Sequence[AnyPolicy], state: ClusterState
+) -> Iterator[Problem]:
+    for policy in policies:
+        missing = [each.name for each in policy.spec.responders if each.name not in pod.responders]
+        if not missing:
+            continue
+        if not state.is_called_for(POD_WEBHOOKS, pod.metadata.namespace):
+            yield _excluded_namespace(subject, "the pod webhook", "registration.pods")
+            continue
+        message = f"has pods without the responders of {policy_name(policy)} ({', '.join(missing)})"
+        if pod.spec.scheduling_group is not None or len(pod.responders) >= MAX_POD_RESPONDERS:
+            message += ", because they are in a PodGroup or have too many responders"
+            remedy = "leave these pods out of the policy's podSelector"
+        else:
+            message += ", which it adds only when a pod is created"
+            remedy = _RECREATE
+        yield Problem("missing-responders", (subject,), message, remedy)
+
+
+def _ignored_annotations(
+    pod: DrainedPod, subject: str, context: PreflightContext
+) -> Iterator[Problem]:
+    annotations = holding_annotations(pod.metadata.annotations, pod.status.start_time, context.now)
+    if names := [annotation for annotation, _ in annotations]:
+        yield Problem(
+            "ignored-annotation",
+            (subject,),
+            f"is annotated {' and '.join(names)}, which drains and node upgrades ignore",
+            "select it with a policy that sets wait.whileAnnotated, or remove the annotation",
+        )

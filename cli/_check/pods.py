@@ -1,0 +1,104 @@
+"""Predict what ``kubectl drain`` does with a pod: the preflight, as far as the gate applies."""
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Final, NamedTuple
+
+from msgspec import structs
+
+from cli._check.report import Outcome, Protection
+from cli._check.state import GATE_WEBHOOKS, ClusterState, Probe
+from cli.preflight.check import DrainEffect, PreflightContext
+from cli.preflight.pods import DrainedPod
+from cli.preflight.results import PreflightResult, check_pod
+from rules._holds import may_disrupt
+from rules.api import RESPONDERS_ANNOTATION
+from rules.pdbs import DisruptionBudget
+from rules.policies import WAIT_RESPONDER
+
+_PDB_DENIALS: Final = ("several-budgets", "spent-budget")
+
+
+class PodForecast(NamedTuple):
+    result: PreflightResult
+    """The preflight of what takes effect in a drain."""
+    outcome: Outcome
+
+    @property
+    def pod(self) -> DrainedPod:
+        return self.result.pod
+
+    @property
+    def workload(self) -> str:
+        return self.pod.workload or f"Pod/{self.pod.metadata.name}"
+
+    @property
+    def subject(self) -> str:
+        return f"{self.pod.metadata.namespace}/{self.workload}"
+
+    @property
+    def wait(self) -> timedelta:
+        return self.result.wait.limit
+
+    @property
+    def turns(self) -> timedelta:
+        return self.result.turns_timeout
+
+    @property
+    def slot_budget(self) -> DisruptionBudget | None:
+        """The PDB whose slots the pod's responders wait for."""
+        budgets = self.result.budgets
+        return budgets[0] if budgets and may_disrupt(self.result.responders) else None
+
+    @property
+    def protections(self) -> list[Protection]:
+        """In the order in which they act."""
+        result = self.result
+        return [
+            *(Protection("wait", policy.metadata.name) for policy in result.wait.policies),
+            *(
+                Protection("responder", name)
+                for name in result.responders
+                if name != WAIT_RESPONDER
+            ),
+            *(Protection("pdb", budget.metadata.name) for budget in result.budgets),
+        ]
+
+
+def forecast_pod(
+    declared: PreflightResult, context: PreflightContext, state: ClusterState
+) -> PodForecast:
+    """Reduce a pod's ``declared`` protection to the part that a drain would respect."""
+    pod, result = declared.pod, declared
+    is_gated = state.is_called_for(GATE_WEBHOOKS, pod.metadata.namespace)
+    if not (is_gated and state.does_gate_hold):
+        result = check_pod(_without_responders(pod), replace(context, policies=()))
+    elif not state.is_api_served or has_finding(declared, "unreadable-responders"):
+        result = check_pod(_without_responders(pod), context)
+    if is_gated and state.gate.probe is Probe.FAILED_CLOSED:
+        return PodForecast(result, Outcome.BLOCKED)
+    return PodForecast(result, _outcome(result, state))
+
+
+def has_finding(result: PreflightResult, reason: str) -> bool:
+    return any(finding.reason == reason for finding in result.remarks)
+
+
+def _without_responders(pod: DrainedPod) -> DrainedPod:
+    annotations = {k: v for k, v in pod.metadata.annotations.items() if k != RESPONDERS_ANNOTATION}
+    return structs.replace(
+        pod,
+        metadata=structs.replace(pod.metadata, annotations=annotations),
+        spec=structs.replace(pod.spec, eviction_responders=()),
+    )
+
+
+def _outcome(result: PreflightResult, state: ClusterState) -> Outcome:
+    denials = (each for each in result.remarks if each.reason in _PDB_DENIALS)
+    if any(each.effect is DrainEffect.BLOCK for each in denials):
+        return Outcome.BLOCKED
+    if result.turns_timeout and not state.can_responders_start:
+        return Outcome.BLOCKED
+    if has_finding(result, "stranding-budget"):
+        return Outcome.MAY_BLOCK
+    return Outcome.HELD if result.turns_timeout or result.wait.holds_now else Outcome.EVICTED

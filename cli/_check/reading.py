@@ -1,0 +1,139 @@
+"""Read a cluster for ``usher check``, with a fixed number of lists and one dry run."""
+
+from collections.abc import Awaitable, Sequence
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Final, TypeVar
+
+from cli._check.state import (
+    GATE_WEBHOOKS,
+    ClusterState,
+    GateAnswer,
+    Probe,
+    Webhook,
+    read_gate_answer,
+)
+from cli.drain._policies import list_namespace_labels, list_policies
+from cli.exits import InputError
+from cli.pausing import find_lease
+from cli.preflight._settings import ControllerSettings
+from cli.preflight.check import PreflightContext
+from cli.preflight.pods import DrainedPod
+from cli.preflight.results import responders_that_reported
+from cli.status.leadership import Leadership, read_leader_status
+from cluster.client import PROBE, Cluster
+from cluster.failures import Forbidden, Rejected, ServerFailure, Unauthenticated
+from cluster.key import Key
+from cluster.resources import (
+    DISRUPTION_BUDGETS,
+    EVICTIONS,
+    MUTATING_CONFIGURATIONS,
+    PODS,
+    VALIDATING_CONFIGURATIONS,
+    Resource,
+)
+from cluster.responses import RequestAttributes, raise_for_status
+from cluster.transport import HttpRequest
+from rules.api import ApiType, Eviction
+from rules.decode import decode
+from rules.mutation import ApiMode
+from rules.pdbs import DisruptionBudget
+from rules.texts import printable
+
+_T = TypeVar("_T")
+_ModelT = TypeVar("_ModelT", bound=ApiType)
+_GATE_FAILURE: Final = 'gate.usher.dev":'
+"""Part of the API server's error when it cannot call a gate that fails closed."""
+
+
+class _WebhookConfiguration(ApiType):
+    webhooks: tuple[Webhook, ...] = ()
+
+
+class CheckClient(Cluster):
+    """Reads what it may, and collects the permissions that it lacks."""
+
+    async def read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
+        """Read ``namespace``, or all if it is empty. Raises ClusterFailure or InputError."""
+        missing: list[str] = []
+
+        async def if_permitted(read: Awaitable[_T]) -> _T | None:
+            try:
+                return await read
+            except Unauthenticated:
+                raise
+            except Forbidden as denied:
+                missing.append(denied.permission)
+                return None
+
+        labels = await if_permitted(list_namespace_labels(self))
+        if namespace and labels is not None and namespace not in labels:
+            raise InputError(printable(f"there is no namespace '{namespace}'"))
+        is_served = await self.serves(EVICTIONS)
+        evictions = is_native = None
+        if is_served:
+            evictions = await if_permitted(self._list(EVICTIONS, Eviction, namespace))
+            is_native = await if_permitted(self.is_built_in(EVICTIONS, namespace or "default"))
+        leadership = await if_permitted(self._read_leadership(leases))
+        budgets = await if_permitted(self._list(DISRUPTION_BUDGETS, DisruptionBudget, namespace))
+        context = PreflightContext(
+            self.time.now(),
+            budgets=budgets or (),
+            mode={True: ApiMode.NATIVE, False: ApiMode.CRD, None: ApiMode.AUTO}[is_native],
+            heard=None if evictions is None else responders_that_reported(evictions),
+            policies=await if_permitted(list_policies(self, namespace)),
+            namespace_labels=labels or {},
+            settings=leadership.settings if leadership else ControllerSettings(),
+        )
+        state = ClusterState(
+            context,
+            pods=await if_permitted(self._list(PODS, DrainedPod, namespace)) or (),
+            webhooks=await if_permitted(self._list_webhooks()),
+            leadership=leadership,
+            is_api_served=is_served,
+        )
+        namespaces = filter(None, (namespace, "default", *context.namespace_labels))
+        gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
+        answer = await if_permitted(self._probe_gate(gated)) if gated else None
+        return replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
+
+    async def _list(
+        self, resource: Resource, model: type[_ModelT], namespace: str = ""
+    ) -> tuple[_ModelT, ...]:
+        pages = self.encoded_pages(resource, namespace)
+        return tuple([decode(model, item) async for page in pages for item in page.items])
+
+    async def _list_webhooks(self) -> list[Webhook]:
+        return [
+            webhook
+            for resource in (MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS)
+            for configuration in await self._list(resource, _WebhookConfiguration)
+            for webhook in configuration.webhooks
+        ]
+
+    async def _read_leadership(self, leases: Sequence[Key]) -> Leadership:
+        try:
+            key, lease = await find_lease(self, leases)
+        except InputError:
+            return Leadership(leases[0])
+        return read_leader_status(key, lease, self.time.now())
+
+    async def _probe_gate(self, namespace: str) -> GateAnswer:
+        """Dry-run the eviction of a pod that does not exist, which the gate answers with a warning.
+
+        The API server's errors are never shown: they can contain the gate's URL, with its secret.
+        """
+        call = RequestAttributes("create", PODS, namespace, "eviction")
+        body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE}}
+        path = PODS.path(namespace, PROBE, "eviction")
+        request = HttpRequest("POST", call, path, {"dryRun": "All"}, body)
+        async with await self._send_with_reauth(request) as response:
+            answer = read_gate_answer(response.headers.getall("Warning", ()))
+            if response.status == HTTPStatus.NOT_FOUND or answer.probe is Probe.ANSWERED:
+                return answer
+            try:
+                await raise_for_status(response, call)
+            except (Rejected, ServerFailure) as failure:
+                is_gate = _GATE_FAILURE in failure.message
+                return GateAnswer(Probe.FAILED_CLOSED if is_gate else Probe.DENIED)
+        return answer

@@ -1,0 +1,77 @@
+"""The result of ``usher check``."""
+
+from collections import defaultdict
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from enum import StrEnum
+from typing import NamedTuple
+
+
+class Problem(NamedTuple):
+    name: str
+    """The kind of problem, as docs/check.md lists it."""
+    subjects: tuple[str, ...]
+    message: str
+    """Worded to follow the name of one subject."""
+    remedy: str
+
+
+def merge_problems(problems: Iterable[Problem]) -> tuple[Problem, ...]:
+    """Return each distinct problem once, with all of its subjects."""
+    subjects: defaultdict[Problem, dict[str, None]] = defaultdict(dict)
+    for problem in problems:
+        subjects[problem._replace(subjects=())].update(dict.fromkeys(problem.subjects))
+    return tuple(problem._replace(subjects=tuple(names)) for problem, names in subjects.items())
+
+
+class Outcome(StrEnum):
+    """What ``kubectl drain`` would do with a pod now, from best to worst."""
+
+    EVICTED = "evicted"
+    HELD = "held"
+    """It is evicted after a policy's wait or its responders."""
+    MAY_BLOCK = "may-block"
+    """It stays if its responders make it unready."""
+    BLOCKED = "blocked"
+    """It stays until a problem is fixed."""
+
+
+def worst_outcome(outcomes: Iterable[Outcome]) -> Outcome:
+    return max(outcomes, key=tuple(Outcome).index)
+
+
+class Protection(NamedTuple):
+    kind: str
+    """wait, responder or pdb."""
+    name: str
+
+
+class WorkloadReport(NamedTuple):
+    namespace: str
+    name: str
+    """As in ``Deployment/web``."""
+    pods: int
+    protections: dict[Protection, int]
+    """How many of the pods have each protection."""
+    outcome: Outcome
+    longest_hold: timedelta
+    """Of any one pod."""
+
+
+class NodeReport(NamedTuple):
+    name: str
+    pods: int
+    outcome: Outcome
+    longest_hold: timedelta
+    """Of the pods that are not blocked."""
+    cause: str
+    """The workload that blocks the drain or holds it longest; empty if none does."""
+
+
+class Report(NamedTuple):
+    now: datetime
+    installation: dict[str, str]
+    """A description of each component."""
+    workloads: tuple[WorkloadReport, ...]
+    nodes: tuple[NodeReport, ...]
+    problems: tuple[Problem, ...]

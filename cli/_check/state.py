@@ -1,0 +1,91 @@
+"""What ``usher check`` reads from a cluster. None stands for something that it may not read."""
+
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+from cli.preflight.check import PreflightContext
+from cli.preflight.pods import DrainedPod
+from cli.status.leadership import Leadership
+from rules.api import ApiType
+from rules.policies import LabelSelector, selector_matches
+
+GATE_WEBHOOKS: Final = ("gate.usher.dev", "start.gate.usher.dev")
+POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
+_read_gate_warning: Final = re.compile(r"Usher's gate answered.*mode=(\w+) secret=(\w+)").search
+
+
+class Webhook(ApiType):
+    """An entry of a webhook configuration, without ``clientConfig``, which holds the secret."""
+
+    name: str = ""
+    namespace_selector: LabelSelector | None = None
+
+
+class Probe(Enum):
+    """The result of a dry-run eviction of a pod that does not exist."""
+
+    NOT_SENT = auto()
+    ANSWERED = auto()
+    FAILED_OPEN = auto()
+    FAILED_CLOSED = auto()
+    DENIED = auto()
+    """Another webhook or policy rejected the call."""
+
+
+class GateAnswer(NamedTuple):
+    probe: Probe = Probe.NOT_SENT
+    mode: str = "hold"
+    authentication: str = "valid"
+    """Whether the secret was valid, unset or wrong."""
+
+
+def read_gate_answer(warnings: Iterable[str]) -> GateAnswer:
+    """Read the gate's warnings. Of its two webhooks, only one is called with the secret."""
+    found = filter(None, map(_read_gate_warning, warnings))
+    answers = [GateAnswer(Probe.ANSWERED, *match.groups()) for match in found]
+    return min(
+        answers, key=lambda a: a.authentication == "wrong", default=GateAnswer(Probe.FAILED_OPEN)
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterState:
+    context: PreflightContext
+    """The PDBs, policies, namespaces and controller settings."""
+    pods: Sequence[DrainedPod] = ()
+    webhooks: Sequence[Webhook] | None = None
+    gate: GateAnswer = field(default_factory=GateAnswer)
+    leadership: Leadership | None = None
+    """Without a holder if there is no Lease."""
+    is_api_served: bool = True
+    missing_permissions: Sequence[str] = ()
+
+    def is_registered(self, names: Sequence[str]) -> bool:
+        """Whether a webhook has one of ``names``; True if that is unknown."""
+        return self.webhooks is None or any(each.name in names for each in self.webhooks)
+
+    def is_called_for(self, names: Sequence[str], namespace: str) -> bool:
+        """Whether a webhook with one of ``names`` selects ``namespace``."""
+        if self.webhooks is None:  # assume the chart's defaults
+            return namespace not in ("kube-system", self.own_namespace)
+        labels = self.context.labels_of(namespace)
+        selectors = (each.namespace_selector for each in self.webhooks if each.name in names)
+        return any(selector_matches(selector, labels) for selector in selectors)
+
+    @property
+    def own_namespace(self) -> str:
+        return self.leadership.lease.namespace if self.leadership else ""
+
+    @property
+    def does_gate_hold(self) -> bool:
+        is_answering = self.gate.probe not in (Probe.FAILED_OPEN, Probe.FAILED_CLOSED)
+        return self.is_registered(GATE_WEBHOOKS) and is_answering and self.gate.mode == "hold"
+
+    @property
+    def can_responders_start(self) -> bool:
+        leader = self.leadership
+        is_working = leader is None or (bool(leader.leader) and leader.pause is None)
+        return is_working and self.gate.authentication != "wrong"

@@ -1,0 +1,80 @@
+"""``usher check``: report what is protected, and whether drains will finish."""
+
+import json
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Annotated, Final, Literal
+
+import click
+from rich.console import Console
+
+from cli._check.as_json import report_json
+from cli._check.building import build_report
+from cli._check.reading import CheckClient
+from cli._check.report import Report
+from cli._check.text import render
+from cli.clients import ClusterOptions, run
+from cli.drain.targets import find_nodes
+from cli.durations import Duration
+from cli.exits import CLEAN, VIOLATIONS
+from cli.leases import LeaseOptions
+from cli.settings.model import Option, typed_command
+
+_EPILOG: Final = """\b
+Examples:
+  usher check
+  usher check -n shop
+  usher check -l pool=old --limit 15m
+  usher check node-1 node-2 -o json
+
+UP TO counts each policy's wait.atMost, and 20 minutes for each responder. A responder that keeps
+sending heartbeats can take longer.
+
+Exit codes: 0 nothing to fix, 1 problems or missing permissions, 2 usage error, 3 the API server is
+unavailable.
+"""
+
+
+class _CheckOptions(LeaseOptions, ClusterOptions):
+    nodes: tuple[str, ...] = ()
+    selector: Annotated[
+        str | None, Option("Check the nodes with these labels.", "-l", metavar="SELECTOR")
+    ] = None
+    namespace: Annotated[
+        str | None,
+        Option("Check only this namespace.  [default: all]", "-n", metavar="NAMESPACE"),
+    ] = None
+    limit: Annotated[
+        timedelta | None,
+        Option("Fail if the drain of a node can be held for longer.", type=Duration()),
+    ] = None
+    output: Annotated[Literal["text", "json"], Option("Output format.", "-o")] = "text"
+
+    def flag_conflicts(self) -> Iterator[str]:
+        yield from super().flag_conflicts()
+        if self.nodes and self.selector:
+            yield "give node names or --selector, not both"
+
+
+@typed_command("check", _CheckOptions, epilog=_EPILOG)
+@click.argument("nodes", metavar="[NODE]...", nargs=-1)
+def command(options: _CheckOptions) -> int:
+    """Show what is protected, and whether drains will finish.
+
+    Checks Usher's installation, each workload and each node, and gives a remedy for every problem.
+    Without arguments, it checks the whole cluster. It changes nothing.
+    """
+    options.configure_logs(quiet=True)
+    report = run(_check_cluster(options), page="docs/check.md")
+    if options.output == "json":
+        click.echo(json.dumps(report_json(report), indent=2))
+    else:
+        Console().print(render(report))
+    return VIOLATIONS if report.problems else CLEAN
+
+
+async def _check_cluster(options: _CheckOptions) -> Report:
+    async with CheckClient(options.load_kubeconfig(), "usher-check", retries=10) as cluster:
+        targets = await find_nodes(cluster, options.nodes, options.selector or "")
+        state = await cluster.read_state(options.namespace or "", options.leases())
+    return build_report(state, targets.nodes, options.limit)

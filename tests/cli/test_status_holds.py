@@ -1,0 +1,190 @@
+"""``usher status`` for held pods, pods on cordoned nodes, and dumps that are not what they seem."""
+
+import json
+
+import pytest
+from msgspec import structs, to_builtins
+
+from cli.status._remaining import remaining_pods
+from cli.status.as_json import change_json, overview_json
+from cli.status.changes import changes
+from cli.status.lines import change_line, overview_lines
+from cli.status.overview import pod_evictions
+from rules._holds import (
+    HELD_LABEL,
+    WAIT_LIMIT_ANNOTATION,
+    WAIT_REASON_ANNOTATION,
+    WAIT_START_ANNOTATION,
+)
+from rules.api import API_VERSION, EVICTOR
+from rules.policies import WAIT_RESPONDER
+from rules.progress import BLOCKED_MESSAGE, DEFERRED_MESSAGE
+from rules.request_metadata import GATE_REQUESTER
+from tests.cli.test_status import drawn
+from tools.generate import check_scene
+from tools.generate.status_scene import (
+    FAILOVER,
+    NOW,
+    PODS,
+    before,
+    eviction,
+    overview,
+    request,
+    uid,
+)
+
+LIMIT = before(hours=-3)
+REASON = f"ResponderPolicy jobs holds the pod until it ends; waiting until {LIMIT} at most"
+
+
+def waiting_request(labels=(HELD_LABEL,)):
+    annotations = {
+        WAIT_REASON_ANNOTATION: REASON,
+        WAIT_START_ANNOTATION: before(hours=1),
+        WAIT_LIMIT_ANNOTATION: LIMIT,
+    }
+    found = request("db-0", GATE_REQUESTER, intent="Withdrawn", **annotations)
+    metadata = structs.replace(found.metadata, labels=dict.fromkeys(labels, "true"))
+    return structs.replace(found, metadata=metadata)
+
+
+def shown(evictions, requests):
+    return overview(leadership=None, evictions=pod_evictions(PODS, evictions, requests))
+
+
+def table(status):
+    return " ".join(drawn(status, 80).split())
+
+
+def dump(*objects, node="node-1"):
+    metadata = {"name": "db-0", "namespace": "db", "uid": uid("db-0")}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"nodeName": node}}
+    items = [
+        to_builtins(each, enc_hook=lambda time: time.isoformat())
+        | {"apiVersion": API_VERSION, "kind": type(each).__name__}
+        for each in objects
+    ]
+    return json.dumps({"apiVersion": "v1", "kind": "List", "items": [pod, *items]})
+
+
+@pytest.mark.parametrize(
+    ("evictions", "others"),
+    [
+        ([], []),
+        ([eviction("db-0", failure="CanceledDueToNoRequesters")], []),
+        (
+            [
+                eviction(
+                    "db-0", {EVICTOR: "Active"}, message=DEFERRED_MESSAGE.format(count=1, words="x")
+                )
+            ],
+            [request("db-0")],
+        ),
+    ],
+    ids=["first drain", "after an abandoned drain", "the evictor is held"],
+)
+def test_pod_held_by_the_gate_is_shown_with_its_limit(evictions, others):
+    status = shown(evictions, [waiting_request(), *others])
+    assert f"db/db-0 1h held by a policy {REASON} limit in 3h" in table(status)
+    assert f'held by a policy: "{REASON}"' in next(overview_lines(status))
+    (pod,) = overview_json(status)["pods"]
+    assert (pod["state"], pod["since"]) == ("waiting", before(hours=1))
+    assert pod["wait"] == {"message": REASON, "limit": LIMIT}
+
+
+def test_hold_that_has_ended_is_not_shown():
+    assert shown([], [waiting_request(labels=())]).evictions == []
+
+
+def test_dump_shows_a_pod_held_by_the_gate(usher):
+    run = usher("status", "-f", "-", "-o", "json", stdin=dump(waiting_request()))
+    assert json.loads(run.stdout)["pods"][0]["wait"] == {"message": REASON, "limit": LIMIT}
+
+
+@pytest.mark.parametrize("expected", [{}, {"expectedCompletionTime": LIMIT}], ids=["new", "old"])
+def test_wait_responder_has_a_limit_and_no_estimate(expected):
+    times = {"startTime": before(hours=1), "heartbeatTime": before(minutes=1), **expected}
+    held = eviction("db-0", {WAIT_RESPONDER: "Active"}, message=REASON, **times)
+    status = shown([held], [request("db-0")])
+    assert f"{REASON} heartbeat 1m ago; next: eviction" in table(status)
+    assert overview_json(status)["pods"][0]["wait"]["message"] == REASON
+
+
+def test_responder_without_a_heartbeat_is_named_as_not_running():
+    silent = eviction("db-0", {FAILOVER: "Active"}, startTime=before(seconds=60))
+    early = shown([silent], [request("db-0")])
+    assert "; no heartbeat; " in next(overview_lines(early))
+    late = early._replace(now=NOW.replace(minute=1))
+    assert f"responder {FAILOVER} is not running" in table(late)
+    (change,) = changes(early, late)
+    assert f"responder {FAILOVER} is not running" in change_line(change)
+    assert change_json(change)["pod"]["responder"]["absent"]
+    assert not overview_json(early)["pods"][0]["responder"]["absent"]
+
+
+def test_refused_unready_pod_names_always_allow():
+    words = (
+        "Cannot evict pod as it would violate the pod's disruption budget. The disruption budget "
+        "db needs 0 healthy pods and has 0 currently"
+    )
+    message = BLOCKED_MESSAGE.format(count=1, words=words)
+    status = shown([eviction("db-0", {EVICTOR: "Active"}, message=message)], [request("db-0")])
+    for text in (table(status), next(overview_lines(status)), str(overview_json(status))):
+        assert "set unhealthyPodEvictionPolicy: AlwaysAllow" in text
+
+
+def test_pods_left_on_a_cordoned_node():
+    web = "shop/Deployment/web"
+    pods = [
+        check_scene.pod(web, uid="1"),
+        check_scene.pod("shop/Deployment/cart", uid="2"),
+        check_scene.pod("shop/DaemonSet/logs", uid="3"),
+        check_scene.pod("shop/Job/old", uid="4", deletionTimestamp=before(), finalizers=["a.io/b"]),
+    ]
+    remaining = list(remaining_pods(pods, (check_scene.pdb(web, 1, 1),), NOW))
+    status = overview(leadership=None, evictions=[], remaining=remaining)
+    assert list(overview_lines(status)) == [
+        "3 pods left to drain",
+        (
+            'shop/web-0 on node-1: blocked: "The pod is held by the PodDisruptionBudget web: it '
+            'needs 1 healthy pod and has 1; add a replica or change the PDB."'
+        ),
+        (
+            'shop/cart-0 on node-1: remaining: "No PDB blocks its eviction. Check that the drain '
+            'is running."'
+        ),
+        'shop/old-0 on node-1: terminating: "The pod has the finalizers a.io/b."',
+    ]
+    assert "shop/web-0 blocked The pod is held by the PodDisruptionBudget web" in table(status)
+    assert list(changes(status, status._replace(present={"1", "2", "4"}))) == []
+    (gone,) = changes(status, status._replace(remaining=remaining[1:], present={"2", "4"}))
+    assert change_line(gone).endswith("shop/web-0: gone")
+    assert change_json(gone)["remaining"]["state"] == "gone"
+
+
+def test_unreadable_pdbs_are_not_ruled_out():
+    (pod,) = remaining_pods([check_scene.pod("shop/Deployment/web")], None, NOW)
+    assert (pod.state, pod.message) == ("remaining", "")
+
+
+@pytest.mark.parametrize("text", ["", " \n", "---\n# nothing\n", "\ufeff", "error: Unauthorized\n"])
+def test_dump_without_an_object_is_an_error(usher, tmp_path, text):
+    (tmp_path / "dump.yaml").write_text(text, encoding="utf-8")
+    for run in (usher("status", "-f", "-", stdin=text), usher("status", "-f", "dump.yaml")):
+        assert (run.exit_code, run.stdout) == (2, "")
+        assert "holds no Kubernetes object; did the command that wrote it fail?" in run.stderr
+
+
+def test_empty_list_means_no_evictions(usher):
+    run = usher("status", "-f", "-", stdin="apiVersion: v1\nkind: List\nitems: []\n")
+    assert (run.exit_code, run.stdout) == (0, "No evictions in progress\n")
+
+
+@pytest.mark.parametrize("env", [{}, {"FORCE_COLOR": "1", "TERM": "xterm"}], ids=["pipe", "table"])
+def test_names_in_a_dump_stay_text(usher, env):
+    text = "x\x1b]0;title\x07\n::error::forged"
+    active = eviction("db-0", {text: "Active"}, startTime=before(hours=1))
+    run = usher("status", "-f", "-", stdin=dump(active, request("db-0"), node=text), env=env)
+    assert "\\x1b]0;title" in run.stdout
+    assert "\x1b]" not in run.stdout
+    assert "\n::error::" not in run.stdout
