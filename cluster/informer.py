@@ -2,7 +2,7 @@
 
 import asyncio
 from asyncio import sleep
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import aclosing, suppress
 from time import monotonic
 from typing import Any, Final, Generic, TypeVar
@@ -28,7 +28,6 @@ from cluster.store import (
     Entry,
     Metadata,
     Store,
-    build_cache_entry,
     decode_metadata,
     parse_resource_version,
 )
@@ -169,10 +168,10 @@ class Informer(Generic[ValueT]):
 
     def cache_response(self, document: Encoded) -> None:
         """Cache an object from an API response, which usually arrives before its watch event."""
-        version = parse_resource_version(_metadata_of(document).resource_version)
-        if version <= self.store.synced_version:
+        metadata = _metadata_of(document)
+        if parse_resource_version(metadata.resource_version) <= self.store.synced_version:
             return
-        if (entry := self._decode_entry(document)) is not None:
+        if (entry := self._decode_entry(document, metadata)) is not None:
             self._notify(self.store.cache_response(entry))
 
     async def _list(self) -> None:
@@ -186,7 +185,7 @@ class Informer(Generic[ValueT]):
                 version = page.version
                 # Decode page by page, so that only one raw page is in memory.
                 entries += filter(None, map(self._reuse_or_decode_entry, page.items))
-        self._notify(self.store.replace(entries, parse_resource_version(version)))
+        self._notify(self.store._replace(entries, parse_resource_version(version)))  # noqa: SLF001
         self._version = version
         self._mark_healthy()
         self.synced.set()
@@ -232,24 +231,24 @@ class Informer(Generic[ValueT]):
             self.store.advance_version(parse_resource_version(metadata.resource_version))
         else:
             self._on_foreign_write(event.object)
-            if (entry := self._decode_entry(event.object)) is not None:
+            if (entry := self._decode_entry(event.object, metadata)) is not None:
                 self._notify(self.store.put(entry))
         self._version = metadata.resource_version
 
     def _reuse_or_decode_entry(self, document: Encoded) -> Entry[ValueT] | None:
         """Return a listed object's cache entry, reusing the old one if the object is unchanged."""
-        key, uid, version = _metadata_of(document).identity
+        metadata = _metadata_of(document)
+        key, uid, version = metadata.identity
         cached = self.store.get(key)
         if cached is not None and (cached.uid, cached.version) == (uid, version) and version > -1:
             return cached
         self._on_foreign_write(document)
-        return self._decode_entry(document)
+        return self._decode_entry(document, metadata)
 
-    def _decode_entry(self, document: Encoded) -> Entry[ValueT] | None:
+    def _decode_entry(self, document: Encoded, metadata: Metadata) -> Entry[ValueT] | None:
         try:
-            return build_cache_entry(document, self._decode(document))
+            return Entry(*metadata.identity, self._decode(document))
         except DecodeError as error:
-            metadata = _metadata_of(document)
             _log.error(
                 "skipping an object that cannot be decoded",
                 resource=str(self.resource),
@@ -259,7 +258,7 @@ class Informer(Generic[ValueT]):
             )
             return None
 
-    def _notify(self, changes: list[Change[ValueT]]) -> None:
+    def _notify(self, changes: Iterable[Change[ValueT]]) -> None:
         for change in changes:
             self._on_change(change)
 

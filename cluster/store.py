@@ -176,18 +176,26 @@ class Store(Generic[ValueT]):
         Newer entries, from our own writes during the list, are kept. A list older than the cache
         means that the cluster was restored from a backup, and then it replaces everything.
         """
+        return list(self._replace(list(entries), version))
+
+    def _replace(self, listed: Sequence[Entry[ValueT]], version: int) -> Iterator[Change[ValueT]]:
+        """Like :meth:`replace`, but yield each change as it is made, which takes less memory."""
         is_restored = version < self.synced_version
         self.synced_version = version
-        listed = {entry.key: entry for entry in entries}
-        changes: list[Change[ValueT]] = []
-        for entry in self:
-            if entry.version > version and not is_restored:
-                listed.pop(entry.key, None)
-            elif entry.key not in listed:
-                changes += self._remove(entry.key)
-        for entry in listed.values():
-            changes += self._put(entry)
-        return changes
+
+        def is_newer(cached: Entry[ValueT] | None) -> bool:
+            return cached is not None and cached.version > version and not is_restored
+
+        unlisted = self._entries.copy()
+        for entry in listed:
+            unlisted.pop(entry.key, None)
+        for entry in unlisted.values():
+            if not is_newer(entry):
+                yield from self._remove(entry.key)
+        for entry in listed:
+            cached = self._entries.get(entry.key)
+            if cached is not entry and not is_newer(cached):
+                yield from self._put(entry)
 
     def advance_version(self, version: int) -> None:
         """Record that the watch has reached ``version``."""

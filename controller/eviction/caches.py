@@ -49,6 +49,7 @@ _STEM_LENGTH: Final = 200
 when an Eviction's name is cut to 253.
 """
 _match_eviction_name = re.compile(r"pod-[0-9]{1,18}-(.*)", re.ASCII | re.DOTALL).fullmatch
+_match_plain_pod = re.compile(rb"([^{/]*)/([^/]*)/(.*)", re.DOTALL).fullmatch
 
 
 MAX_REQUESTS: Final = MAX_REQUESTERS
@@ -84,7 +85,7 @@ class InformerCaches:
     """The indexed caches of pods, PDBs, Evictions and EvictionRequests."""
 
     def __init__(self) -> None:
-        self.pods: Store[PodCacheEntry] = Store(uid=Index(attrgetter("key.namespace", "uid")))
+        self.pods: Store[PodCacheEntry] = Store(uid=Index(attrgetter("uid")))
         self.evictions: Store[Eviction] = Store(
             target=Index(_target_pod_key),
             stem=Index(_pod_name_prefix),
@@ -125,7 +126,8 @@ class InformerCaches:
         related = (*self.evictions_of(namespace, pod.uid), *self.evictions.find("stem", stem))
         evictions = {entry.key: entry.value for entry in related}
         named = self.pods.get(Key(namespace, pod.name))
-        pods = {entry.key: entry for entry in self.pods.find("uid", (namespace, pod.uid))}
+        same_uid = self.pods.find("uid", pod.uid)
+        pods = {entry.key: entry for entry in same_uid if entry.key.namespace == namespace}
         pods |= {named.key: named} if named else {}
         return Snapshot(
             pods=tuple(unpack_pod(entry.value.kept) for entry in pods.values()),
@@ -272,14 +274,21 @@ def read_pod(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:
 
 @lru_cache(maxsize=4096)
 def _intern_labels(labels: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str], ...]:
-    """Share one tuple between pods with the same labels."""
-    return labels
+    """Share one tuple between pods with the same labels, and each label between workloads."""
+    return tuple(map(_intern_label, labels))
+
+
+@lru_cache(maxsize=1024)
+def _intern_label(label: tuple[str, str]) -> tuple[str, str]:
+    key, value = label
+    return sys.intern(key), value
 
 
 def pack_pod(pod: TargetPod, mode: ApiMode) -> bytes:
-    """Encode the fields that planners read as compact JSON. Most pods are never decoded again.
+    """Encode the fields that planners read. Most pods are never decoded again.
 
-    Changes to other fields give the same bytes. Responders are dropped where ``mode`` ignores them.
+    The result is ``namespace/name/uid`` if no other field is set, and otherwise JSON. Changes to
+    unread fields give the same bytes. Responders are dropped where ``mode`` ignores them.
     """
     metadata, spec, status = pod.metadata, pod.spec, pod.status
     annotations = {} if mode is ApiMode.NATIVE else metadata.annotations
@@ -304,10 +313,17 @@ def pack_pod(pod: TargetPod, mode: ApiMode) -> bytes:
         if status.phase in TERMINAL_PHASES
         else TargetPodStatus(),
     )
+    if kept == _plain_pod(metadata.namespace, metadata.name, metadata.uid):
+        return f"{metadata.namespace}/{metadata.name}/{metadata.uid}".encode()
     # msgspec may overallocate; the copy has the exact size.
     return bytes(memoryview(msgspec.json.encode(kept)))
 
 
 def unpack_pod(kept: bytes) -> TargetPod:
     """Decode the result of :func:`pack_pod`. Raises DecodeError."""
-    return read(TargetPod, kept)
+    plain = _match_plain_pod(kept)
+    return _plain_pod(*map(bytes.decode, plain.groups())) if plain else read(TargetPod, kept)
+
+
+def _plain_pod(namespace: str, name: str, uid: str) -> TargetPod:
+    return TargetPod(metadata=BasePodMeta(name=name, namespace=namespace, uid=uid))

@@ -76,6 +76,21 @@ def pod(number: int) -> Document:
     }
 
 
+def varied_pod(number: int) -> Document:
+    """A pod of one of many Deployments: ten replicas each, five labels, on 5,000 nodes."""
+    workload, document = number // 10, pod(number)
+    name, template = f"service-{workload}", _uid(8, workload)[:8]
+    labels = {"name": name, "instance": f"{name}-prod", "managed-by": "Helm", "version": "1.2.3"}
+    owner = {"kind": "ReplicaSet", "name": f"{name}-{template}", "uid": _uid(7, workload)}
+    document["metadata"] |= {
+        "labels": {f"app.kubernetes.io/{key}": value for key, value in labels.items()}
+        | {"pod-template-hash": template},
+        "ownerReferences": [{"apiVersion": "apps/v1", "controller": True, **owner}],
+    }
+    document["spec"]["nodeName"] = f"node-{number * 7 % 5000}"
+    return document
+
+
 def _ended(number: int) -> Document:
     time = _TIME.format(day=1 + number % 28, minute=(number + 3) % 60)
     failed = {"type": "Failed", "status": "False", "reason": "Succeeded", "message": ""}
@@ -188,6 +203,9 @@ if __name__ == "__main__":
     parser.add_argument("--pods", type=int, default=20_000)
     parser.add_argument("--pairs", type=int, default=10_000)
     parser.add_argument("--node-health", action="store_true")
+    parser.add_argument("--varied", action="store_true", help="many workloads and nodes")
     options = parser.parse_args()
+    if options.varied:
+        _MAKE[PODS] = varied_pod
     figures = asyncio.run(_fill(options.pods, options.pairs, node_health=options.node_health))
     print(json.dumps(figures))

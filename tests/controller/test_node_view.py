@@ -8,7 +8,7 @@ from prometheus_client import CollectorRegistry, generate_latest
 
 from cluster.key import Key
 from cluster.store import Change, Entry
-from controller.eviction.caches import PodCacheEntry, read_request
+from controller.eviction.caches import PodCacheEntry, unpack_pod, read_request
 from controller.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
 from controller.node_health.metrics import ZoneCollector
 from controller.node_health.planning.plan import REQUESTER, plan_node_health, request_name
@@ -131,7 +131,7 @@ def test_pods_keep_what_counts_for_both() -> None:
     known = read_pod_on_node(document)
     assert known.place is not None
     assert (known.place.node, known.place.unreachable) == ("n", AT_ONCE)
-    assert b'"name":"p"' in known.kept
+    assert unpack_pod(known.kept).metadata.name == "p"
 
 
 # --- metrics ------------------------------------------------------------------------------------
