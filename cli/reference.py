@@ -82,7 +82,8 @@ TIERS: Final = {
     "guard": "Guards: Usher's own. The flag --enforce sets each to deny, warn, audit or off.",
     "mutation": "Mutations: Changes that /mutate makes before validation. The flag "
     "--mutations selects them.",
-    "check": "Checks of 'usher validate': Problems in a file that are found before the rules run.",
+    "check": "Checks of 'usher validate': Problems in a file that no rule covers. The webhook "
+    "repeats the warnings about ineffective policies and workloads.",
     "reason": "Reasons of 'usher drain': Why a pod is skipped (leave), cannot be evicted now "
     "(block), aborts the drain (refuse), or causes a warning (warn).",
 }

@@ -29,7 +29,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         Why: kubectl would stop at it. Other documents of the file are still validated.
         Source: docs/validate-and-audit.md (Usher's own).
         Admitted: one object per document, with '---' between documents
-        Refused: a file that was cut off half-way; tabs for indentation; a Helm template
+        Refused: a file that was truncated; tabs for indentation; a Helm template
         """,
         Enforcement.DENY,
     ),

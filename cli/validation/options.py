@@ -47,7 +47,11 @@ class PolicyOptions(Options):
         ),
     ] = ()
     audit_only: Annotated[
-        bool, Option("Allow everything, and record denials in logs, metrics and audit annotations.")
+        bool,
+        Option(
+            "Admit everything, even invalid objects, and only record denials in logs, metrics and "
+            "audit annotations. Unlike this flag, the chart's audit=true denies invalid objects."
+        ),
     ] = False
     response_budget: Annotated[
         int,

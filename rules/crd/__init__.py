@@ -1,7 +1,7 @@
 """Generates the CRDs for the eviction API and for Usher's policies.
 
 They are built from :mod:`rules.api` and :mod:`rules.policies`, so each limit is declared once. CEL
-rules enforce the basic behaviour while the webhook is unavailable.
+rules enforce the basic behavior while the webhook is unavailable.
 
 A CRD must never reject what the native API admits. It may admit more, because the webhook also
 validates. This has three consequences.

@@ -81,14 +81,14 @@ _IS_READABLE: Final = " && ".join(
     f"&& {items}.all(a, {items}.exists_one(b, b.name == a.name))"
     for items in ("self.targetResponders", "self.responders")
 )
-_WAS_INITIALISED: Final = "(has(oldSelf.targetResponders) && size(oldSelf.targetResponders) > 0)"
+_WAS_INITIALIZED: Final = "(has(oldSelf.targetResponders) && size(oldSelf.targetResponders) > 0)"
 # Tested first in the rules below: few writes change a state, and the rest costs milliseconds.
 _UNCHANGED: Final = f"""
-    ({_WAS_INITIALISED} && has(self.targetResponders)
+    ({_WAS_INITIALIZED} && has(self.targetResponders)
       && self.targetResponders == oldSelf.targetResponders)
 """
 # The order of the stored list is undefined if a priority is missing.
-_WAS_ORDERED: Final = f"({_WAS_INITIALISED} && oldSelf.targetResponders.all(o, has(o.priority)))"
+_WAS_ORDERED: Final = f"({_WAS_INITIALIZED} && oldSelf.targetResponders.all(o, has(o.priority)))"
 _WAS_ACTIVE: Final = (
     f"({_WAS_ORDERED} && oldSelf.targetResponders.exists_one(a, {_has_state('a', _ACTIVE)}))"
 )
@@ -100,7 +100,7 @@ _FIXED_LISTS: Final = (
     CelRule(
         name="fixed-target-responders",
         rule=f"""
-            {_UNCHANGED} || !{_WAS_INITIALISED} || (has(self.targetResponders)
+            {_UNCHANGED} || !{_WAS_INITIALIZED} || (has(self.targetResponders)
               && {_same_responder_names("self.targetResponders", "oldSelf.targetResponders")})
         """,
         message="must keep the number and the names of its entries",
@@ -137,7 +137,7 @@ _STATE_MACHINE: Final = (
     CelRule(
         name="responder-states",
         rule=f"""
-            {_WAS_INITIALISED} || !has(self.targetResponders) || size(self.targetResponders) == 0
+            {_WAS_INITIALIZED} || !has(self.targetResponders) || size(self.targetResponders) == 0
               || (self.targetResponders.all(n, {_has_state("n", _ACTIVE, _INACTIVE)})
                 && ({_IS_FINAL}
                 || self.targetResponders.exists(a, {_has_state("a", _ACTIVE)}

@@ -1,7 +1,7 @@
 """A true TargetEvicted or Failed condition is final: it may not be removed, set False, or renamed.
 
-Why: requesters act on these conditions; an eviction that has ended never starts again. To try
-again create a new EvictionRequest.
+Why: requesters act on these conditions; an eviction that has ended never starts again. A retry gets
+a new Eviction; see docs/requesters.md.
 Source: pkg/apis/lifecycle/validation, ``ValidateEvictionStatus``.
 Admitted: Failed False → True
 Refused: TargetEvicted True → False; Failed True with reason EvictionInvalid → another reason

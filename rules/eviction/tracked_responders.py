@@ -1,4 +1,4 @@
-"""Every target responder must have an entry in ``responders``, initialised in the same write.
+"""Every target responder must have an entry in ``responders``, initialized in the same write.
 
 Why: a responder reports in its own entry; without one it could neither start nor complete.
 Source: pkg/apis/lifecycle/validation, ``ValidateTargetResponder``.

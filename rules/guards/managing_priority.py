@@ -1,6 +1,6 @@
 """A pod's own controller should register its responder with priority 10000.
 
-The controller is recognised by its owner reference: its API group is the responder's domain.
+The controller is recognized by its owner reference: its API group is the responder's domain.
 
 Why: with 10000 others can register before it, to preempt it, or behind it, as a fallback.
 Source: ``priority`` in core/v1 types.go, which recommends it; Usher's own guard.

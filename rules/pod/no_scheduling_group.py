@@ -1,6 +1,6 @@
 """A pod that belongs to a PodGroup (``spec.schedulingGroup``) may not have responders.
 
-Why: the pods of a group live and die together; evicting one of them is not supported.
+Why: the pods of a group are scheduled as a unit, and Kubernetes cannot evict just one of them.
 Source: core/v1 types.go, ``evictionResponders``.
 Admitted: responders without schedulingGroup
 Refused: both
