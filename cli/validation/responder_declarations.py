@@ -28,7 +28,13 @@ from rules.request_metadata import (
 
 FIELD: Final = "evictionResponders"
 NATIVE: Final = f"spec.{FIELD}"
-_ANNOTATIONS: Final = (RESPONDERS_ANNOTATION, CALLER_ANNOTATION, *CACHED_ANNOTATIONS)
+_ANNOTATIONS: Final = (
+    RESPONDERS_ANNOTATION,
+    CALLER_ANNOTATION,
+    *CACHED_ANNOTATIONS,
+    f"{ANNOTATION_PREFIX}responders-unblock",  # on a PDB
+    f"{ANNOTATION_PREFIX}surge-failures",  # on the surge responder's ConfigMap
+)
 """Usher's annotations, except those on its Lease."""
 _TYPO_SIMILARITY: Final = 0.85
 """The similarity that makes a key a typo. The real field ``targetResponders`` scores 0.7."""

@@ -102,3 +102,10 @@ def test_surge_label_on_a_deployment(usher, template_labels, count):
     }
     wanted = [("warning", "effective-responders", "metadata.labels[usher.dev/surge]")] * count
     assert findings(usher, deployment, "validate") == (0, wanted)
+
+
+@pytest.mark.parametrize(("name", "count"), [("responders-unblock", 0), ("responders-unlock", 1)])
+def test_annotation_of_a_pdb(usher, name, count):
+    metadata = {"name": "db", "annotations": {f"usher.dev/{name}": "true"}}
+    budget = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata}
+    assert len(findings(usher, budget, "validate")[1]) == count
