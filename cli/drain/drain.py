@@ -151,7 +151,8 @@ class Drain:
 
     async def _request_due_evictions(self, progress: DrainProgress) -> None:
         """Create EvictionRequests for the pods that the user may evict, as far as PDBs allow."""
-        history, due = self._history, progress.standing.due
+        history = self._history
+        due: Sequence[DrainedPod] = progress.standing.due
         unchecked = (pod for pod in due if pod.metadata.uid not in self._authorized)
         await self._call_api_for_each_pod(self._authorize_eviction, unchecked)
         due = await self._skip_uncordoned_nodes(

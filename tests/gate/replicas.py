@@ -7,7 +7,7 @@ from tests.controller.program import Users, present, states
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
-from tests.gate.scene import FIRST
+from tests.gate.scene import FIRST, set_ready
 
 WITH_RESPONDER = {RESPONDERS_ANNOTATION: json.dumps([{"name": FIRST, "priority": 10000}])}
 
@@ -55,6 +55,7 @@ class Replicas(Users):
         turns = eventually(self.responding, "a responder is Active")
         assert len(turns) == 1
         ((pod, eviction),) = turns.items()
+        set_ready(self, self.eviction(eviction)["spec"]["target"]["pod"], is_ready=False)
         self.report(eviction, FIRST, completionTime=present())
         eventually(lambda: pod not in self.responding(), "the turn ends")
         return pod

@@ -13,7 +13,7 @@ from rules.request_metadata import CALL_TIME_ANNOTATION
 from tests.chart.registration import grant, registered, wait_until_in_effect
 from tests.chart.rendering import NAMESPACE
 from tests.chart.values import Values
-from tests.controller.program import Program, Users, present, running, states
+from tests.controller.program import Program, Users, present, reasons, running, states
 from tests.controller.rights import CONTROLLER, RESPONDERS
 from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
@@ -31,6 +31,18 @@ GATE_REQUEST: Final = "gate-{uid}"
 """Name of the gate's EvictionRequest for a pod."""
 
 
+def set_ready(users: Users, pod: Object, *, is_ready: bool) -> None:
+    """Set the readiness of the pod with this name and UID, if it still exists."""
+    status = {"conditions": [{"type": "Ready", "status": str(is_ready)}]}
+    answer = users.cluster.api(
+        "PATCH",
+        users.path("pods", pod["name"], "status"),
+        {"metadata": {"uid": pod["uid"]}, "status": status},
+        content_type="application/strategic-merge-patch+json",
+    )
+    assert answer.ok or answer.code in (404, 409, 422), answer.message
+
+
 class Node(Users):
     """A node of its own, and a namespace with pods that run there."""
 
@@ -38,6 +50,8 @@ class Node(Users):
         super().__init__(cluster)
         self.name = f"node-{self.namespace}"
         self.call("POST", "/api/v1/nodes", {"metadata": {"name": self.name}})
+        self._out_of_service: dict[str, Object] = {}
+        """By the name of its Eviction, each pod that a responder has made unready."""
 
     def fill(self, plain: int, guarded: int) -> None:
         """Run pods: ``web-N`` without responders, ``db-N`` with two; return when all run."""
@@ -65,11 +79,16 @@ class Node(Users):
         return self.cluster.api("POST", f"{path}{query}", body)
 
     def respond(self) -> None:
-        """Have each responder whose turn it is complete it."""
-        for eviction in self.list("evictions"):
+        """Have each active responder make its pod unready and complete; undo that if it stays."""
+        evictions = {each["metadata"]["name"]: each for each in self.list("evictions")}
+        for name in list(self._out_of_service):
+            if name in evictions and reasons(evictions[name]):
+                set_ready(self, self._out_of_service.pop(name), is_ready=True)
+        for name, eviction in evictions.items():
             for responder, state in states(eviction).items():
                 if state == "Active" and responder in RESPONDERS:
-                    name = eviction["metadata"]["name"]
+                    self._out_of_service[name] = pod = eviction["spec"]["target"]["pod"]
+                    set_ready(self, pod, is_ready=False)
                     self.report(name, responder, completionTime=present())
 
     def gate_request(self, pod: Object) -> Object | None:

@@ -58,7 +58,7 @@ def test_one_drain_evicts_a_statefulset_pod_once(cluster, tmp_path):
 
 def test_two_drains_at_once_under_a_pdb(cluster, tmp_path):
     def scenario(db):
-        db.deploy(maxUnavailable=1)
+        db.deploy(maxUnavailable=1, unhealthyPodEvictionPolicy="AlwaysAllow")
         drains = [KubectlDrain(db, tmp_path) for _ in range(2)]
         if db.has_responder:
             eventually(lambda: all(each.count("will retry") for each in drains), "both are held")
@@ -104,15 +104,23 @@ def test_pdb_allows_one_responder_at_a_time_across_three_replicas(cluster, webho
 
 def test_lone_primary_under_a_closed_pdb_gets_its_turn(cluster, tmp_path):
     def scenario(db):
-        db.deploy(minAvailable=1)
-        drain = KubectlDrain(db, tmp_path)
+        def label(pod, role):
+            db.patch(db.path("pods", pod), {"metadata": {"labels": {"role": role}}})
+
+        db.deploy(2)
+        label("db-0", "primary")
+        db.add_budget(1, {"role": "primary"}, minAvailable=1)
+        drain = KubectlDrain(db, tmp_path, "--pod-selector=role=primary")
         if db.has_responder:
             finish_responder(db)
             db.wait_for_evictor("db-0", "the disruption budget db blocks it")
             assert len(eventually(lambda: db.events("EvictionRefused"), "an Event")) == 1
         eventually(lambda: drain.count("violate the pod's disruption budget"), "the PDB decides")
-        db.delete("poddisruptionbudgets", "db")
-        return finish(db, [drain])
+        label("db-1", "primary")
+        label("db-0", "replica")
+        drain.wait_with(db.respond)
+        eventually(lambda: db.spare in db.running().values(), "the successor runs")
+        return db.pods_created() - 2
 
     assert compare(cluster, scenario) == 1
 

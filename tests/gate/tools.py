@@ -37,7 +37,7 @@ class KubectlDrain:
         self._log = folder / f"{node.name}-{len(list(folder.iterdir()))}.log"
         with self._log.open("wb") as log:
             self._process = subprocess.Popen(
-                [plane.binary("kubectl"), "drain", node.name, "--force", *flags],
+                [*self._program(node), "drain", node.name, "--force", *flags],
                 env={**os.environ, "HOME": str(folder), "KUBECONFIG": str(plane.kubeconfig())},
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -46,6 +46,9 @@ class KubectlDrain:
             )
         # A test that fails leaves it at work, and the next one would be told so.
         weakref.finalize(self, _end, self._process)
+
+    def _program(self, node: Node) -> list[str]:
+        return [str(node.cluster.plane.binary("kubectl"))]
 
     @property
     def text(self) -> str:
@@ -77,6 +80,14 @@ class KubectlDrain:
     def kill(self) -> None:
         """Somebody gives it up."""
         _end(self._process)
+
+
+class UsherDrain(KubectlDrain):
+    """``usher drain`` in a pipe."""
+
+    def _program(self, node: Node) -> list[str]:
+        del node
+        return [sys.executable, "-m", "cli.main"]
 
 
 def _end(process: subprocess.Popen[bytes]) -> None:

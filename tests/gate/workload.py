@@ -1,6 +1,7 @@
 """A StatefulSet on two nodes of its own, with the real scheduler and controllers."""
 
 import json
+import math
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
@@ -8,6 +9,7 @@ from typing import TypeVar
 from rules.api import RESPONDERS_ANNOTATION
 from tests.controller.program import reasons, states
 from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
+from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, Node
@@ -25,8 +27,17 @@ class Workload(Node):
         self.spare = f"{self.name}-spare"
         self.most_started = 0
         """The most pods that ``observe`` has seen with a started Eviction at one time."""
+        self.fewest_ready = math.inf
+        """The fewest ready pods that ``respond`` has left behind."""
 
-    def deploy(self, replicas: int = 1, start: str = "1", stop: str = "1", **budget: int) -> None:
+    def deploy(
+        self,
+        replicas: int = 1,
+        start: str = "1",
+        stop: str = "1",
+        statefulset: Object | None = None,
+        **budget: object,
+    ) -> None:
         """Return when all pods are ready. ``budget`` is the spec of a PDB, if any."""
         pool = {"pool": self.namespace}
         self.patch(f"/api/v1/nodes/{self.name}", {"metadata": {"labels": pool}})
@@ -40,16 +51,30 @@ class Workload(Node):
         selector = {"selector": {"matchLabels": LABELS}}
         template = {"metadata": {"labels": LABELS, "annotations": annotations}, "spec": pod}
         spec = {"replicas": replicas, "podManagementPolicy": "Parallel", "template": template}
+        spec |= statefulset or {}
         path = f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets"
         self.call("POST", path, {"metadata": {"name": "db"}, "spec": spec | selector})
         eventually(lambda: len(self.running()) == replicas, "all pods run")
         self.cluster.plane.add_node(self.spare, labels=pool)
         if budget:
-            body = {"metadata": {"name": "db"}, "spec": budget | selector}
-            self.call("POST", self.path("poddisruptionbudgets"), body)
-            self.wait_for(
-                "poddisruptionbudgets", "db", lambda b: b["status"]["currentHealthy"] == replicas
-            )
+            self.add_budget(replicas, **budget)
+
+    def add_budget(self, healthy: int, labels: Object = LABELS, **spec: object) -> None:
+        """Create the PDB ``db``, and wait until it counts ``healthy`` pods."""
+        body = {"metadata": {"name": "db"}, "spec": spec | {"selector": {"matchLabels": labels}}}
+        self.call("POST", self.path("poddisruptionbudgets"), body)
+        self.wait_for(
+            "poddisruptionbudgets", "db", lambda b: b["status"]["currentHealthy"] == healthy
+        )
+
+    def ready(self) -> int:
+        """How many pods are in service."""
+        return sum(
+            condition["type"] == "Ready" and condition["status"] == "True"
+            for pod in self.list("pods")
+            if "deletionTimestamp" not in pod["metadata"]
+            for condition in pod["status"].get("conditions", ())
+        )
 
     def running(self) -> dict[str, str]:
         """The node of each pod that runs and is not terminating, by the pod's UID."""
@@ -71,6 +96,10 @@ class Workload(Node):
     def respond(self) -> None:
         self.observe()
         super().respond()
+        self.fewest_ready = min(self.fewest_ready, self.ready())
+
+    def respond_until(self, condition: Callable[[], object]) -> None:
+        eventually(lambda: self.respond() or condition(), "the responders bring it about")
 
     def respond_by_deleting(self) -> None:
         for eviction in self.list("evictions"):
