@@ -20,6 +20,7 @@ from tests.gate.workload import LABELS, compare
 
 pytestmark = pytest.mark.e2e
 
+VALUES = {"surge": {"enabled": True, "pods": ""}}
 POD_NAME = "statefulset.kubernetes.io/pod-name"
 USED_UP = "PodDisruptionBudget db allows no further disruption"
 REFUSED = "violate the pod's disruption budget"
@@ -277,10 +278,10 @@ def outcomes(request, tmp_path_factory):
     """Start the selected scenarios, and return a future for each."""
     items = (each for each in request.session.items if each.module is request.module)
     selected = [each.callspec.params["name"] for each in items]
-    with gated(Mode.CRD_1_30, {"surge": {"enabled": True}}, workloads=True) as (cluster, _):
+    with gated(Mode.CRD_1_30, VALUES, workloads=True) as (cluster, _):
         cluster.plane.start_scheduler()
         with (
-            controlled(cluster, tmp_path_factory.mktemp("controller"), "--surge"),
+            controlled(cluster, tmp_path_factory.mktemp("controller"), "--surge", "--surge-pods="),
             ThreadPoolExecutor(8) as pool,
         ):
             yield {
