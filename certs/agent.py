@@ -13,6 +13,7 @@ from typing import Final
 
 import structlog
 
+from certs import _gate_secret
 from certs.contents import (
     CA_CERTIFICATES,
     CERTIFICATE,
@@ -28,7 +29,7 @@ from certs.handshake import Address, fetch_certificate
 from certs.injection import CaBundleClient, WebhookConfiguration
 from certs.metrics import CA, LEAF, AgentMetrics
 from certs.renewal import DEFAULT_LIVES, Lifetimes, RenewalDecision, RenewalStep, apply_step, decide
-from certs.store import CertificateStore, DirectoryStore, VersionedFiles
+from certs.store import CertificateStore, DirectoryStore, SecretStore, VersionedFiles
 from cluster.failures import ClusterFailure, Conflict, Forbidden
 from rules.states import CLOCK_SKEW
 
@@ -68,12 +69,17 @@ class _ObservedState:
         self.configurations = configurations
         self.stored = stored
         self.contents = decode(stored.files)
+        self.gate_secret = _gate_secret.stored(stored.files)
 
     @property
     def stale_configurations(self) -> list[WebhookConfiguration]:
-        """The webhook configurations whose caBundles differ from the store's CAs."""
-        authorities = self.contents.authorities
-        return [each for each in self.configurations if not each.has_authorities(authorities)]
+        """The webhook configurations whose caBundles or gate path differ from the store."""
+        return [
+            each
+            for each in self.configurations
+            if not each.has_authorities(self.contents.authorities)
+            or _gate_secret.has_stale_path(each.document, self.gate_secret)
+        ]
 
 
 class Agent:
@@ -153,13 +159,13 @@ class Agent:
 
         Raises ClusterFailure or OSError, and Conflict after a concurrent write.
         """
-        state = await self._read_state()
+        state = await self._ensure_gate_secret(await self._read_state())
         self.metrics.record_store(state.contents)
         self.metrics.record_bundles(state.configurations, state.stale_configurations)
         now = self._wall_clock()
         if self._clock_jumped(now):  # the jump may yet be corrected
             return RenewalDecision(RenewalStep.NONE, "the clock has jumped; retrying")
-        self._write_key_pair(state.contents, now)
+        self._write_key_pair(state, now)
         decision = decide(
             state.contents,
             now,
@@ -202,6 +208,17 @@ class Agent:
         configurations = await self._bundles.read()
         return _ObservedState(configurations, await self._store.read())
 
+    async def _ensure_gate_secret(self, state: _ObservedState) -> _ObservedState:
+        """Generate the gate secret if a webhook configuration asks for it; return the new state."""
+        is_wanted = any(_gate_secret.is_wanted(each.document) for each in state.configurations)
+        if state.gate_secret or not is_wanted or not isinstance(self._store, SecretStore):
+            return state
+        # A TLS Secret must have its keys, even before there is a certificate.
+        files = {**encode(StoreContents()), **state.stored.files, **_gate_secret.generate()}
+        await self._store.write(state.stored, files)
+        _log.info("gate secret generated", store=str(self._store))
+        return await self._read_state()
+
     async def _update_store(
         self, decision: RenewalDecision, state: _ObservedState, now: datetime
     ) -> None:
@@ -224,7 +241,7 @@ class Agent:
     async def _write_bundles(self, state: _ObservedState) -> None:
         authorities = state.contents.authorities
         for each in state.stale_configurations:
-            await self._bundles.write(each, authorities)
+            await self._bundles.write(each, authorities, state.gate_secret)
             self.metrics.bundle_writes.inc()
             _log.info("caBundle written", configuration=str(each.target), cas=len(authorities))
 
@@ -245,8 +262,9 @@ class Agent:
         _log.warning("the clock has jumped", seconds=round((offset - last).total_seconds()))
         return True
 
-    def _write_key_pair(self, contents: StoreContents, now: datetime) -> None:
-        """Copy the stored key pair to the webhook's directory, if it is valid and has changed."""
+    def _write_key_pair(self, state: _ObservedState, now: datetime) -> None:
+        """Copy a valid key pair, with any gate secret, to the webhook's directory."""
+        contents = state.contents
         flaws = "; ".join(contents.flaws)
         self._log_once("flaws", f"unusable, will be replaced: {flaws}" if flaws else "")
         serving = contents.serving
@@ -260,6 +278,8 @@ class Agent:
             KEY: serving.pair.key,
             CA_CERTIFICATES: encode_bundle(contents.authorities),
         }
+        if state.gate_secret:
+            files[_gate_secret.GATE_SECRET] = state.gate_secret.encode()
         try:
             if not self._output.holds(files):
                 self._output.put(files)

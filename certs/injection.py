@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from cryptography import x509
 
+from certs._gate_secret import wanted_path
 from certs.contents import decode_bundle, encode_bundle
 from cluster.client import Cluster, Document
 from cluster.failures import NotFound
@@ -18,7 +19,7 @@ from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS, Resource
 
 _MANAGER: Final = "usher-certs"
-"""The field manager. It owns only the caBundles, so installers keep all other fields."""
+"""The field manager. It owns only the caBundles and the gate's path; installers keep the rest."""
 _API_VERSION: Final = "admissionregistration.k8s.io/v1"
 _KINDS: Final = {
     VALIDATING_CONFIGURATIONS: "ValidatingWebhookConfiguration",
@@ -73,14 +74,21 @@ class CaBundleClient:
         return found
 
     async def write(
-        self, read: WebhookConfiguration, authorities: Sequence[x509.Certificate]
+        self,
+        read: WebhookConfiguration,
+        authorities: Sequence[x509.Certificate],
+        gate_secret: str = "",
     ) -> None:
         """Set every caBundle of a webhook configuration to ``authorities``.
 
+        If the configuration asks for it, the same write puts ``gate_secret`` into its path.
         Raises ClusterFailure, and Conflict if the configuration changed after it was read.
         """
         target, metadata = read.target, read.document["metadata"]
         content = base64.b64encode(encode_bundle(authorities)).decode()
+        client: dict[str, Any] = {"caBundle": content}
+        if path := wanted_path(read.document, gate_secret):
+            client["service"] = {"path": path}
         patch: dict[str, Any] = {
             "apiVersion": _API_VERSION,
             "kind": _KINDS[target.resource],
@@ -89,9 +97,7 @@ class CaBundleClient:
                 "uid": metadata["uid"],
                 "resourceVersion": metadata["resourceVersion"],
             },
-            "webhooks": [
-                {"name": name, "clientConfig": {"caBundle": content}} for name in read.bundles
-            ],
+            "webhooks": [{"name": name, "clientConfig": client} for name in read.bundles],
         }
         if self._cluster is not None:
             key = Key("", target.name)

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Protocol
 
+from certs._gate_secret import GATE_SECRET
 from certs.contents import CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY, Files
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, NotFound
@@ -60,7 +61,8 @@ class SecretStore:
         except NotFound:
             return VersionedFiles({}, None)
         data = secret.get("data") or {}
-        return VersionedFiles({name: _decode_base64(data.get(name)) for name in _FILES}, secret)
+        names = (*_FILES, GATE_SECRET) if GATE_SECRET in data else _FILES
+        return VersionedFiles({name: _decode_base64(data.get(name)) for name in names}, secret)
 
     async def write(self, read: VersionedFiles, files: Files) -> None:
         """Create or update the Secret, preserving its other keys and fields."""
@@ -140,7 +142,7 @@ class DirectoryStore:
         generation = Path(tempfile.mkdtemp(prefix="..generation-", dir=self._path))
         for name, content in files.items():
             file = generation / name
-            file.touch(mode=0o600 if name in (CA_KEY, KEY) else 0o644)
+            file.touch(mode=0o600 if name in (CA_KEY, KEY, GATE_SECRET) else 0o644)
             file.write_bytes(content)
         data = self._path / _DATA_LINK
         last = self._path / data.readlink() if data.is_symlink() else None

@@ -6,10 +6,14 @@ under ``failurePolicy: Ignore`` it would admit evictions while the secret is add
 """
 
 from hmac import compare_digest
+from math import inf
+from typing import Final
 
 import structlog
 from msgspec.structs import replace
 
+from webhook._admitted import label_if_admitted
+from webhook._probe import answer_probe, is_probe
 from webhook.endpoints import PendingReview
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import DisabledGate, Gate
@@ -18,6 +22,9 @@ from webhook.review import Review
 from webhook.settings import WebhookSettings
 
 _log = structlog.get_logger()
+
+_RELOAD_SECONDS: Final = 1.0
+"""How long the content of the secret's file is cached."""
 
 
 class GateAuthenticator:
@@ -29,9 +36,15 @@ class GateAuthenticator:
         self._gate = gate
         self._disabled_gate = DisabledGate(metrics)
         self._excluded = frozenset(settings.gate_excluded_namespaces)
-        self._secret = settings.gate_secret
+        self._mode = settings.gate
+        self._has_client_ca = settings.client_ca is not None
+        self._is_mutating = settings.gate_mutating
+        self._secret = settings.gate_secret.encode()
+        self._file = None if self._secret else settings.gate_secret_file
+        self._read_time = -inf
         self._logged_mismatch = False
-        if settings.gate is GateMode.HOLD and not (self._secret or settings.client_ca):
+        is_authenticated = self._secret or self._file or settings.client_ca
+        if settings.gate is GateMode.HOLD and not is_authenticated:
             _log.warning(
                 "the gate has no secret; any client that reaches this port can start responders",
                 hint="set USHER_GATE_SECRET (chart: registration.gate.secret) or --client-ca",
@@ -39,9 +52,33 @@ class GateAuthenticator:
 
     def start_review(self, review: Review, began: float, secret: str) -> PendingReview:
         """Pass ``review`` to the gate, as a dry run if the ``secret`` from its URL is wrong."""
+        pending = self._route(review, began, secret)
+        # /gate itself serves validating webhooks, which may not return a patch.
+        return label_if_admitted(review, pending) if self._is_mutating and secret else pending
+
+    def _is_authentic(self, secret: str, now: float) -> bool:
+        if self._file is None:
+            return not self._secret or compare_digest(secret.encode(), self._secret)
+        if now - self._read_time >= _RELOAD_SECONDS:
+            self._read_time = now
+            try:
+                self._secret = self._file.read_bytes().strip()
+            except OSError:  # the certificate agent has not written it yet
+                self._secret = b""
+        return bool(self._secret) and compare_digest(secret.encode(), self._secret)
+
+    def _describe_secret(self, secret: str, now: float) -> str:
+        if not self._is_authentic(secret, now):
+            return "wrong"
+        return "valid" if self._secret or self._has_client_ca else "unset"
+
+    def _route(self, review: Review, began: float, secret: str) -> PendingReview:
+        if is_probe(review):
+            mode = GateMode.OFF if review.namespace in self._excluded else self._mode
+            return answer_probe(review, mode, self._describe_secret(secret, began))
         if review.namespace in self._excluded:
             return self._disabled_gate.start_review(review, began)
-        if not self._secret or compare_digest(secret, self._secret):
+        if self._is_authentic(secret, began):
             return self._gate.start_review(review, began)
         if secret and not self._logged_mismatch:
             self._logged_mismatch = True  # once, so that clients cannot flood the log

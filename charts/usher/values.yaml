@@ -1,84 +1,14 @@
-# After editing, run `make chart`. It updates README.md, the schema and files/defaults.json.
-
-# -- Names and labels
-
-# Replaces the chart name in object names.
-nameOverride: ""
-# Replaces the generated prefix of object names. At most 50 characters.
-fullnameOverride: ""
-# Extra labels for every object.
-commonLabels: {}
-
-# -- Use as a subchart
-
-global:
-  # Registry to use if `image.registry` is empty.
-  imageRegistry: ""
-  # Image pull Secrets, as strings or as `{name: …}`.
-  imagePullSecrets: []
-
-# -- Features
-
-# What serves the `lifecycle.k8s.io` API. `crd`: this chart's CRDs. `native`: Kubernetes itself
-# (1.37 with the feature gate), so the chart omits those CRDs. `auto`: Usher detects it at run time,
-# but the chart installs the CRDs.
-mode: auto
-# Trial mode for a first installation. Enabled guards only record violations, the gate only warns,
-# and every `failurePolicy` becomes `Ignore`. Invalid objects are still rejected.
-audit: false
-# How to handle `pods/eviction` calls (`kubectl drain`, autoscalers) for pods with responders.
-# `hold`: reject them with 429 until the responders finish. `warn`: admit them with a warning.
-# `off`: do not intercept them.
-gate: hold
-# Start a replacement before a Deployment's pod is evicted, so that a single replica drains without
-# an outage.
-surge:
-  # Enable the surge responder.
-  enabled: false
-  # Labels of the pods to surge, as `key=value,key=value`. If empty, assign the responder
-  # `surge.usher.dev/replace` with your own policies.
-  pods: usher.dev/surge=true
-  # Seconds (at most 900) to wait for the replacement to become available. After that, only the PDB
-  # protects the pod.
-  timeout: 600
-  # Raise `minReplicas` of HorizontalPodAutoscalers during a surge, so that they keep the
-  # replacement.
-  autoscalers: true
-  # Release field ownership of `spec.replicas` after a surge, so that Helm 4 and other server-side
-  # apply clients can change it without a conflict. Grants `patch` on all Deployments.
-  releaseReplicas: false
-# Enforcement of each guard: `deny`, `warn`, `audit` or `off`. See `usher explain GUARD`. Violations
-# of the API's own rules are always denied.
-enforce:
-  # Only controllers may change conditions, requesters, targetResponders and observedGeneration.
-  controller-fields: deny
-  # Only controllers may create or delete Evictions, or change their owner references or finalizers.
-  controller-objects: deny
-  # Creating or deleting an EvictionRequest, or changing its intent, `usher.dev` annotations, owner
-  # references or finalizers, requires permission for its requester name.
-  requester-identity: deny
-  # Requesting an eviction requires permission to evict the pod.
-  eviction-right: deny
-  # TargetEvicted becomes True only when the pod is gone, replaced or terminated.
-  target-truth: deny
-  # The name and the UID of a new target belong to one pod.
-  target-pair: deny
-  # An EvictionRequest names a pod that exists and can be evicted.
-  target-exists: warn
-  # The write that initialises the responders reports nothing on their behalf.
-  first-sync: deny
-  # A True TargetEvicted or Failed condition cannot become Unknown.
-  condition-finality: deny
-  # A responder's heartbeats are at least 20 seconds apart.
-  heartbeat-spacing: warn
-  # Requesters stay in `status.requesters`. If the list is full, withdrawn ones are dropped first.
-  requesters-preserved: warn
-  # Changing an entry of `status.responders` requires permission for that responder name.
-  responder-identity: deny
-  # A pod's own controller registers its responder with priority 10000.
-  managing-priority: warn
-  # A pod does not register more responders than `webhook.responseBudget` allows.
-  response-budget: warn
+# Most installations set no more than these six values:
+#
+#   image.registry                 where you pushed the image (required)
+#   audit                          try Usher without blocking anything
+#   registration.pods.policies     let policies add responders to pods; `wait` needs nothing
+#   surge.enabled                  start a replacement before a Deployment's pod is evicted
+#   registration.gate.failClosed   protect pods with responders while Usher is down
+#   controller.waitLimit           the longest that a policy may hold a pod
+#
+# Durations are seconds, or strings such as 90s, 1h30m and 7d.
+# After editing this file, run `make chart`. It updates README.md, the schema and files/defaults.json.
 
 # -- Image
 
@@ -97,12 +27,43 @@ image:
   # Image pull Secrets: `[{name: …}]`.
   pullSecrets: []
 
+# -- Features
+
+# Trial mode for a first installation. Enabled guards only record violations, the gate only warns,
+# and every `failurePolicy` becomes `Ignore`. Invalid objects are still rejected.
+audit: false
+# How to handle `pods/eviction` calls (`kubectl drain`, autoscalers) for protected pods.
+# `hold`: reject them with 429 until the pod may go. `warn`: admit them with a warning.
+# `off`: do not intercept them.
+gate: hold
+# Start a replacement before a Deployment's pod is evicted, so that a single replica drains without
+# an outage.
+surge:
+  # Enable the surge responder.
+  enabled: false
+  # Labels of the pods to surge, as `key=value,key=value`. If empty, assign the responder
+  # `surge.usher.dev/replace` with your own policies.
+  pods: usher.dev/surge=true
+  # How long (at most 15m) to wait for the replacement to become available. After that, only the
+  # PDB protects the pod.
+  timeout: 600
+  # Raise `minReplicas` of HorizontalPodAutoscalers during a surge, so that they keep the
+  # replacement.
+  autoscalers: true
+  # Release field ownership of `spec.replicas` after a surge, so that Helm 4 and other server-side
+  # apply clients can change it without a conflict. Grants `patch` on all Deployments.
+  releaseReplicas: false
+
 # -- CRDs
 
+# What serves the `lifecycle.k8s.io` API. `crd`: this chart's CRDs. `native`: Kubernetes itself
+# (1.37 with the feature gate), so the chart omits those CRDs. `auto`: Usher detects it at run time,
+# but the chart installs the CRDs.
+mode: auto
 crds:
   # Install the CRDs of `usher.dev` and, unless `mode` is `native`, of `lifecycle.k8s.io`.
   enabled: true
-  # Keep the CRDs and their objects on `helm uninstall`.
+  # Keep the CRDs and their objects on `helm uninstall`, and when Argo CD prunes or deletes.
   keep: true
 
 # -- Webhook registration
@@ -161,19 +122,19 @@ registration:
     matchConditions: []
   # The webhook on `pods/eviction`. It skips kube-system and the release namespace.
   gate:
-    # While the webhook is unavailable, `Ignore` evicts pods without waiting for responders, and
-    # `Fail` blocks all evictions. See also `failClosed`.
+    # While the webhook is unavailable, `Ignore` evicts pods that are not held yet, and `Fail` blocks
+    # all evictions. See also `failClosed`.
     failurePolicy: Ignore
-    # While the webhook is unavailable, block evictions of pods with responders only. Before
-    # Kubernetes 1.36, this blocks all evictions in namespaces labelled `usher.dev/fail-closed=true`
-    # instead.
+    # While the webhook is unavailable, also block evictions of pods that list responders. This does
+    # not cover pods that only a `wait` policy selects. Before Kubernetes 1.36, it blocks all
+    # evictions in namespaces labeled `usher.dev/fail-closed=true` instead.
     failClosed: false
     # Limit `failClosed` to matching pods (Kubernetes 1.36 and newer). Set it for namespaces with
     # hundreds of pods: on each eviction, the API server checks every selected pod in the namespace.
     failClosedPodSelector: {}
     # Secret part of the gate's URL: 32 to 128 lowercase letters and digits. Only calls that include
-    # it can start responders. If empty, `helm install` generates one and upgrades keep it. Set it
-    # if you use `helm template` or Argo CD, which otherwise get no secret.
+    # it can start responders. If empty, Helm or the certificate agent generates one. Set it if you
+    # render the chart without a cluster and use `webhook.url` or another certificate source.
     secret: ""
     # Webhook timeout in seconds (1 to 30).
     timeoutSeconds: 3
@@ -181,6 +142,41 @@ registration:
     namespaceSelector: {}
     # Limit the webhook to requests that match these CEL expressions.
     matchConditions: []
+
+# -- Guards
+
+# Enforcement of each guard: `deny`, `warn`, `audit` or `off`. See `usher explain GUARD`. Violations
+# of the API's own rules are always denied.
+enforce:
+  # Only controllers may change conditions, requesters, targetResponders and observedGeneration.
+  controller-fields: deny
+  # Only controllers may create or delete Evictions, or change their owner references or finalizers.
+  controller-objects: deny
+  # Creating or deleting an EvictionRequest, or changing its intent, `usher.dev` annotations, owner
+  # references or finalizers, requires permission for its requester name.
+  requester-identity: deny
+  # Requesting an eviction requires permission to evict the pod.
+  eviction-right: deny
+  # TargetEvicted becomes True only when the pod is gone, replaced or terminated.
+  target-truth: deny
+  # The name and the UID of a new target belong to one pod.
+  target-pair: deny
+  # An EvictionRequest names a pod that exists and can be evicted.
+  target-exists: warn
+  # The write that initializes the responders reports nothing on their behalf.
+  first-sync: deny
+  # A True TargetEvicted or Failed condition cannot become Unknown.
+  condition-finality: deny
+  # A responder's heartbeats are at least 20 seconds apart.
+  heartbeat-spacing: warn
+  # Requesters stay in `status.requesters`. If the list is full, withdrawn ones are dropped first.
+  requesters-preserved: warn
+  # Changing an entry of `status.responders` requires permission for that responder name.
+  responder-identity: deny
+  # A pod's own controller registers its responder with priority 10000.
+  managing-priority: warn
+  # A pod does not register more responders than `webhook.responseBudget` allows.
+  response-budget: warn
 
 # -- Certificates
 
@@ -190,7 +186,7 @@ certificates:
   source: own
   # Settings for source `own`.
   own:
-    # CA lifetime in days (d), hours (h), minutes (m) or seconds (s). Renewed after two thirds.
+    # CA lifetime. Renewed after two thirds.
     caLife: 365d
     # Serving certificate lifetime. Renewed after two thirds.
     leafLife: 90d
@@ -241,7 +237,7 @@ webhook:
   # Maximum number of requests that wait for their body, and of requests that wait for the API
   # server.
   concurrency: 512
-  # Seconds to keep serving after SIGTERM, while endpoints are removed.
+  # How long to keep serving after SIGTERM, while endpoints are removed.
   drainSeconds: 10
   # Minimum TLS version: "1.2" or "1.3".
   tlsMinVersion: "1.2"
@@ -281,21 +277,23 @@ controller:
   standDown: true
   # Number of pods reconciled in parallel (1 to 64).
   concurrency: 10
-  # Seconds to wait before creating a new Eviction after all responders failed to evict the pod. 0
-  # disables the delay.
+  # Delay before a new Eviction after all responders failed to evict the pod. 0 disables it.
   damping: 0
-  # Fail an unfinished Eviction after this many seconds. 0 disables the deadline.
+  # Fail an unfinished Eviction after this long. 0 disables the deadline.
   evictionDeadline: 0
-  # Delete a finished EvictionRequest and its Eviction after this many seconds. 0 keeps them, which
+  # Delete a finished EvictionRequest and its Eviction after this long. 0 keeps them, which
   # costs memory in every replica.
   requestTTL: 86400
-  # Delete a finished Eviction that has no requests after this many seconds. 0 keeps it.
+  # Delete a finished Eviction that has no requests after this long. 0 keeps it.
   orphanTTL: 3600
-  # Withdraw a drain's EvictionRequest after this many seconds without a retry. 0 disables the
+  # Withdraw a drain's EvictionRequest after this long without a retry. 0 disables the
   # timeout.
   gatePatience: 1200
-  # Upper limit in seconds for a policy's `wait.atMost`. With 0, policies hold no pod.
+  # Upper limit for a policy's `wait.atMost`. With 0, policies hold no pod.
   waitLimit: 86400
+  # Let policies use `wait.until.httpGet`: the controller then calls held pods on their own IP. This
+  # also allows that traffic in the chart's NetworkPolicy.
+  waitProbes: false
   # Request the eviction of pods on failed nodes, and withdraw the requests when the nodes recover.
   nodeHealth:
     # Enable node-health evictions. Disable Kubernetes' taint eviction or set `lead`; otherwise it
@@ -305,10 +303,10 @@ controller:
     dryRun: false
     # Requester name for the EvictionRequests.
     requester: node-health.usher.dev/controller
-    # For pods with responders, request eviction this many seconds before `tolerationSeconds`
+    # For pods with responders, request eviction this long before `tolerationSeconds`
     # expires. Use it where taint eviction cannot be disabled.
     lead: 0
-    # Delete a pod, ignoring PDBs, this many seconds after requesting its eviction. 0 disables
+    # Delete a pod, ignoring PDBs, this long after requesting its eviction. 0 disables
     # deletion.
     deadline: 0
     # Nodes per second in each zone.
@@ -465,6 +463,11 @@ roles:
   drainer:
     # Labels of this ClusterRole.
     labels: {}
+  # Permissions for `usher check`. They include reading the gate secret, so do not aggregate this
+  # role to `view`.
+  checker:
+    # Labels of this ClusterRole.
+    labels: {}
   # Permissions for `usher pause` and `usher resume`.
   pauser:
     # Labels of this ClusterRole.
@@ -572,6 +575,23 @@ flowSchema:
   priorityLevel: workload-high
   # Lower values match first. The built-in FlowSchema for ServiceAccounts has 9000.
   matchingPrecedence: 1000
+
+# -- Names and labels
+
+# Replaces the chart name in object names.
+nameOverride: ""
+# Replaces the generated prefix of object names. At most 50 characters.
+fullnameOverride: ""
+# Extra labels for every object.
+commonLabels: {}
+
+# -- Use as a subchart
+
+global:
+  # Registry to use if `image.registry` is empty.
+  imageRegistry: ""
+  # Image pull Secrets, as strings or as `{name: …}`.
+  imagePullSecrets: []
 
 # -- Extra objects
 

@@ -118,7 +118,9 @@ class Bundles:
             found.append(Injected(target, document))
         return found
 
-    async def write(self, read: Injected, authorities: tuple[x509.Certificate, ...]) -> None:
+    async def write(
+        self, read: Injected, authorities: tuple[x509.Certificate, ...], _gate_secret: str = ""
+    ) -> None:
         await _Pause()
         index = TARGETS.index(read.target)
         if read.document["metadata"]["resourceVersion"] != self._world.bundle_versions[index]:

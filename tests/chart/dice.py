@@ -164,6 +164,7 @@ def _agreed(dice: random.Random, chosen: dict[tuple[str, ...], Any]) -> dict[str
         "controller.enabled": has_controller,
         "controller.nodeHealth.dryRun": has_node_health,
         "controller.nodeHealth.enabled": has_node_health,
+        "controller.waitProbes": has_controller and value("controller.waitProbes"),
         "crds.enabled": False,  # large, and without values
         "extraVolumes": [{"name": "tmp", "emptyDir": {}}],
         "image.registry": "registry.example.com:5000/a",

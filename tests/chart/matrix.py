@@ -190,7 +190,8 @@ MATRIX: Final[dict[str, Values]] = {
             "damping": 600,
             "evictionDeadline": 7200,
             "gatePatience": 0,
-            "waitLimit": 3600,
+            "waitLimit": "1d12h",
+            "waitProbes": True,
             "requestTTL": 3600,
             "orphanTTL": 31_536_000,
             "resources": _RESOURCES,
@@ -290,6 +291,7 @@ MATRIX: Final[dict[str, Values]] = {
         "roles": {
             "viewer": {"labels": {"rbac.authorization.k8s.io/aggregate-to-view": "true"}},
             "drainer": {"labels": {"acme.io/for": "operators"}},
+            "checker": {"labels": {"acme.io/for": "operators"}},
             "pauser": {"labels": {"acme.io/for": "operators"}},
             "responder": {
                 "labels": {"acme.io/for": "operators"},

@@ -34,6 +34,7 @@ PARAMETERS: Final[list[tuple[str, click.Command, str]]] = [
     ("controller.evictionDeadline", controller, "eviction_deadline"),
     ("controller.gatePatience", controller, "gate_patience"),
     ("controller.waitLimit", controller, "wait_limit"),
+    ("controller.waitProbes", controller, "wait_probes"),
     ("controller.nodeHealth.enabled", controller, "node_health"),
     ("controller.nodeHealth.requester", controller, "node_health_requester"),
     ("controller.nodeHealth.lead", controller, "node_health_lead"),

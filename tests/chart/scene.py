@@ -23,6 +23,7 @@ _LIFECYCLE: Final = f"/apis/{API_VERSION}"
 _BINDINGS: Final = "/apis/rbac.authorization.k8s.io/v1"
 _PRIORITY: Final = 10_000
 _LATER: Final = 429
+_STILL_HELD: Final = 403
 
 
 class Scene:
@@ -96,18 +97,31 @@ class Scene:
         except AssertionError as error:
             raise AssertionError(f"{error}: {self.answer}\n{self.cluster.why()}") from None
 
+    def wait_for_gate(self, pod: str) -> None:
+        """Wait until a dry run shows that the gate would hold a pod. Before, the pod would go."""
+        command = ("create", "--raw", f"{self._pods}/{pod}/eviction?dryRun=All", "-f", "-")
+        body = json.dumps({"metadata": {"name": pod}})
+
+        def answers() -> bool:
+            errors = self.cluster.plane.kubectl(*command, stdin=body).stderr
+            return "Warning:" in errors or "TooManyRequests" in errors
+
+        eventually(answers, "the gate is in effect")
+
     def evict(self, pod: str) -> None:
-        """Call for the eviction of a pod as drain tools do, and be told to wait."""
+        """Call for the eviction of a pod as drain tools do, until the gate records its hold."""
 
-        def held(query: str) -> bool:
-            path = f"{self._pods}/{pod}/eviction{query}"
+        def is_recorded() -> bool:
             body = {"metadata": {"name": pod, "namespace": self.namespace}}
-            status, self.answer = self.cluster.plane.request("POST", path, body)
-            return status == _LATER
+            status, answer = self.cluster.plane.request(
+                "POST", f"{self._pods}/{pod}/eviction", body
+            )
+            assert status in (_LATER, _STILL_HELD), answer
+            requests = self.cluster.call("GET", self._requests)["items"]
+            return any(each["spec"]["target"]["pod"]["name"] == pod for each in requests)
 
-        # Until API servers know the gate, the pod would go.
-        eventually(lambda: held("?dryRun=All"), "the gate is in effect")
-        assert held(""), self.answer
+        self.wait_for_gate(pod)
+        eventually(is_recorded, f"the gate holds {pod}")
 
     def eviction(self, pod: str) -> dict[str, Any] | None:
         """The Eviction of a pod, if there is one."""

@@ -111,8 +111,38 @@ def test_the_agent_may_change_bundles_only(plane: ControlPlane, topology: str) -
     assert written.count("serverside-applied") == len(bundles), written
 
 
+def test_the_agent_may_write_the_gate_path_only_where_it_is_asked_to(plane: ControlPlane) -> None:
+    account = f"--as=system:serviceaccount:{NAMESPACE}:{RELEASE}"
+    secret = f"/gate/{'a' * 40}"
+
+    def install(values: dict[str, Any]) -> None:
+        needed = [each for each in render(values).objects if each["kind"] in _NEEDED]
+        assert "rror" not in _apply(plane, needed, "helm")
+
+    def changed(field: str, value: Any, target: str = "mutating/usher-gate") -> str:
+        patch = [{"op": "add", "path": f"/webhooks/0/clientConfig/service/{field}", "value": value}]
+        run = plane.kubectl(
+            *("patch", target.replace("/", "webhookconfiguration/"), "--type=json"),
+            *("--dry-run=server", account, "-p", json.dumps(patch)),
+        )
+        return run.stdout + run.stderr
+
+    install({})
+    eventually(lambda: _REFUSED in changed("path", "/mutate"), "the policy is in effect")
+    assert " patched" in changed("path", secret)
+    for path in ("/gate", "/gate/short", f"{secret}/more", f"/other{secret}"):
+        assert _REFUSED in changed("path", path), path
+    for field, value in {"name": "other", "namespace": "other", "port": 8443}.items():
+        assert _REFUSED in changed(field, value), field
+    for target in ("validating/usher-gate", "mutating/usher", "validating/usher"):
+        assert _REFUSED in changed("path", secret, target), target
+
+    install({"registration": {"gate": {"secret": "b" * 40}}})
+    assert _REFUSED in changed("path", secret)
+
+
 def _webhook(chart: Rendered, kind: str) -> Object:
-    (webhook,) = chart.one(kind)["webhooks"]
+    (webhook,) = chart.one(kind, RELEASE)["webhooks"]
     return dict(webhook)
 
 
@@ -131,11 +161,12 @@ def _bundle(configuration: Object) -> Object:
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_every_field_of_a_webhook_is_looked_at(release: str) -> None:
-    policy = render({}).one("ValidatingAdmissionPolicy")
+    policy = render({}).one("ValidatingAdmissionPolicy", f"{RELEASE}-only-bundles")
     *_, validation = policy["spec"]["validations"]
     named = set(re.findall(r'"(\w+)"', validation["expression"]))
     kinds = [f"{kind}Webhook" for kind in ("Mutating", "Validating")]
     known = {field for kind in kinds for field in fields(kind, release)}
-    client = fields("WebhookClientConfig", release)
-    assert named == (known - {"clientConfig"}) | (client - {"caBundle"})
+    client = set(fields("WebhookClientConfig", release))
+    client |= {"namespace", "name", "port", "path"}
+    assert named - {"Ignore"} == (known - {"clientConfig"}) | (client - {"caBundle"})
     assert set(_WEBHOOKS) == known - {"clientConfig"}

@@ -7,6 +7,7 @@ import pytest
 
 from rules.api import RESPONDERS_ANNOTATION
 from tests.chart.cluster import Cluster
+from tests.chart.holds import NO_DIALING
 from tests.chart.release import MERGE_PATCH, Release
 from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
@@ -21,7 +22,7 @@ _SECRET = "s3cret" * 6
 @pytest.fixture(params=[Mode.NATIVE, Mode.CRD_1_30], ids=str)
 def cluster(request: pytest.FixtureRequest, tmp_path) -> Iterator[Cluster]:
     try:
-        with ControlPlane(request.param) as plane:
+        with ControlPlane(request.param, extra_arguments=NO_DIALING) as plane:
             yield Cluster(plane, tmp_path)
     except NoToolchainError as error:
         skip_or_fail(str(error))
@@ -78,6 +79,7 @@ def test_pods_with_responders_stay_and_others_drain(cluster: Cluster) -> None:
         "the API server fails closed for protected pods only",
     )
     assert _try_evict(cluster, "shop", "annotated", labels={"a": "b"}) == 500
+    assert _try_evict(cluster, "shop", "annotated", labels={"usher.dev/admitted": "true"}) == 500
     drain = ("drain", "node-1", "--force", "--grace-period=0", "--timeout=120s")
     failed = kubectl(*drain)
     assert 'failed calling webhook "closed.gate.usher.dev"' in failed.stderr

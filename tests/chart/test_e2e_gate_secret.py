@@ -1,18 +1,16 @@
-"""An upgrade adds the gate secret without a gap, and then only the API server starts responders."""
+"""A chart that is rendered without a cluster gets its gate secret from the certificate agent."""
 
 import base64
 import json
+import re
 import ssl
-import threading
-from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPSConnection
 
 import pytest
 
-from tests.chart.cluster import RELEASE, Cluster, running_cluster
-from tests.chart.release import Release, flags
-from tests.chart.released import SECOND
+from tests.chart.cluster import CHART, NAMESPACE, RELEASE, running_cluster
+from tests.chart.holds import Pods
+from tests.chart.release import MERGE_PATCH, SECRET, Release, flags
 from tests.chart.scene import ROLES, Scene
 from tests.chart.small import SMALL
 from tests.controlplane import Mode
@@ -20,34 +18,21 @@ from tests.e2e.waiting import eventually
 
 pytestmark = pytest.mark.e2e
 
-_REQUESTS = "/apis/lifecycle.k8s.io/v1alpha1/evictionrequests"
-_EVICTION = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "db-0"}}
-# Generous, so that an overloaded machine does not make the gate fail open.
-_PATIENT = {
-    "registration.gate.timeoutSeconds": 30,
-    "webhook.drainSeconds": 10,
-    "probes.readiness.failureThreshold": 30,
-}
+_EXPLICIT = "s3cret" * 6
 
 
-@pytest.fixture
-def cluster(tmp_path) -> Iterator[Cluster]:
-    with running_cluster(Mode.CRD_1_30, tmp_path) as cluster:
-        yield cluster
+def _render(cluster, values):
+    version = cluster.call("GET", "/version")["gitVersion"]
+    command = ("template", RELEASE, str(CHART), "--skip-tests", f"--kube-version={version}")
+    return cluster.helm(*command, *flags({**SMALL, **ROLES, **values})).output
 
 
-def _evict(cluster: Cluster, query: str = "") -> int:
-    path = f"/api/v1/namespaces/shop/pods/db-0/eviction{query}"
-    return cluster.plane.request("POST", path, _EVICTION)[0]
+def _gate_path(release):
+    return release.webhooks()["start.gate.usher.dev"]["clientConfig"]["service"].get("path", "")
 
 
-def _gate_paths(release: Release) -> dict[str, str]:
-    hooks = release.webhooks().items()
-    return {name: hook["clientConfig"]["service"]["path"] for name, hook in hooks if "gate" in name}
-
-
-def _post(release: Release, path: str) -> dict:
-    """Send a review straight to the webhook pod that this test installed."""
+def _post(release, path, name):
+    """Send a review straight to the webhook pod that this test installed; return the status."""
     bundle = release.webhooks()["gate.usher.dev"]["clientConfig"]["caBundle"]
     context = ssl.create_default_context(cadata=base64.b64decode(bundle).decode())
     context.check_hostname = False
@@ -58,60 +43,67 @@ def _post(release: Release, path: str) -> dict:
         "resource": {"group": "", "version": "v1", "resource": "pods"},
         "subResource": "eviction",
         "namespace": "shop",
-        "name": "db-0",
+        "name": name,
         "userInfo": {"username": "admin"},
-        "object": _EVICTION,
+        "object": {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}},
     }
     review = {"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request}
     (pod,) = release.cluster.pods()
     connection = HTTPSConnection(pod["status"]["podIP"], 9443, context=context, timeout=60)
     try:
         connection.request("POST", path, json.dumps(review), {"Content-Type": "application/json"})
-        return json.load(connection.getresponse())["response"]
+        return json.load(connection.getresponse())["response"]["status"]["code"]
     finally:
         connection.close()
 
 
-def test_upgrade_to_a_gate_with_a_secret(cluster: Cluster) -> None:
-    release = Release(cluster)
-    values = flags({**SMALL, **ROLES, **_PATIENT})
-    release.helm("install", RELEASE, str(SECOND), "--create-namespace", *values)
-    cluster.await_rollout()
-    scene = Scene(cluster, "shop")
-    scene.create_pod("db-0")
-    eventually(lambda: _evict(cluster, "?dryRun=All") == 429, "the gate holds the pod")
+@pytest.mark.parametrize(
+    ("mode", "values", "style"),
+    [
+        (Mode.CRD_1_30, {}, ()),
+        (Mode.NATIVE, {"mode": "native", "topology": "separate"}, ("--server-side",)),
+    ],
+    ids=["crd-1.30-client-side", "native-separate-server-side"],
+)
+def test_helm_template_and_kubectl_apply(tmp_path, mode, values, style):
+    with running_cluster(mode, tmp_path) as cluster:
+        release, kubectl = Release(cluster), cluster.plane.kubectl
+        manifests = _render(cluster, values)
+        kubectl("create", "namespace", NAMESPACE, check=True)
+        kubectl("apply", *style, "-f", "-", stdin=manifests, check=True)
+        cluster.await_rollout()
+        path = eventually(lambda: _gate_path(release), "the agent writes the path")
+        assert re.fullmatch("/gate/[a-z0-9]{40}", path)
+        (webhook,) = cluster.pods()
 
-    done = threading.Event()
+        scene, pods = Scene(cluster, "shop"), Pods(cluster, "shop")
+        for name in ("db-0", "db-1"):
+            pods.create(name, responder=True)
+        scene.wait_for_gate("db-0")
+        for direct in ("/gate", "/gate/open", f"/gate/{'a' * 40}"):
+            assert _post(release, direct, "db-0") == 429
+        assert cluster.call("GET", pods.requests)["items"] == []
+        scene.evict("db-0")
 
-    def keep_evicting() -> set[int]:
-        codes = set()
-        while not done.wait(0.2):
-            codes.add(_evict(cluster, "?dryRun=All"))
-        return codes
+        diff = kubectl("diff", *style, "-f", "-", stdin=manifests)
+        assert (diff.returncode, diff.stdout) == (0, ""), diff.stderr
+        kubectl("apply", *style, "-f", "-", stdin=manifests, check=True)
+        assert _gate_path(release) == path
 
-    with ThreadPoolExecutor() as threads:
-        codes = threads.submit(keep_evicting)
-        try:
-            release.upgrade({})
-            cluster.await_rollout()
-        finally:
-            done.set()
-    assert codes.result() == {429}
-    paths = _gate_paths(release)
-    assert paths["gate.usher.dev"] == "/gate", "the only path that old pods serve"
-    secret = paths["start.gate.usher.dev"].removeprefix("/gate/")
+        # Removing the key rotates the secret, without a restart.
+        cluster.call("PATCH", SECRET, {"data": {"gate-secret": None}}, content_type=MERGE_PATCH)
+        eventually(lambda: _gate_path(release) != path, "the agent writes a new path")
+        scene.evict("db-1")
+        (same,) = cluster.pods()
+        assert same["status"]["containerStatuses"] == webhook["status"]["containerStatuses"]
+        log = cluster.log(webhook["metadata"]["name"], "webhook")
+        assert path.removeprefix("/gate/") not in log + json.dumps(webhook)
 
-    for path in ("/gate", f"/gate/{'a' * 40}"):
-        assert _post(release, path)["status"]["code"] == 429
-    assert cluster.call("GET", _REQUESTS)["items"] == []
-
-    eventually(lambda: _evict(cluster) == 429 and scene.eviction("db-0"), "the responder starts")
-    scene.finish(scene.await_turn("db-0"))
-    eventually(lambda: _evict(cluster) == 201, "the retry evicts the pod")
-    (pod,) = cluster.pods()
-    log = cluster.log(pod["metadata"]["name"], "webhook")
-    assert "wrong secret" in log
-    assert secret not in log + json.dumps(pod)
-
-    release.upgrade({})
-    assert _gate_paths(release) == {"gate.usher.dev": f"/gate/{secret}"}
+        # An explicit value wins, although the old agent runs until the rollout replaces it.
+        manifests = _render(cluster, {**values, "registration.gate.secret": _EXPLICIT})
+        force = ("--force-conflicts",) if style else ()
+        kubectl("apply", *style, *force, "-f", "-", stdin=manifests, check=True)
+        cluster.await_rollout()
+        assert _gate_path(release) == f"/gate/{_EXPLICIT}"
+        pods.create("db-2", responder=True)
+        scene.evict("db-2")

@@ -1,12 +1,14 @@
 """``helm upgrade`` from both released charts, on an API server that runs no pods."""
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster, documents
+from tests.chart.holds import NO_DIALING
 from tests.chart.release import Release, flags
 from tests.chart.released import FIRST, SECOND, default_values
 from tests.controlplane import ControlPlane, Mode, NoToolchainError
@@ -23,7 +25,7 @@ _AKS = (
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     try:
-        with ControlPlane(Mode.CRD_1_30) as plane:
+        with ControlPlane(Mode.CRD_1_30, extra_arguments=NO_DIALING) as plane:
             plane.kubectl("create", "namespace", NAMESPACE, check=True)
             yield Cluster(plane, tmp_path_factory.mktemp("upgrade"))
     except NoToolchainError as error:
@@ -54,7 +56,9 @@ def test_reused_and_unchanged_values(release: Release, chart: Path, tmp_path: Pa
     reused = documents(release.helm("get", "manifest", RELEASE).output)
     assert release.webhooks().keys() >= before
     assert ("pods.mutate.usher.dev" in release.webhooks()) == (chart == FIRST)
-    assert release.webhooks()["gate.usher.dev"]["clientConfig"]["service"]["path"] != "/gate"
+    services = {name: hook["clientConfig"]["service"] for name, hook in release.webhooks().items()}
+    assert services["gate.usher.dev"]["path"] == "/gate", "the only path that old pods serve"
+    assert re.fullmatch("/gate/[a-z0-9]{40}", services["start.gate.usher.dev"]["path"])
 
     # Here Helm supplies the new defaults. The result is the same, gate secret included.
     file = tmp_path / "values.json"

@@ -14,6 +14,7 @@ import yaml
 
 from cluster.release import VERSION
 from rules.crd import definitions
+from tests.chart.holds import NO_DIALING
 from tests.chart.rendering import NAMESPACE, REGISTRY, Object, render
 from tests.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
 from tests.controlplane.availability import skip_or_fail
@@ -113,8 +114,9 @@ def test_the_overlay_of_the_readme(kubectl: str, tmp_path: Path) -> None:
     # The component does what the chart does with the same secret.
     built = {_key(each): each for each in objects}
     chart = render({"registration": {"gate": built["Secret", "usher-gate"]["stringData"]}})
-    gate = ("ValidatingWebhookConfiguration", "usher-gate")
+    gate = ("MutatingWebhookConfiguration", "usher-gate")
     assert built[gate]["webhooks"] == chart.one(*gate)["webhooks"]
+    assert built[gate]["metadata"]["annotations"] == chart.one(*gate)["metadata"]["annotations"]
     webhook, _ = chart.one("Deployment")["spec"]["template"]["spec"]["containers"]
     assert pod["containers"][0]["env"] == webhook["env"]
 
@@ -126,7 +128,7 @@ def test_the_overlay_of_the_readme(kubectl: str, tmp_path: Path) -> None:
 def plane() -> Iterator[ControlPlane]:
     """A cluster of its own: nobody answers the webhook that is installed here."""
     try:
-        with ControlPlane(Mode.CRD) as plane:
+        with ControlPlane(Mode.CRD, extra_arguments=NO_DIALING) as plane:
             yield plane
     except NoToolchainError as error:
         skip_or_fail(str(error))

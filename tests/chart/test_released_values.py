@@ -1,4 +1,4 @@
-"""Values of both released charts keep their meaning."""
+"""Values of the released charts keep their meaning."""
 
 from pathlib import Path
 
@@ -71,5 +71,5 @@ def test_filling_in_defaults_keeps_nulls_and_zeros() -> None:
     )
     job = found.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     assert "resources" not in job["containers"][0]
-    assert found.all("ValidatingAdmissionPolicy") == []
+    assert "only-bundles" not in found.text
     assert '"--gate-patience=0"' in found.text

@@ -309,7 +309,10 @@ def test_natively_only_policies_are_defined() -> None:
 @pytest.mark.parametrize(("case", "policy"), [("defaults", "keep"), ("crd", None)])
 def test_definitions_are_kept_unless_told_otherwise(case: str, policy: str | None) -> None:
     for each in rendered(case).all(_DEFINITION):
-        assert each["metadata"].get("annotations", {}).get("helm.sh/resource-policy") == policy
+        annotations = each["metadata"].get("annotations", {})
+        assert annotations.get("helm.sh/resource-policy") == policy
+        argo = annotations.get("argocd.argoproj.io/sync-options")
+        assert argo == ("Prune=false,Delete=false" if policy else None)
 
 
 def test_an_audit_denies_nothing_and_fails_nothing() -> None:
@@ -355,6 +358,7 @@ def test_without_an_audit_writes_fail_closed_unless_they_stop_something() -> Non
         "policies.validate.usher.dev": "Ignore",
         "pods.validate.usher.dev": "Ignore",
         "gate.usher.dev": "Ignore",
+        "start.gate.usher.dev": "Ignore",
         "mutate.usher.dev": "Ignore",
     }
     assert found["validate.usher.dev"]["timeoutSeconds"] == 5
@@ -433,6 +437,51 @@ def test_the_gate_is_asked_about_evictions_and_writes_in_no_dry_run() -> None:
     (spared,) = webhook["namespaceSelector"]["matchExpressions"]
     assert spared["values"] == ["kube-system", NAMESPACE]
     assert "--gate=hold" in _flags(rendered("defaults").objects, "webhook")
+
+
+@pytest.mark.parametrize(
+    ("values", "path"),
+    [
+        ({}, None),
+        ({"registration": {"gate": {"secret": "a" * 32}}}, f"/gate/{'a' * 32}"),
+        ({"certificates": {"source": "cert-manager"}}, "/gate/open"),
+    ],
+)
+def test_the_agent_writes_the_gate_path_only_if_the_chart_leaves_it_out(values, path):
+    found = render(values)
+    gate = found.one("MutatingWebhookConfiguration", "usher-gate")
+    assert gate["webhooks"][0]["clientConfig"]["service"].get("path") == path
+    is_asked = "usher.dev/inject-gate-secret" in gate["metadata"]["annotations"]
+    is_read = "--gate-secret-file=/certs/gate-secret" in _flags(found.objects, "webhook")
+    assert is_asked == is_read == (path is None)
+
+
+@pytest.mark.parametrize("case", ["defaults", "gate", "gate-secret", "fail-closed"])
+def test_validating_gate_webhooks_never_have_the_secret(case):
+    for configuration in rendered(case).all("ValidatingWebhookConfiguration"):
+        (webhook,) = configuration["webhooks"]
+        if "gate" in webhook["name"]:
+            assert webhook["clientConfig"]["service"]["path"] == "/gate"
+            skips_admitted = "usher.dev/admitted" in str(webhook.get("objectSelector"))
+            assert skips_admitted == (webhook["failurePolicy"] == "Ignore")
+
+
+@pytest.mark.parametrize("text", ["90", "1m30s", "1.5m", "+90000ms", "9e1", "0d0h90s"])
+def test_durations_have_the_syntax_of_the_flags(text):
+    values = {"webhook": {"drainSeconds": text}}
+    assert "Seconds is 90" in render({**values, "terminationGracePeriodSeconds": 90}).errors
+    found = render({**values, "terminationGracePeriodSeconds": 91})
+    assert parsed(_flags(found.objects, "webhook"))[1]["drain_seconds"].total_seconds() == 90
+
+
+@pytest.mark.parametrize("is_enabled", [False, True])
+def test_wait_probes_open_the_network_policy_to_pods_only(is_enabled):
+    found = render({"controller": {"waitProbes": is_enabled}, "networkPolicy": {"enabled": True}})
+    _, *more = found.one("NetworkPolicy")["spec"]["egress"]
+    to_pods = {"to": [{"namespaceSelector": {}}], "ports": [{"protocol": "TCP"}]}
+    assert more == ([to_pods] if is_enabled else [])
+    for name in ("webhook", "controller"):
+        assert parsed(_flags(found.objects, name))[1]["wait_probes"] is is_enabled
 
 
 def test_an_audit_holds_nobody() -> None:
@@ -546,6 +595,7 @@ _SURGE: Final = {
     ("get", "replicasets", "apps"),
     ("update", "deployments/scale", "apps"),
     ("patch", "pods/status", ""),
+    ("get", "persistentvolumeclaims", ""),
     ("create", "configmaps", ""),
     ("update", "configmaps", ""),
 }
@@ -587,7 +637,7 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
             id="request-ttl",
         ),
         pytest.param(
-            {"controller": {"orphanTTL": 0}},
+            {"controller": {"orphanTTL": "0s"}},
             set(),
             {("delete", "evictions", "lifecycle.k8s.io")},
             id="orphan-ttl",
@@ -677,7 +727,7 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
         pytest.param(
             {"registration": {"mutating": {"enabled": False}}},
             set(),
-            {each for each in _BUNDLES if each[1].startswith("mutating")},
+            set(),  # the gate is a mutating webhook too
             id="nothing-mutates",
         ),
     ],
@@ -765,6 +815,12 @@ def test_a_name_to_act_under_is_given_by_name_only() -> None:
         ),
         ({"serviceAccount": {"create": False}}, "there is no serviceAccount.name"),
         ({"webhook": {"drainSeconds": 60}}, "terminationGracePeriodSeconds is 60"),
+        ({"webhook": {"drainSeconds": "1m"}}, "terminationGracePeriodSeconds is 60"),
+        ({"surge": {"timeout": "1h"}}, "surge.timeout is 1h. It must be between 1s and 15m"),
+        ({"surge": {"timeout": 0}}, "surge.timeout is 0."),
+        ({"controller": {"waitLimit": "365d1s"}}, "controller.waitLimit is 365d1s"),
+        ({"controller": {"gatePatience": "0.5m"}}, "It must be 0 or at least 1m"),
+        ({"controller": {"enabled": False, "waitProbes": True}}, "controller.waitProbes is true"),
         ({"webhook": {"port": 8081}}, "must differ"),
         (
             {"controller": {"enabled": False, "nodeHealth": {"enabled": True}}},

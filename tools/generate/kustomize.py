@@ -62,9 +62,7 @@ def _base() -> dict[str, str]:
     objects = _objects({})
     kinds = {kind for group in _FILES.values() for kind in group}
     assert {each["kind"] for each in objects} <= kinds, "a kind that has no file yet"
-    by_file = {
-        name: [each for each in objects if each["kind"] in group] for name, group in _FILES.items()
-    }
+    by_file = {name: [each for each in objects if _file_of(each) == name] for name in _FILES}
     namespace = {
         "apiVersion": "v1",
         "kind": "Namespace",
@@ -73,6 +71,13 @@ def _base() -> dict[str, str]:
     kustomization = {**_KUSTOMIZATION, "resources": ["namespace.yaml", *by_file]}
     written = {"namespace.yaml": [namespace], "kustomization.yaml": [kustomization], **by_file}
     return {name: _documents(documents) for name, documents in written.items()}
+
+
+def _file_of(each: Object) -> str:
+    """The file for an object. Those that outlive an uninstallation go with the CRDs."""
+    is_kept = "argocd.argoproj.io/sync-options" in each["metadata"].get("annotations", {})
+    kind = "CustomResourceDefinition" if is_kept else each["kind"]
+    return next(name for name, group in _FILES.items() if kind in group)
 
 
 def _overlay(values: Values) -> str:

@@ -33,7 +33,7 @@ certificate agent share one. Disabling a feature removes the permissions that on
 [Security](security.md#if-ushers-serviceaccount-is-compromised) describes the risks.
 
 The certificate agent may patch exactly the webhook configurations of the release, so that list of
-names also includes `usher-gate-start` and `usher-gate-closed` when they exist.
+names also includes `usher-gate-closed` when it exists.
 """
 _ROLES: Final = {
     "usher": "Webhook",

@@ -204,6 +204,7 @@ patches:
       - mutatingwebhookconfigurations
       resourceNames:
       - usher
+      - usher-gate
       verbs:
       - get
       - patch
@@ -285,6 +286,8 @@ patches:
             - --gate=warn
             - --gate-exclude-namespace=kube-system
             - --gate-exclude-namespace=usher-system
+            - --gate-mutating
+            - --gate-secret-file=/certs/gate-secret
             - --gate-slots
             - --health-port=8080
             - --lease=usher-system/usher-controller
@@ -292,11 +295,42 @@ patches:
             - --mutations=fill-target-uid
             - --mutations=trim-requesters
             - --mutations=register-responders
+            - --no-pod-policies
             - --port=9443
             - --response-budget=5
             - --tls-cert=/certs/tls.crt
             - --tls-key=/certs/tls.key
             - --tls-min-version=1.2
+            - --wait-limit=86400
+            - --no-wait-probes
+            - --log-format=json
+            - --log-level=info
+          - name: controller
+            args:
+            - supervise
+            - --health-port=8081
+            - --log-format=json
+            - --log-level=info
+            - controller
+            - --concurrency=10
+            - --damping=0
+            - --events=notable
+            - --eviction-deadline=0
+            - --evictor
+            - --gate=warn
+            - --gate-exclude-namespace=kube-system
+            - --gate-exclude-namespace=usher-system
+            - --gate-patience=1200
+            - --health-port=8081
+            - --lease-name=usher-controller
+            - --lease-namespace=usher-system
+            - --mode=auto
+            - --orphan-ttl=3600
+            - --no-pod-policies
+            - --request-ttl=86400
+            - --stand-down
+            - --wait-limit=86400
+            - --no-wait-probes
             - --log-format=json
             - --log-level=info
 - patch: |
@@ -307,3 +341,11 @@ patches:
     webhooks:
     - name: validate.usher.dev
       failurePolicy: Ignore
+- patch: |
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingAdmissionPolicyBinding
+    metadata:
+      name: usher-gate
+    spec:
+      validationActions:
+      - Audit

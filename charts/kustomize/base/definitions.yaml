@@ -9,6 +9,8 @@ metadata:
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.2.0
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: usher.dev
   names:
@@ -383,6 +385,7 @@ metadata:
     app.kubernetes.io/version: 0.2.0
   annotations:
     api-approved.kubernetes.io: unapproved, installed by Usher where Kubernetes does not serve this group itself
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: lifecycle.k8s.io
   names:
@@ -585,6 +588,7 @@ metadata:
     app.kubernetes.io/version: 0.2.0
   annotations:
     api-approved.kubernetes.io: unapproved, installed by Usher where Kubernetes does not serve this group itself
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: lifecycle.k8s.io
   names:
@@ -1023,6 +1027,8 @@ metadata:
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.2.0
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: usher.dev
   names:
@@ -1346,3 +1352,76 @@ spec:
     storage: true
     subresources:
       status: {}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: usher-gate
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.2.0
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: lifecycle.k8s.io/v1alpha1
+    kind: EvictionRequest
+  matchConstraints:
+    namespaceSelector:
+      matchExpressions:
+      - key: kubernetes.io/metadata.name
+        operator: NotIn
+        values:
+        - kube-system
+        - usher-system
+    objectSelector:
+      matchExpressions:
+      - key: usher.dev/admitted
+        operator: DoesNotExist
+    resourceRules:
+    - apiGroups:
+      - ''
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - pods/eviction
+  matchConditions:
+  - name: request-holds-this-pod
+    expression: params.spec.target.pod.name == request.name && params.spec.requester == "gate.usher.dev/eviction" && object.?deleteOptions.?preconditions.?uid.orValue(params.spec.target.pod.uid)
+      == params.spec.target.pod.uid && !params.?status.?conditions.orValue([]).exists(each, each.type == "TargetEvicted" &&
+      each.status == "True")
+  - name: not-by-usher-controller
+    expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
+  validations:
+  - expression: 'false'
+    reason: Forbidden
+    messageExpression: '"pod " + request.name + " is still held, and Usher did not answer. Run the drain again." + " To override
+      the hold: kubectl delete evictionrequest -n " + request.namespace + " " + params.metadata.name'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: usher-gate-cache
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.2.0
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  policyName: usher-gate
+  validationActions:
+  - Audit
+  matchResources:
+    objectSelector:
+      matchLabels:
+        usher.dev/admitted: never
+  paramRef:
+    name: none
+    parameterNotFoundAction: Allow

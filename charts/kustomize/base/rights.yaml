@@ -222,6 +222,7 @@ rules:
   - mutatingwebhookconfigurations
   resourceNames:
   - usher
+  - usher-gate
   verbs:
   - get
   - patch
@@ -288,6 +289,19 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - usher.dev
+  resources:
+  - responderpolicies
+  - clusterresponderpolicies
+  verbs:
+  - list
+- apiGroups:
+  - ''
+  resources:
+  - namespaces
+  verbs:
+  - list
+- apiGroups:
   - lifecycle.k8s.io
   resources:
   - evictions
@@ -327,6 +341,74 @@ rules:
   - usher-controller
   verbs:
   - get
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: usher-checker
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.2.0
+rules:
+- apiGroups:
+  - ''
+  resources:
+  - pods
+  - namespaces
+  verbs:
+  - list
+- apiGroups:
+  - ''
+  resources:
+  - nodes
+  verbs:
+  - get
+  - list
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - list
+- apiGroups:
+  - usher.dev
+  resources:
+  - responderpolicies
+  - clusterresponderpolicies
+  verbs:
+  - list
+- apiGroups:
+  - lifecycle.k8s.io
+  resources:
+  - evictions
+  verbs:
+  - get
+  - list
+- apiGroups:
+  - coordination.k8s.io
+  resources:
+  - leases
+  resourceNames:
+  - usher-controller
+  verbs:
+  - get
+- apiGroups:
+  - admissionregistration.k8s.io
+  resources:
+  - mutatingwebhookconfigurations
+  - validatingwebhookconfigurations
+  verbs:
+  - list
+- apiGroups:
+  - ''
+  resources:
+  - pods/eviction
+  resourceNames:
+  - usher-probe
+  verbs:
+  - create
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -3,6 +3,52 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
+  name: usher-gate
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.2.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
+    usher.dev/inject-gate-secret: 'true'
+webhooks:
+- name: start.gate.usher.dev
+  admissionReviewVersions:
+  - v1
+  sideEffects: NoneOnDryRun
+  matchPolicy: Equivalent
+  timeoutSeconds: 3
+  clientConfig:
+    service:
+      namespace: usher-system
+      name: usher
+      port: 443
+  failurePolicy: Ignore
+  namespaceSelector:
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values:
+      - kube-system
+      - usher-system
+  matchConditions:
+  - name: not-by-usher-controller
+    expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
+  rules:
+  - apiGroups:
+    - ''
+    apiVersions:
+    - v1
+    operations:
+    - CREATE
+    resources:
+    - pods/eviction
+    scope: Namespaced
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
   name: usher
   labels:
     app.kubernetes.io/instance: usher
@@ -73,6 +119,10 @@ webhooks:
       name: usher
       path: /gate
       port: 443
+  objectSelector:
+    matchExpressions:
+    - key: usher.dev/admitted
+      operator: DoesNotExist
   failurePolicy: Ignore
   namespaceSelector:
     matchExpressions:
@@ -286,7 +336,8 @@ webhooks:
   - name: declares-responders
     expression: '[(request.operation == "CREATE" ? [object, dyn({})] : [object, oldObject]).map(o, [optional.of(o), o.?template,
       o.?spec.?template, o.?spec.?jobTemplate.?spec.?template].map(pod, [pod.?metadata.?annotations[?"usher.dev/eviction-responders"],
-      pod.?spec.?evictionResponders])) ].exists(declared, declared[0] != declared[1])'
+      pod.?spec.?evictionResponders])) ].exists(declared, declared[0] != declared[1]) || (request.resource.resource == "deployments"
+      && object.metadata.?labels[?"usher.dev/surge"].hasValue() && !object.spec.template.metadata.?labels[?"usher.dev/surge"].hasValue())'
   rules:
   - apiGroups:
     - ''
@@ -364,14 +415,18 @@ spec:
     expression: dyn(oldObject).?webhooks.orValue([])
   - name: after
     expression: dyn(object).?webhooks.orValue([])
+  - name: mayWritePath
+    expression: dyn(oldObject).metadata.?annotations[?"usher.dev/inject-gate-secret"].orValue("") == "true"
   validations:
   - message: Usher's accounts may change nothing but caBundle; this is about metadata
     expression: '["labels", "annotations", "ownerReferences", "finalizers"].all(field, dyn(object).metadata[?field] == dyn(oldObject).metadata[?field])'
   - message: Usher's accounts may change nothing but caBundle; this is about webhooks
     expression: variables.after.size() == variables.before.size() && variables.after.all(new, variables.before.exists(old,
       ["name", "rules", "matchConditions", "matchPolicy", "namespaceSelector", "objectSelector", "failurePolicy", "reinvocationPolicy",
-      "sideEffects", "timeoutSeconds", "admissionReviewVersions"] .all(field, new[?field] == old[?field]) && ["service", "url"].all(field,
-      new.clientConfig[?field] == old.clientConfig[?field])))
+      "sideEffects", "timeoutSeconds", "admissionReviewVersions"] .all(field, new[?field] == old[?field]) && new.clientConfig[?"url"]
+      == old.clientConfig[?"url"] && ["namespace", "name", "port"].all(field, new.clientConfig[?"service"][?field] == old.clientConfig[?"service"][?field])
+      && (new.clientConfig[?"service"][?"path"] == old.clientConfig[?"service"][?"path"] || variables.mayWritePath && new.failurePolicy
+      == "Ignore" && new.clientConfig[?"service"][?"path"].orValue("").matches("^/gate/[a-z0-9]{32,128}$"))))
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -386,3 +441,22 @@ spec:
   policyName: usher-only-bundles
   validationActions:
   - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: usher-gate
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.2.0
+spec:
+  policyName: usher-gate
+  validationActions:
+  - Deny
+  paramRef:
+    selector:
+      matchLabels:
+        usher.dev/held: 'true'
+    parameterNotFoundAction: Allow

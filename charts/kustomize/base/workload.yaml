@@ -143,6 +143,7 @@ spec:
         - --service=usher-system/usher
         - --wait=2m
         - --mutating=usher
+        - --mutating=usher-gate
         - --validating=usher
         - --validating=usher-withdrawals
         - --validating=usher-policies
@@ -202,6 +203,8 @@ spec:
         - --gate=hold
         - --gate-exclude-namespace=kube-system
         - --gate-exclude-namespace=usher-system
+        - --gate-mutating
+        - --gate-secret-file=/certs/gate-secret
         - --gate-slots
         - --health-port=8080
         - --lease=usher-system/usher-controller
@@ -209,11 +212,14 @@ spec:
         - --mutations=fill-target-uid
         - --mutations=trim-requesters
         - --mutations=register-responders
+        - --no-pod-policies
         - --port=9443
         - --response-budget=5
         - --tls-cert=/certs/tls.crt
         - --tls-key=/certs/tls.key
         - --tls-min-version=1.2
+        - --wait-limit=86400
+        - --no-wait-probes
         - --log-format=json
         - --log-level=info
         ports:
@@ -274,15 +280,20 @@ spec:
         - --events=notable
         - --eviction-deadline=0
         - --evictor
+        - --gate=hold
+        - --gate-exclude-namespace=kube-system
+        - --gate-exclude-namespace=usher-system
         - --gate-patience=1200
         - --health-port=8081
         - --lease-name=usher-controller
         - --lease-namespace=usher-system
         - --mode=auto
         - --orphan-ttl=3600
+        - --no-pod-policies
         - --request-ttl=86400
         - --stand-down
         - --wait-limit=86400
+        - --no-wait-probes
         - --log-format=json
         - --log-level=info
         ports:

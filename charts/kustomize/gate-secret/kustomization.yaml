@@ -1,4 +1,4 @@
-# Passes stringData.secret of your Secret usher-gate to the webhook and appends it to the gate's path.
+# Uses stringData.secret of your Secret usher-gate as the gate secret, instead of a generated one.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
@@ -15,9 +15,13 @@ patches:
                   - name: USHER_GATE_SECRET
                     valueFrom:
                       secretKeyRef: {name: usher-gate, key: secret}
+  - target: {kind: MutatingWebhookConfiguration, name: usher-gate}
+    patch: |
+      - {op: remove, path: /metadata/annotations/usher.dev~1inject-gate-secret}
+      - {op: add, path: /webhooks/0/clientConfig/service/path, value: /gate/SECRET}
 replacements:
   - source: {kind: Secret, name: usher-gate, fieldPath: stringData.secret}
     targets:
-      - select: {kind: ValidatingWebhookConfiguration, name: usher-gate}
+      - select: {kind: MutatingWebhookConfiguration, name: usher-gate}
         fieldPaths: [webhooks.0.clientConfig.service.path]
         options: {delimiter: /, index: 2}

@@ -50,6 +50,8 @@ patches:
             - --gate=hold
             - --gate-exclude-namespace=kube-system
             - --gate-exclude-namespace=usher-system
+            - --gate-mutating
+            - --gate-secret-file=/certs/gate-secret
             - --gate-slots
             - --health-port=8080
             - --lease=usher-system/usher-controller
@@ -57,11 +59,14 @@ patches:
             - --mutations=fill-target-uid
             - --mutations=trim-requesters
             - --mutations=register-responders
+            - --no-pod-policies
             - --port=9443
             - --response-budget=5
             - --tls-cert=/certs/tls.crt
             - --tls-key=/certs/tls.key
             - --tls-min-version=1.2
+            - --wait-limit=86400
+            - --no-wait-probes
             - --log-format=json
             - --log-level=info
           - name: controller
@@ -76,14 +81,19 @@ patches:
             - --events=notable
             - --eviction-deadline=0
             - --evictor
+            - --gate=hold
+            - --gate-exclude-namespace=kube-system
+            - --gate-exclude-namespace=usher-system
             - --gate-patience=1200
             - --health-port=8081
             - --lease-name=usher-controller
             - --lease-namespace=usher-system
             - --mode=native
             - --orphan-ttl=3600
+            - --no-pod-policies
             - --request-ttl=86400
             - --stand-down
             - --wait-limit=86400
+            - --no-wait-probes
             - --log-format=json
             - --log-level=info

@@ -41,7 +41,12 @@
   "health-port" $v.webhook.healthPort
   "mode" $v.mode
   "gate" (include "usher.gate" .)
+  "gate-mutating" true
+  "gate-secret-file" (ternary nil "/certs/gate-secret" (empty (include "usher.agentHasGateSecret" .)))
   "gate-slots" $v.controller.enabled
+  "wait-limit" $v.controller.waitLimit
+  "wait-probes" $v.controller.waitProbes
+  "pod-policies" (not (empty (include "usher.registersResponders" .)))
   "lease" (printf "%s/%s-controller" .Release.Namespace (include "usher.fullname" .))
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "concurrency" $v.webhook.concurrency
@@ -72,7 +77,11 @@
   "request-ttl" $v.requestTTL
   "orphan-ttl" $v.orphanTTL
   "gate-patience" $v.gatePatience
+  "gate" (include "usher.gate" .)
+  "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "wait-limit" $v.waitLimit
+  "wait-probes" $v.waitProbes
+  "pod-policies" (not (empty (include "usher.registersResponders" .)))
 ) }}
 {{- with $v.nodeHealth }}
 {{- if .enabled }}

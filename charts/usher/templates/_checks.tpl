@@ -20,8 +20,26 @@ certificates.certManager.issuerRef is set, but certificates.source is {{ $v.cert
 {{- if and (not $v.serviceAccount.create) (not $v.serviceAccount.name) }}
 serviceAccount.create is false, but there is no serviceAccount.name. Set a name: otherwise the "default" ServiceAccount would bypass the guards.
 {{- end }}
-{{- if le (int $v.terminationGracePeriodSeconds) (int $v.webhook.drainSeconds) }}
-terminationGracePeriodSeconds is {{ int $v.terminationGracePeriodSeconds }}, so pods would be killed while still serving. Set it at least 10 above webhook.drainSeconds ({{ int $v.webhook.drainSeconds }}).
+{{- if le (float64 $v.terminationGracePeriodSeconds) (include "usher.seconds" $v.webhook.drainSeconds | float64) }}
+terminationGracePeriodSeconds is {{ int $v.terminationGracePeriodSeconds }}, so pods would be killed while still serving. Set it at least 10 above webhook.drainSeconds ({{ $v.webhook.drainSeconds }}).
+{{- end }}
+{{- /* The schema cannot limit a duration that is a string. */}}
+{{- range list
+  (list "surge.timeout" $v.surge.timeout "1s" "15m")
+  (list "webhook.drainSeconds" $v.webhook.drainSeconds "0s" "10m")
+  (list "controller.waitLimit" $v.controller.waitLimit "0s" "365d")
+}}
+{{- $seconds := include "usher.seconds" (index . 1) | float64 }}
+{{- if or (lt $seconds (include "usher.seconds" (index . 2) | float64)) (gt $seconds (include "usher.seconds" (last .) | float64)) }}
+{{ first . }} is {{ index . 1 }}. It must be between {{ index . 2 }} and {{ last . }}.
+{{- end }}
+{{- end }}
+{{- $patience := include "usher.seconds" $v.controller.gatePatience | float64 }}
+{{- if and (gt $patience 0.0) (lt $patience 60.0) }}
+controller.gatePatience is {{ $v.controller.gatePatience }}. It must be 0 or at least 1m.
+{{- end }}
+{{- if and $v.controller.waitProbes (not $v.controller.enabled) }}
+controller.waitProbes is true, but controller.enabled is false. The controller sends the probes: enable both or neither.
 {{- end }}
 {{- $ports := list (int $v.webhook.port) }}
 {{- range include "usher.healthPorts" . | fromYamlArray }}{{ $ports = append $ports (int .port) }}{{ end }}

@@ -65,7 +65,7 @@ env:
 {{- if eq $part "certs" -}}
 {{- /* The agent is ready once the key pair exists. If the Secret and all webhook pods were lost,
      that takes a little over --wait, and a restart would reset the wait. */ -}}
-{{- $waiting := divf (include "usher.seconds" $own.wait | int) (dig "periodSeconds" 10 (default dict $v.probes.startup)) | ceil | int -}}
+{{- $waiting := divf (include "usher.seconds" $own.wait | float64) (dig "periodSeconds" 10 (default dict $v.probes.startup)) | ceil | int -}}
 {{- $startup = list "/readyz" (dict "failureThreshold" (add 30 $waiting)) -}}
 {{- end -}}
 {{- $health := dict -}}

@@ -1,24 +1,32 @@
 {{/* The webhooks on pods/eviction, as a YAML list.
 
-     /gate and /gate/SECRET give the same answer, but only the second starts responders. Normally
-     one webhook calls /gate/SECRET. In two cases it calls /gate, and a second one has the secret:
-     - With failurePolicy Fail, API servers show the URL to clients in error messages.
-     - Pods of version 0.1 answer 404 on /gate/SECRET, so evictions would pass during the upgrade. */}}
+     The mutating webhook does the work. It has the secret, and labels the calls that it admits.
+     The validating webhooks call the read-only /gate, because API servers show clients the URL of
+     a webhook that fails closed. One that fails open only gets calls without the label: a second
+     try after a failed call, and the only gate until an upgrade's new caBundle is written. */}}
 {{- define "usher.gateWebhooks" -}}
 {{- if ne .Values.gate "off" -}}
 {{- $gate := .Values.registration.gate -}}
-{{- $policy := include "usher.failurePolicy" (list . $gate.failurePolicy) -}}
-{{- $path := list "/gate" $gate.secret | compact | join "/" -}}
-{{- if and $gate.secret (or (eq $policy "Fail") .Values._resolved.podsLackGateSecret) }}
-- {suffix: -gate, name: gate.usher.dev, path: /gate, failurePolicy: {{ $policy }}}
-- {suffix: -gate-start, name: start.gate.usher.dev, path: {{ $path }}, failurePolicy: Ignore}
-{{- else }}
-- {suffix: -gate, name: gate.usher.dev, path: {{ $path }}, failurePolicy: {{ $policy }}}
-{{- end }}
+{{- $path := ternary "" (printf "/gate/%s" (default "open" $gate.secret)) (not (empty (include "usher.agentHasGateSecret" .))) -}}
+- {kind: Mutating, suffix: -gate, name: start.gate.usher.dev, path: {{ quote $path }}, failurePolicy: Ignore}
+- {kind: Validating, suffix: -gate, name: gate.usher.dev, path: /gate, failurePolicy: {{ include "usher.failurePolicy" (list . $gate.failurePolicy) }}}
 {{- with include "usher.failClosedBy" . }}
-- {suffix: -gate-closed, name: closed.gate.usher.dev, path: /gate, failurePolicy: Fail, failClosedBy: {{ . }}}
+- {kind: Validating, suffix: -gate-closed, name: closed.gate.usher.dev, path: /gate, failurePolicy: Fail, failClosedBy: {{ . }}}
 {{- end }}
 {{- end -}}
+{{- end -}}
+
+{{/* Not empty if the certificate agent generates the gate secret and writes the webhook's path.
+     It cannot do so for webhook.url, where the path is part of a field that the chart sets. */}}
+{{- define "usher.agentHasGateSecret" -}}
+{{- $v := .Values -}}
+{{- if and (ne $v.gate "off") (eq $v.certificates.source "own") (not $v.registration.gate.secret) (not $v.webhook.url) }}true{{ end -}}
+{{- end -}}
+
+{{/* Selects the eviction calls that the gate has not admitted. */}}
+{{- define "usher.notAdmitted" -}}
+matchExpressions:
+  - {key: usher.dev/admitted, operator: DoesNotExist}
 {{- end -}}
 
 {{/* How the evictions that fail closed are selected: by "pod", by "namespace", or not at all. */}}
@@ -33,5 +41,16 @@
 {{- with .Values.webhook.breakGlass }}
 - name: not-by-break-glass
   expression: {{ printf "!request.userInfo.?groups.orValue([]).exists(group, group in %s)" (toJson .) | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* The gate's matchConditions, as a YAML list. Takes (list root blocksWhileUnavailable). */}}
+{{- define "usher.gateConditions" -}}
+{{- $root := first . -}}
+{{- $conditions := concat (include "usher.notByController" $root | fromYamlArray) (default list $root.Values.registration.gate.matchConditions) -}}
+{{- if last . }}{{ $conditions = concat $conditions (include "usher.notByBreakGlass" $root | fromYamlArray) }}{{ end -}}
+{{- range $conditions }}
+- name: {{ .name | quote }}
+  expression: {{ .expression | quote }}
 {{- end }}
 {{- end -}}

@@ -1,9 +1,14 @@
 {{/* Converts durations and quantities to numbers. */}}
 
-{{/* A duration such as 2m, in seconds. */}}
+{{/* A duration such as 90, "1.5h" or "1d12h", in seconds. Read the result with float64. */}}
 {{- define "usher.seconds" -}}
-{{- $unit := get (dict "s" 1 "m" 60 "h" 3600 "d" 86400) (regexFind "[smhd]$" .) -}}
-{{- mul (regexFind "^[0-9]+" . | int64) $unit -}}
+{{- $units := dict "ns" 1e-9 "us" 1e-6 "µs" 1e-6 "μs" 1e-6 "ms" 1e-3 "s" 1 "m" 60 "h" 3600 "d" 86400 -}}
+{{- $seconds := float64 . -}}
+{{- range regexFindAll "[0-9.]+(ns|us|µs|μs|ms|s|m|h|d)" (toString .) -1 -}}
+{{- $number := regexFind "^[0-9.]+" . -}}
+{{- $seconds = addf $seconds (mulf (float64 $number) (get $units (trimPrefix $number .))) -}}
+{{- end -}}
+{{- toJson $seconds -}}
 {{- end -}}
 
 {{/* A memory quantity in bytes. Empty if the unit is unusual for memory. */}}

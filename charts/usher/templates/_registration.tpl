@@ -10,7 +10,9 @@
 {{- $name := include "usher.fullname" . -}}
 {{- $names := list $name (printf "%s-withdrawals" $name) (printf "%s-policies" $name) -}}
 {{- if .Values.registration.pods.enabled }}{{ $names = append $names (printf "%s-pods" $name) }}{{ end -}}
-{{- range include "usher.gateWebhooks" . | fromYamlArray }}{{ $names = append $names (print $name .suffix) }}{{ end -}}
+{{- range include "usher.gateWebhooks" . | fromYamlArray -}}
+{{- if eq .kind "Validating" }}{{ $names = append $names (print $name .suffix) }}{{ end -}}
+{{- end -}}
 {{ toYaml $names }}
 {{- end -}}
 
@@ -20,23 +22,25 @@
 {{- $names := list -}}
 {{- if .Values.registration.mutating.enabled }}{{ $names = append $names $name }}{{ end -}}
 {{- if include "usher.registersResponders" . }}{{ $names = append $names (printf "%s-pods" $name) }}{{ end -}}
+{{- if ne .Values.gate "off" }}{{ $names = append $names (printf "%s-gate" $name) }}{{ end -}}
 {{ toYaml $names }}
 {{- end -}}
 
-{{/* Header of a webhook configuration. Takes (list root kind suffix). Each optional webhook
-     needs its own configuration: the caBundle injector co-owns the list entry, so an entry
-     that Helm removes would remain with only its caBundle, which is invalid. */}}
+{{/* Header of a webhook configuration. Takes (list root kind suffix annotations...). Each
+     optional webhook needs its own configuration: the caBundle injector co-owns the list entry, so
+     an entry that Helm removes would remain with only its caBundle, which is invalid. */}}
 {{- define "usher.configuration" -}}
 {{- $root := first . -}}
 {{- /* Stops AKS from editing namespaceSelector, which would conflict with server-side apply. */ -}}
 {{- $annotations := mergeOverwrite (dict "admissions.enforcer/disabled" "true") (default dict $root.Values.registration.annotations) -}}
+{{- range slice . 3 }}{{ $annotations = merge $annotations . }}{{ end -}}
 {{- if eq $root.Values.certificates.source "cert-manager" -}}
 {{- /* Read by cert-manager's CA injector. */ -}}
 {{- $_ := set $annotations "cert-manager.io/inject-ca-from" (printf "%s/%s" $root.Release.Namespace (include "usher.fullname" $root)) -}}
 {{- end -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: {{ index . 1 }}WebhookConfiguration
-{{ include "usher.metadata" (dict "root" $root "suffix" (last .) "annotations" $annotations "clusterWide" true) }}
+{{ include "usher.metadata" (dict "root" $root "suffix" (index . 2) "annotations" $annotations "clusterWide" true) }}
 {{- end -}}
 
 {{/* The clientConfig for `.path`, by Service or URL. It has a caBundle only if the user gave
@@ -49,7 +53,9 @@ url: {{ printf "%s%s" (trimSuffix "/" $v.webhook.url) .path | quote }}
 service:
   namespace: {{ .root.Release.Namespace | quote }}
   name: {{ include "usher.fullname" .root | quote }}
-  path: {{ .path }}
+  {{- with .path }}
+  path: {{ . }}
+  {{- end }}
   port: {{ int $v.service.port }}
 {{- end }}
 {{- with $v.certificates.existingSecret.caBundle }}
@@ -100,8 +106,8 @@ objectSelector:
 && oldObject.?spec.?intent.orValue("") != "Withdrawn")
 {{- end -}}
 
-{{/* Matches writes that add or change the responders of a pod or pod template. Other writes,
-     such as kubelet status updates, never reach the webhook. */}}
+{{/* Matches writes that add or change the responders of a pod or pod template, and Deployments
+     with a misplaced surge label. Other writes, such as status updates, never reach the webhook. */}}
 {{- define "usher.declaresResponders" -}}
 - name: declares-responders
   expression: >-
@@ -109,6 +115,9 @@ objectSelector:
     [optional.of(o), o.?template, o.?spec.?template, o.?spec.?jobTemplate.?spec.?template].map(pod,
     [pod.?metadata.?annotations[?"usher.dev/eviction-responders"], pod.?spec.?evictionResponders]))
     ].exists(declared, declared[0] != declared[1])
+    || (request.resource.resource == "deployments"
+    && object.metadata.?labels[?"usher.dev/surge"].hasValue()
+    && !object.spec.template.metadata.?labels[?"usher.dev/surge"].hasValue())
 {{- end -}}
 
 {{/* Namespaces whose pods never wait for Usher, so that it cannot block its own recovery. */}}

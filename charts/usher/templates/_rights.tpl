@@ -140,7 +140,7 @@
   resources: [evictionrequests]
   verbs: [create, patch]
 {{- end }}
-{{- if and $asks .Values.controller.nodeHealth.deadline }}
+{{- if and $asks (include "usher.seconds" .Values.controller.nodeHealth.deadline | float64) }}
 - apiGroups: [""]
   resources: [pods]
   verbs: [delete]
@@ -157,6 +157,10 @@
 - apiGroups: [""]
   resources: [pods/status]
   verbs: [patch]
+# A ReadWriteOnce volume keeps a replacement from starting beside the old pod.
+- apiGroups: [""]
+  resources: [persistentvolumeclaims]
+  verbs: [get]
 {{- if $surge.releaseReplicas }}
 - apiGroups: [apps]
   resources: [deployments]
@@ -178,12 +182,12 @@
   resources: [clusterresponderpolicies]
   resourceNames: [{{ include "usher.fullname" . }}-controller-surge]
   verbs: [{{ ternary "patch" "get, delete" (and $surge.enabled (ne $surge.pods "")) }}]
-{{- if or $asks .Values.controller.requestTTL }}
+{{- if or $asks (include "usher.seconds" .Values.controller.requestTTL | float64) }}
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequests]
   verbs: [delete]
 {{- end }}
-{{- if .Values.controller.orphanTTL }}
+{{- if include "usher.seconds" .Values.controller.orphanTTL | float64 }}
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictions]
   verbs: [delete]

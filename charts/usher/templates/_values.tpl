@@ -4,7 +4,7 @@
 {{- include "usher.fillDefaults" . -}}
 {{- include "usher.mapOldValues" . -}}
 {{- $_ := set .Values.registration.gate "secret" (include "usher.gateSecret" .) -}}
-{{- $_ = set .Values "_resolved" (dict "podsLackGateSecret" (include "usher.podsLackGateSecret" .)) -}}
+{{- $_ = set .Values "_resolved" true -}}
 {{- end -}}
 {{- end -}}
 

@@ -65,8 +65,8 @@ rollingUpdate: {{ ternary $given.rollingUpdate $merged $bothZero | toJson }}
 {{- end -}}
 {{- end -}}
 
-{{/* The volume with the webhook's key pair: written by the sidecar agent, or mounted from the
-     Secret without the CA key. */}}
+{{/* The volume with the webhook's key pair and gate secret: written by the sidecar agent, or
+     mounted from the Secret without the CA key. */}}
 {{- define "usher.certsVolume" -}}
 name: certs
 {{- if and (eq .Values.certificates.source "own") (eq .Values.topology "sidecar") }}
@@ -78,5 +78,8 @@ secret:
   items:
     - {key: tls.crt, path: tls.crt}
     - {key: tls.key, path: tls.key}
+    {{- if include "usher.agentHasGateSecret" . }}
+    - {key: gate-secret, path: gate-secret}
+    {{- end }}
 {{- end }}
 {{- end -}}

@@ -6,6 +6,7 @@
 {{- $annotations := default dict $definition.metadata.annotations }}
 {{- if $.Values.crds.keep }}
 {{- $_ := set $annotations "helm.sh/resource-policy" "keep" }}
+{{- $_ = set $annotations "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" }}
 {{- end }}
 ---
 apiVersion: {{ $definition.apiVersion }}

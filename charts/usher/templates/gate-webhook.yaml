@@ -1,31 +1,29 @@
 {{- include "usher.resolveValues" . -}}
 {{- $gate := .Values.registration.gate }}
 {{- range include "usher.gateWebhooks" . | fromYamlArray }}
-{{- $namespaces := include "usher.podNamespaces" (list $ $gate.namespaceSelector "Validating" .suffix) | fromYaml }}
-{{- $conditions := concat (include "usher.notByController" $ | fromYamlArray) $gate.matchConditions }}
+{{- $namespaces := include "usher.podNamespaces" (list $ $gate.namespaceSelector .kind .suffix) | fromYaml }}
 {{- $label := dict "matchLabels" (dict "usher.dev/fail-closed" "true") }}
 {{- $objects := dict }}
-{{- if eq .failurePolicy "Fail" }}
-{{- $conditions = concat $conditions (include "usher.notByBreakGlass" $ | fromYamlArray) }}
+{{- /* Clients can set the label themselves, so a webhook that fails closed does not trust it. */}}
+{{- if and (eq .kind "Validating") (eq .failurePolicy "Ignore") }}
+{{- $objects = include "usher.notAdmitted" $ | fromYaml }}
 {{- end }}
 {{- with .failClosedBy }}
 {{- if eq . "pod" }}{{ $objects = $label }}{{ else }}{{ $namespaces = merge $namespaces $label }}{{ end }}
 {{- end }}
 {{- $at := dict "timeoutSeconds" $gate.timeoutSeconds "objectSelector" $objects }}
+{{- $annotations := ternary (dict "usher.dev/inject-gate-secret" "true") dict (empty .path) }}
 ---
-{{ include "usher.configuration" (list $ "Validating" .suffix) }}
+{{ include "usher.configuration" (list $ .kind .suffix $annotations) }}
 webhooks:
   - name: {{ .name }}
     {{- include "usher.webhook" (dict "root" $ "at" $at "path" .path "sideEffects" "NoneOnDryRun") | nindent 4 }}
     failurePolicy: {{ .failurePolicy }}
     namespaceSelector:
       {{- toYaml $namespaces | nindent 6 }}
-    {{- with $conditions }}
+    {{- with include "usher.gateConditions" (list $ (eq .failurePolicy "Fail")) | trim }}
     matchConditions:
-      {{- range . }}
-      - name: {{ .name | quote }}
-        expression: {{ .expression | quote }}
-      {{- end }}
+      {{- . | nindent 6 }}
     {{- end }}
     rules:
       - apiGroups: [""]

@@ -40,6 +40,13 @@ spec:
       to:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if and .Values.controller.enabled .Values.controller.waitProbes }}
+    # The controller asks held pods whether they may be evicted, on any port that they declare.
+    - to:
+        - namespaceSelector: {}
+      ports:
+        - {protocol: TCP}
+    {{- end }}
     {{- with $at.extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -26,6 +26,13 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
+  # The preflight shows the limits of wait policies.
+  - apiGroups: [usher.dev]
+    resources: [responderpolicies, clusterresponderpolicies]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list]
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions]
     verbs: [get, list, watch]
@@ -45,6 +52,38 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}-controller]
     verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+{{ include "usher.metadata" (dict "root" . "suffix" "-checker" "labels" $roles.checker.labels "clusterWide" true) }}
+rules:
+  - apiGroups: [""]
+    resources: [pods, namespaces]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get, list]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [list]
+  - apiGroups: [usher.dev]
+    resources: [responderpolicies, clusterresponderpolicies]
+    verbs: [list]
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictions]
+    verbs: [get, list]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [{{ $name }}-controller]
+    verbs: [get]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+    verbs: [list]
+  # A dry run for a pod that does not exist tests the gate.
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    resourceNames: [usher-probe]
+    verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

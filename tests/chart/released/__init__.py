@@ -12,4 +12,5 @@ from tools.generate.chart_values import FIRST, default_values
 __all__ = ["FIRST", "RELEASED", "SECOND", "default_values"]
 
 SECOND: Final = Path(__file__).parent / "8649b1b.tgz"
-RELEASED: Final = (FIRST, SECOND)
+THIRD: Final = Path(__file__).parent / "72d18a9.tgz"
+RELEASED: Final = (FIRST, SECOND, THIRD)

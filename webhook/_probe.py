@@ -1,0 +1,30 @@
+"""Answer the dry run with which ``usher check`` tests the path from an API server to the gate."""
+
+from typing import Final
+
+from rules.api import ApiType
+from rules.decode import read
+from rules.delete_options import DeleteOptions
+from webhook.endpoints import PendingReview
+from webhook.gate.answer import encode
+from webhook.gate.decision import Answer, Decision, GateMode
+from webhook.review import Review
+
+_POD: Final = "usher-probe"
+
+
+class _Eviction(ApiType):
+    delete_options: DeleteOptions = DeleteOptions()
+
+
+def is_probe(review: Review) -> bool:
+    """Whether this is a dry run for the probe's pod name. Raises DecodeError."""
+    if review.name != _POD:
+        return False
+    return review.dry_run or bool(read(_Eviction, review.raw).delete_options.dry_run)
+
+
+def answer_probe(review: Review, mode: GateMode, secret: str) -> PendingReview:
+    """Admit the dry run, with a warning that reports the mode and the state of the secret."""
+    text = f"Usher's gate answered: no such pod (mode={mode} secret={secret})"
+    return PendingReview({}, lambda _: encode(review, Decision(Answer.WARN, "probe"), text))
