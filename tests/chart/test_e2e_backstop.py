@@ -15,6 +15,7 @@ from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
+from tests.examples.shell import blocks, page
 
 pytestmark = pytest.mark.e2e
 
@@ -109,9 +110,14 @@ def test_command_in_the_message_overrides_the_hold(release):
     _wait_for(pods, "db-0", 201)
 
 
-def test_audit_and_warn_deny_nothing(release):
+def test_emergency_step_audit_and_warn_release_all_pods(release):
     pods = Pods(release.cluster, "modes")
     _hold(pods, "db-0")
+    _wait_for(pods, "db-0", 403)
+    command = blocks(page("incidents.md").partition("### Release held pods")[2], "sh")[0]
+    release.cluster.plane.kubectl(*shlex.split(command)[1:], check=True)
+    _wait_for(pods, "db-0", 201)
+    release.upgrade({})
     for values in ({"audit": True}, {"gate": "warn"}):
         _wait_for(pods, "db-0", 403)
         release.upgrade(values)

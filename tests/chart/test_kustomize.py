@@ -99,7 +99,6 @@ def test_the_overlay_of_the_readme(kubectl: str, tmp_path: Path) -> None:
     (tmp_path / "mine").mkdir()
     (overlay,) = blocks(README, "yaml")
     (tmp_path / "mine" / "kustomization.yaml").write_text(overlay)
-    subprocess.run(["sh", "-ec", blocks(README, "sh")[0]], cwd=tmp_path / "mine", check=True)
     objects = _built(kubectl, tmp_path / "mine")
     spec = next(each["spec"] for each in objects if each["kind"] == "Deployment")
     pod = spec["template"]["spec"]
@@ -111,8 +110,20 @@ def test_the_overlay_of_the_readme(kubectl: str, tmp_path: Path) -> None:
     }
     assert policies == {"Ignore"}
 
-    # The component does what the chart does with the same secret.
-    built = {_key(each): each for each in objects}
+
+def test_the_gate_secret_component_matches_the_chart(kubectl: str, tmp_path: Path) -> None:
+    shutil.copytree(FOLDER, tmp_path / "usher")
+    secret = {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": "usher-gate", "namespace": NAMESPACE},
+        "stringData": {"secret": "s3cret" * 6},
+    }
+    overlay = {"resources": ["usher/base", "secret.yaml"], "components": ["usher/gate-secret"]}
+    (tmp_path / "secret.yaml").write_text(json.dumps(secret))
+    (tmp_path / "kustomization.yaml").write_text(json.dumps(overlay))
+    built = {_key(each): each for each in _built(kubectl, tmp_path)}
+    pod = built["Deployment", "usher"]["spec"]["template"]["spec"]
     chart = render({"registration": {"gate": built["Secret", "usher-gate"]["stringData"]}})
     gate = ("MutatingWebhookConfiguration", "usher-gate")
     assert built[gate]["webhooks"] == chart.one(*gate)["webhooks"]

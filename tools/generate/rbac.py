@@ -97,11 +97,14 @@ def _table(role: str, by_feature: dict[str, set[Grant]]) -> str:
     rows = defaultdict(list)
     for feature, granted in by_feature.items():
         for each in sorted(each for each in granted if each.role == role):
-            when = f"with `{feature}`" if feature else "by default"
-            rows[each.resource, each.limit, when].append(each.verb)
-    return "| Resource | Verbs | Limited to | Granted |\n|---|---|---|---|\n" + "".join(
-        f"| {resource} | {', '.join(verbs)} | {limit} | {when} |\n"
-        for (resource, limit, when), verbs in rows.items()
+            limits = filter(None, (each.limit, feature and f"with `{feature}`"))
+            rows[each.resource, "; ".join(limits)].append(each.verb)
+    resources = defaultdict(list)
+    for (resource, limit), verbs in rows.items():
+        resources[", ".join(verbs), limit].append(resource)
+    return "| Resources | Verbs | Only |\n|---|---|---|\n" + "".join(
+        f"| {', '.join(names)} | {verbs} | {limit} |\n"
+        for (verbs, limit), names in resources.items()
     )
 
 

@@ -58,7 +58,7 @@
   above: 0
   severity: warning
   summary: API servers are admitting requests without Usher's review.
-  description: Webhook calls failed and failurePolicy is Ignore. For gate.usher.dev, pods may have been evicted without their responders.
+  description: Webhook calls failed and failurePolicy is Ignore. For gate.usher.dev, pods that were not held yet may have been evicted unprotected.
 - alert: UsherWebhookUnreachable
   # Uses API server metrics, because Usher cannot count calls that never arrive.
   expr: |-
@@ -72,7 +72,7 @@
   description: failurePolicy is Fail. Check firewalls, network policies, DNS and caBundle.
 {{- if eq .values.gate "hold" }}
 - alert: UsherGateHoldsLong
-  # Each unresponsive responder takes 20 minutes to time out.
+  # Each unresponsive responder takes 20 minutes to time out. The metric omits wait policies.
   expr: |-
     max(usher_webhook_gate_longest_hold_seconds{ {{- $own }}})
   above: {{ mul (add1 (int .values.webhook.responseBudget)) 1200 }}
@@ -170,7 +170,7 @@
   summary: A work queue of the Usher controller is slow ({{ "{{" }} $labels.work }}).
   description: The API server or an eviction webhook is slow, or controller.concurrency is too low.
 - alert: UsherEvictionOverdue
-  # 20 minutes for each unresponsive responder, and for the evictor.
+  # 20 minutes for each unresponsive responder, and for the evictor. The metric omits wait policies.
   expr: |-
     max by (target_namespace, reason) (
       usher_controller_oldest_active_eviction_seconds{ {{- $own }}
