@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from rules._workload_warnings import pod_warnings
 from rules.api import ApiType, ObjectMeta, Pod
 from rules.decode import DecodeError, read
 from rules.evaluate import Policy, Verdict, Violation
@@ -13,7 +14,6 @@ from rules.policy._warnings import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
     FieldWarning,
-    pod_warnings,
     policy_warnings,
     surge_label_warnings,
 )

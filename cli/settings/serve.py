@@ -112,8 +112,8 @@ class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyO
     gate_mutating: Annotated[
         bool,
         Option(
-            "Annotate the admitted evictions of held pods. Set this only if /gate is registered "
-            "as a mutating webhook.",
+            "Label the calls to /gate/SECRET that the gate admits. Requires a "
+            "MutatingWebhookConfiguration.",
             "--gate-mutating/--no-gate-mutating",
         ),
     ] = WebhookSettings.gate_mutating

@@ -7,13 +7,13 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.validation import checks
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
+from rules._workload_warnings import pod_warnings
 from rules.api import Pod
 from rules.field import Path
 from rules.policies import AnyPolicy
 from rules.policy._warnings import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
-    pod_warnings,
     policy_warnings,
     surge_label_warnings,
 )

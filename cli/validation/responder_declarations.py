@@ -15,6 +15,7 @@ from cli.validation import checks
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
 from cluster.files.positions import Step, format_field_path
+from rules._pdb_outlook import UNBLOCK_ANNOTATION
 from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.decode import DecodeError, load
 from rules.field import Path
@@ -32,7 +33,7 @@ _ANNOTATIONS: Final = (
     RESPONDERS_ANNOTATION,
     CALLER_ANNOTATION,
     *CACHED_ANNOTATIONS,
-    f"{ANNOTATION_PREFIX}responders-unblock",  # on a PDB
+    UNBLOCK_ANNOTATION,
     f"{ANNOTATION_PREFIX}surge-failures",  # on the surge responder's ConfigMap
 )
 """Usher's annotations, except those on its Lease."""

@@ -7,7 +7,6 @@ from typing import Final, NamedTuple
 from rules.api import Condition, ConditionStatus
 from rules.field import Path
 from rules.field_validation import validate_fields
-from rules.meta.conditions import MAX_MESSAGE_BYTES
 from rules.policies import AnyPolicy, PolicyStatus
 from rules.policy._installation import Installation
 from rules.policy._warnings import excluded_namespace_warning, policy_warnings
@@ -20,8 +19,8 @@ EFFECTIVE: Final = "Effective"
 """The type of a policy's only condition, and its reason when it is True."""
 
 _SPEC: Final = Path("spec")
-_MAX_MESSAGE: Final = MAX_MESSAGE_BYTES // 4
-"""In characters, of which each has at most four bytes."""
+_MAX_MESSAGE: Final = 8192
+"""In characters of up to four bytes. A condition's message may have 32 KiB."""
 
 
 class SelectedPods(NamedTuple):

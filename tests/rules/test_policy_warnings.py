@@ -7,6 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from rules._durations import policy_duration
+from rules._workload_warnings import pod_warnings
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.field import Path
@@ -20,7 +21,7 @@ from rules.policies import (
 )
 from rules.policy._installation import Installation
 from rules.policy._status import SelectedPods, plan_status
-from rules.policy._warnings import pod_warnings, policy_warnings, surge_label_warnings
+from rules.policy._warnings import policy_warnings, surge_label_warnings
 from rules.policy._window_gaps import longest_gap
 
 NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)

@@ -1,0 +1,197 @@
+"""What kubectl shows for a policy that cannot take effect, with the chart's flags and roles."""
+
+import json
+import re
+from contextlib import contextmanager
+
+import pytest
+
+from tests.chart.registration import grant, registered, wait_until_in_effect
+from tests.chart.rendering import render
+from tests.controller.program import Users
+from tests.controller.rights import CONTROLLER
+from tests.controlplane import Mode, NoToolchainError
+from tests.controlplane.availability import skip_or_fail
+from tests.e2e.cluster import running_cluster
+from tests.e2e.usher import Usher
+from tests.e2e.waiting import eventually
+from tests.gate.scene import controlled
+
+pytestmark = pytest.mark.e2e
+
+FAILOVER = {"name": "db.acme.io/failover", "priority": 5000}
+SURGE = {"name": "surge.usher.dev/replace", "priority": 9000}
+WAIT = {"atMost": "4h"}
+PROBE = {**WAIT, "until": {"httpGet": {"port": "admin", "path": "/safe-to-evict"}}}
+SATURDAY = {"days": ["Sat"], "from": "02:00", "for": "3h"}
+is_policy_flag = re.compile(
+    r"--(no-)?(pod-policies|wait-probes|wait-limit|gate|gate-exclude-namespace)(=|$)"
+).match
+
+
+def chart_flags(command, values):
+    """The flags about policies that the chart gives to ``usher COMMAND``."""
+    (deployment,) = render(values).all("Deployment")
+    containers = deployment["spec"]["template"]["spec"]["containers"]
+    (arguments,) = (each["args"] for each in containers if command in each["args"])
+    return [each for each in arguments if is_policy_flag(each)]
+
+
+@pytest.fixture(scope="module", params=[Mode.CRD_1_30, Mode.NATIVE], ids=str)
+def cluster(request):
+    try:
+        with running_cluster(request.param) as cluster:
+            grant(cluster, {})
+            yield cluster
+    except NoToolchainError as error:
+        skip_or_fail(str(error))
+
+
+@contextmanager
+def installed(cluster, folder, values):
+    kubeconfig = str(cluster.plane.kubeconfig(CONTROLLER))
+    flags = ("--kubeconfig", kubeconfig, "--controllers", CONTROLLER, *chart_flags("serve", values))
+    webhook = Usher(folder / "webhook", *flags)
+    try:
+        with (
+            registered(cluster, webhook),
+            controlled(cluster, folder, *chart_flags("controller", values)),
+        ):
+            wait_until_in_effect(Users(cluster))
+            yield
+    finally:
+        webhook.stop()
+
+
+def apply(cluster, namespace, name, spec, *flags):
+    document = {
+        "apiVersion": "usher.dev/v1alpha1",
+        "kind": "ResponderPolicy",
+        "metadata": {"name": name, "namespace": namespace},
+        "spec": {"podSelector": {}, **spec},
+    }
+    return kubectl_apply(cluster, document, *flags)
+
+
+def kubectl_apply(cluster, document, *flags):
+    # Client-side validation would make the API server build its OpenAPI documents first.
+    arguments = ("apply", "--validate=false", "-f", "-", *flags)
+    return cluster.plane.kubectl(*arguments, stdin=json.dumps(document))
+
+
+def warnings_of(cluster, namespace, name, spec):
+    applied = apply(cluster, namespace, name, spec)
+    assert applied.returncode == 0, applied.stderr
+    return applied.stderr.splitlines()
+
+
+def row(cluster, namespace, name):
+    """The policy's row of ``kubectl get``, once its status is current."""
+    path = f"/apis/usher.dev/v1alpha1/namespaces/{namespace}/responderpolicies/{name}"
+
+    def is_current():
+        policy = cluster.api("GET", path).body
+        return policy["status"].get("observedGeneration") == policy["metadata"]["generation"]
+
+    eventually(is_current, f"policy {name} has a current status")
+    listed = cluster.plane.kubectl("get", "responderpolicy", name, "-n", namespace, check=True)
+    header, line = listed.stdout.splitlines()
+    columns = re.finditer(r"(\S+(?: \S+)*) *", header)
+    return {each[1]: line[each.start() : each.end()].strip() for each in columns}
+
+
+def test_default_values(cluster, tmp_path):
+    cases = {
+        "PodWebhookOff": ({"responders": [FAILOVER]}, "registration.pods.policies=true"),
+        "WaitAboveLimit": ({"wait": {"atMost": "7d"}}, "controller.waitLimit"),
+        "WaitShorterThanGap": ({"wait": {**WAIT, "windows": [SATURDAY]}}, "gap of 6d21h"),
+        "ProbesOff": ({"wait": PROBE}, "controller.waitProbes=true"),
+        "NothingToDo": ({}, "set wait or responders"),
+        "NamespaceExcluded": ({"wait": WAIT}, "excludes namespace 'kube-system'"),
+    }
+    users = Users(cluster)
+    users.create_pod("job-0", node=None)
+    with installed(cluster, tmp_path, {}):
+        for reason, (spec, text) in cases.items():
+            namespace = "kube-system" if reason == "NamespaceExcluded" else users.namespace
+            (warning,) = warnings_of(cluster, namespace, reason.lower(), spec)
+            assert warning.startswith("Warning: ")
+            assert text in warning
+            assert row(cluster, namespace, reason.lower())["STATUS"] == reason
+
+        assert warnings_of(cluster, users.namespace, "control", {"wait": WAIT}) == []
+        control = row(cluster, users.namespace, "control")
+        assert (control["MATCHED PODS"], control["STATUS"]) == ("1", "Effective")
+
+        check_surge_label(cluster, users.namespace)
+        check_mistakes(cluster, users.namespace)
+
+
+def check_surge_label(cluster, namespace):
+    labels = {"app": "web"}
+    template = {
+        "metadata": {"labels": labels},
+        "spec": {"containers": [{"name": "c", "image": "c"}]},
+    }
+    deployment = {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "web", "namespace": namespace, "labels": {"usher.dev/surge": "true"}},
+        "spec": {"selector": {"matchLabels": labels}, "template": template},
+    }
+    misplaced = kubectl_apply(cluster, deployment, "--dry-run=server")
+    assert misplaced.returncode == 0
+    assert "move it to spec.template.metadata.labels" in misplaced.stderr
+    labels["usher.dev/surge"] = "true"
+    assert kubectl_apply(cluster, deployment, "--dry-run=server").stderr == ""
+
+
+def check_mistakes(cluster, namespace):
+    def error(spec):
+        applied = apply(cluster, namespace, "mistake", spec)
+        assert applied.returncode == 1
+        return applied.stderr
+
+    assert "usher explain well-formed-wait" in error({"wait": {"atMost": "4 hours"}})
+    unprefixed = error({"responders": [{**FAILOVER, "name": "failover"}]})
+    assert "must be '<domain>/<name>'" in unprefixed
+    assert "(rule prefixed-keys)" in unprefixed
+    low = error({"responders": [{**FAILOVER, "priority": 10}]})
+    assert re.search("Invalid value: 10: .* greater than or equal to 1000", low)
+
+    # The API server drops this field before it calls any webhook. Helm prints this warning.
+    spec = {"podSelector": {"app": "x"}, "wait": WAIT}
+    document = {"apiVersion": "usher.dev/v1alpha1", "kind": "ResponderPolicy", "spec": spec}
+    answer = cluster.create(namespace, {**document, "metadata": {"name": "selector"}})
+    assert answer.warnings == ('unknown field "spec.podSelector.app"',)
+
+
+def test_features_on_and_gate_only_warning(cluster, tmp_path):
+    values = {
+        "gate": "warn",
+        "registration": {"pods": {"policies": True}},
+        "controller": {"waitProbes": True, "waitLimit": "7d"},
+    }
+    users = Users(cluster)
+    users.create_pod("old", node=None, labels={"age": "old"})
+    users.create_pod("new", FAILOVER["name"], node=None, labels={"age": "new"})
+    with installed(cluster, tmp_path, values):
+        namespace = users.namespace
+        (warning,) = warnings_of(cluster, namespace, "wait", {"wait": {**PROBE, "atMost": "7d"}})
+        assert "the gate only warns" in warning
+        assert row(cluster, namespace, "wait")["STATUS"] == "GateOnlyWarns"
+
+        assert warnings_of(cluster, namespace, "db", {"responders": [FAILOVER]}) == []
+        both = row(cluster, namespace, "db")
+        assert (both["MATCHED PODS"], both["WITHOUT RESPONDERS"]) == ("2", "1")
+        assert both["STATUS"] == "PodsWithoutResponders"
+
+        spec = {"podSelector": {"matchLabels": {"age": "new"}}, "responders": [FAILOVER]}
+        assert warnings_of(cluster, namespace, "db", spec) == []
+        new = row(cluster, namespace, "db")
+        assert (new["MATCHED PODS"], new["WITHOUT RESPONDERS"]) == ("1", "0")
+        assert new["STATUS"] == "Effective"
+
+        (warning,) = warnings_of(cluster, namespace, "db", {"responders": [FAILOVER, SURGE]})
+        assert "give surge the lowest priority" in warning
+        assert row(cluster, namespace, "db")["STATUS"] == "SurgeNotLast"
