@@ -38,6 +38,7 @@ class WaitChecker:
     limit: timedelta
     probe_problem: Callable[[str], str]
     """Returns, for a pod's UID, why its ``until.httpGet`` is not met."""
+    count_expiry: Callable[[], None]
 
     def __init__(self, cluster: Cluster, view: InformerCaches, policies: PolicyCache) -> None:
         self._cluster = cluster
@@ -46,6 +47,7 @@ class WaitChecker:
         self._reader = WaitReader(cluster)
         self.limit = DEFAULT_WAIT_LIMIT
         self.probe_problem = lambda _: PROBES_OFF
+        self.count_expiry = lambda: None
 
     async def selects(self, key: Key) -> bool:
         """Whether a wait policy selects the cached pod. May raise ClusterFailure or DecodeError."""

@@ -119,6 +119,7 @@ ALIASES |= {
     "webhook.recording.entry:read_facts": "webhook.recording.entry:decode_recorded_lookups",
     "webhook.review:plural": "webhook.review:resource_plural",
     "webhook.serving:serving": "webhook.serving:serve_app",
+    "webhook.gate.calls:retries_for_replaced_pod": "webhook.gate._legacy:retries_for_replaced_pod",
 }
 
 install(ALIASES)

@@ -6,9 +6,11 @@ from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
+from controller.eviction.routing import target_uid
+from controller.gate._holds import GATE_HOLD, HoldReconciler
 from controller.gate.queue_reconciler import GATE_SLOTS, GateQueueReconciler
 from controller.gate.reconciler import GateReconciler
-from rules.api import EvictionRequest
+from rules.api import Eviction, EvictionRequest
 from rules.pdbs import DisruptionBudget
 
 
@@ -25,7 +27,12 @@ class GateAddOn(AddOn):
             core.enqueue,
         )
         self._slots = GateQueueReconciler(patience, core, self._withdrawals.report_withdrawal)
-        self.handlers = {**self._withdrawals.handlers, GATE_SLOTS: self._slots.run}
+        self._holds = HoldReconciler(patience, core, self._withdrawals.report_withdrawal)
+        self.handlers = {
+            **self._withdrawals.handlers,
+            GATE_SLOTS: self._slots.run,
+            GATE_HOLD: self._holds.run,
+        }
 
     async def prepare(self) -> None:
         """Withdraw the gate requests that were abandoned while no controller was working."""
@@ -34,14 +41,22 @@ class GateAddOn(AddOn):
     async def run(self) -> None:
         self._withdrawals.enqueue_all()
         self._slots.enqueue_all()
+        self._holds.enqueue_all()
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:
         self._withdrawals.request_changed(change)
         self._slots.request_changed(change)
+        if change.new is not None:
+            self._holds.enqueue(change.new)
+
+    def eviction_changed(self, change: Change[Eviction]) -> None:
+        if entry := change.new or change.old:
+            self._holds.enqueue_pod(entry.key.namespace, target_uid(entry.value))
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
         if change.old is not None:
             self._slots.enqueue_namespace(change.old.key.namespace)
+            self._holds.enqueue_pod(change.old.key.namespace, change.old.uid)
 
     def pdb_changed(self, change: Change[DisruptionBudget]) -> None:
         self._slots.pdb_changed(change)

@@ -60,8 +60,8 @@ class WaitAddOn(AddOn):
         self._pods: _PodsByUid = {}
         """The waiting pods, each until it changes."""
         self._prober = Prober(core, self._enqueue_pod) if settings.probes else None
-        self._expired = _expired_waits_counter(core.metrics.registry)
         waiting_pods_gauge(core.metrics.registry).set_function(lambda: len(self._waiting))
+        core.waits.count_expiry = _expired_waits_counter(core.metrics.registry).inc
         core.waits.limit = settings.limit
         if self._prober:
             core.waits.probe_problem = self._prober.problem
@@ -119,7 +119,7 @@ class WaitAddOn(AddOn):
                 responder_status_write(item.key, report), request, _FIELD_MANAGER
             )
         if decision.is_expired:
-            self._expired.inc()
+            self._core.waits.count_expiry()
             self._core.record(wait_expired_event(decision), involved_objects(eviction))
         return min(decision.until - now, _RECHECK) if decision.until else None
 

@@ -25,5 +25,5 @@ def next_responder_status(
     if stored.heartbeat_time and now - stored.heartbeat_time < interval:
         return None
     # A limit is not an expected end. The message names it.
-    expected = stored.expected_completion_time if decision.is_limit else decision.until
+    expected = None if decision.is_limit else decision.until
     return replace(stored, heartbeat_time=now, expected_completion_time=expected, message=message)

@@ -11,6 +11,7 @@ from cluster.client import Cluster
 from cluster.informer import Informer
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
 from cluster.store import Change, Entry, Index, Store
+from rules._holds import may_disrupt
 from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
 from rules.current_eviction import has_ended, relevant_eviction
 from rules.decode import Encoded, decode
@@ -42,7 +43,7 @@ class GateCache:
             cluster,
             EVICTIONS,
             _read_eviction,
-            Store(target=Index(_target_pod_key)),
+            Store(target=Index(_target_pod_key), started=Index(_namespace_if_disruptive)),
             self._eviction_changed,
             failures,
         )
@@ -50,7 +51,10 @@ class GateCache:
             cluster,
             EVICTION_REQUESTS,
             lambda document: read_gate_request(decode(EvictionRequest, document)),
-            Store(name=Index(lambda entry: (entry.key.namespace, entry.value.pod.name))),
+            Store(
+                name=Index(lambda entry: (entry.key.namespace, entry.value.pod.name)),
+                started=Index(_namespace_if_started),
+            ),
             self._request_changed,
             failures,
             selector=GATE_LABEL,
@@ -94,6 +98,15 @@ class GateCache:
         """Return the gate's EvictionRequests for all pods that have had this name."""
         return [entry.value for entry in self._requests.store.find("name", (namespace, name))]
 
+    def started_pods(self, namespace: str) -> list[PodReference]:
+        """Return the pods whose responders may have started, or are about to get a slot."""
+        evictions = (each.value for each in self._evictions.store.find("started", namespace))
+        pods = [each.spec.target.pod for each in evictions if each and each.spec.target.pod]
+        return pods + [each.value.pod for each in self._requests.store.find("started", namespace)]
+
+    def count_waiting_pods(self) -> int:
+        return sum(each.value.is_waiting for each in self._requests.store)
+
     def progress(self, namespace: str, pod: PodReference) -> GateProgress:
         if not self._is_api_served:
             return GateProgress(EvictionState.UNSERVED)
@@ -129,6 +142,18 @@ def _target_pod_key(entry: Entry[Eviction | None]) -> tuple[str, str] | None:
     eviction = entry.value
     pod = eviction.spec.target.pod if eviction is not None else None
     return (entry.key.namespace, pod.uid) if pod is not None else None
+
+
+def _namespace_if_disruptive(entry: Entry[Eviction | None]) -> str | None:
+    responders = entry.value.status.target_responders if entry.value else ()
+    return entry.key.namespace if may_disrupt(each.name for each in responders) else None
+
+
+def _namespace_if_started(entry: Entry[GateEvictionRequest]) -> str | None:
+    own = entry.value
+    is_next = own.queued_time is not None and (own.has_offer or not own.blocker)
+    is_running = own.stands and not (own.is_successful or own.failure)
+    return entry.key.namespace if is_next or is_running else None
 
 
 def _read_eviction(document: Encoded) -> Eviction | None:

@@ -3,11 +3,11 @@
 The request is the only state that webhook replicas share.
 """
 
-from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
+from rules._holds import WAIT_RETRY_WINDOW
 from rules.api import API_VERSION, Intent, PodReference
 from rules.delete_options import DeleteOptions, encode_options
 from rules.request_metadata import (
@@ -106,14 +106,16 @@ def _annotation_changes(
     call: HeldEvictionCall, own: GateEvictionRequest | None
 ) -> dict[str, str | None]:
     time = format_time(call.time)
+    window = WAIT_RETRY_WINDOW if own and own.wait_reason else RETRY_WINDOW
     changes: dict[str, str | None] = {
         name: None
         for name, called in (own.callers.items() if own else ())
-        if not _is_recent(RETRY_WINDOW, called, call.time)
+        if not _is_recent(window, called, call.time)
     }
     changes[call_time_annotation(call.user)] = time
-    if own is None or not own.is_active_or_queued:
+    if own is None or not own.is_open:
         changes |= dict.fromkeys((CORDONED_NODE_ANNOTATION, AUTOSCALER_ANNOTATION))
+    if own is None or not own.is_active_or_queued:
         changes[QUEUED_ANNOTATION] = time
     if own is None or not own.is_active_or_queued or own.has_offer:
         changes |= dict.fromkeys(
@@ -144,17 +146,6 @@ def has_recent_call(own: GateEvictionRequest, now: datetime, user: str | None = 
 def can_skip_pod_lookup(own: GateEvictionRequest, now: datetime, user: str | None = None) -> bool:
     """Whether the last eviction call is recent enough to assume that the pod was not replaced."""
     return _is_recent(_POD_CHECK_INTERVAL, own.last_eviction_call_time(user), now)
-
-
-def retries_for_replaced_pod(
-    call: HeldEvictionCall, requests: Iterable[GateEvictionRequest], current_uid: str
-) -> bool:
-    """Whether this user recently tried to evict a pod with the same name but another UID."""
-    return any(
-        own.pod.uid != current_uid
-        and _is_recent(RETRY_WINDOW, own.last_eviction_call_time(call.user), call.time)
-        for own in requests
-    )
 
 
 def _is_recent(span: timedelta, time: datetime | None, now: datetime) -> bool:

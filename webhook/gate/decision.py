@@ -1,7 +1,7 @@
 """Decide the answer to a ``pods/eviction`` call.
 
-The answer is a table over the pod's state, its eviction's state, the caller and the gate's mode.
-The enum values appear in metrics and audit annotations.
+The answer is a table over the pod's state, its eviction's state, its policies' ``wait``, the
+caller and the gate's mode. The enum values appear in metrics and audit annotations.
 """
 
 from collections.abc import Mapping
@@ -16,6 +16,7 @@ from rules.facts import PodToEvict
 from rules.mutation import ApiMode
 from rules.request import User
 from rules.responders import effective_responders_pod, responder_list_error, responders_of
+from webhook.gate._states import WaitState
 
 
 class GateMode(StrEnum):
@@ -130,20 +131,35 @@ _BY_EVICTION: Final[Mapping[EvictionState, Answer]] = {
 }
 
 
-def decide(pod: PodState, eviction: EvictionState, caller: CallerKind, mode: GateMode) -> Decision:
-    """Decide whether to admit or deny a ``pods/eviction`` call, and give the reason."""
+def decide(
+    pod: PodState,
+    eviction: EvictionState,
+    caller: CallerKind,
+    mode: GateMode,
+    wait: WaitState = WaitState.CLEAR,
+    *,
+    is_dry_run: bool = False,
+) -> Decision:
+    """Decide whether to admit or deny a ``pods/eviction`` call, and give the reason.
+
+    Evictors come after the responders, so only ``wait`` holds them. ``is_dry_run`` is set by
+    ``kubectl drain --dry-run=server``, which starts nothing and would retry a 429 forever.
+    """
     if mode is GateMode.OFF:
         return Decision(Answer.ADMIT, mode)
-    if caller is CallerKind.EVICTOR:
+    if wait is WaitState.HOLDS:
+        answer, reason = Answer.HOLD, str(wait)
+    elif caller is CallerKind.EVICTOR and wait is not WaitState.UNKNOWN:
         return Decision(Answer.ADMIT, caller)
-    is_guarded = pod is PodState.GUARDED
-    answer = _BY_EVICTION[eviction] if is_guarded else _BY_POD[pod]
+    elif pod is PodState.GUARDED:
+        answer, reason = _BY_EVICTION[eviction], eviction
+    else:
+        answer, reason = _BY_POD[pod], pod
     is_denied = answer in (Answer.HOLD, Answer.NOT_FOUND)
     if is_denied and caller is CallerKind.BREAK_GLASS:
         return Decision(Answer.ADMIT, caller)
-    if is_denied and mode is GateMode.WARN:
-        answer = Answer.WARN
-    return Decision(answer, eviction if is_guarded else pod)
+    is_warning = mode is GateMode.WARN or (is_dry_run and wait is not WaitState.UNKNOWN)
+    return Decision(Answer.WARN if is_denied and is_warning else answer, reason)
 
 
 def classify_caller_kind(user: User, policy: Policy) -> CallerKind:

@@ -1,6 +1,7 @@
 """Uncached API reads that the gate makes before it admits an eviction or answers 404."""
 
 from collections.abc import Sequence
+from datetime import datetime
 
 import structlog
 
@@ -12,6 +13,7 @@ from cluster.lookups import LookupClient
 from cluster.resources import LEASES, NODES
 from rules.facts import PodToEvict, PodToEvictLookup
 from rules.node_drain import NodeDrainState, node_drain_state
+from rules.times import ZERO, parse_time
 
 _log = structlog.get_logger()
 
@@ -29,11 +31,25 @@ class UncachedReader:
         return await LookupClient(self._cluster).get_pod_to_evict(lookup, is_cache_enough=False)
 
     async def is_draining(self, node: str) -> bool:
+        return await self.draining_since(node) is not None
+
+    async def draining_since(self, node: str) -> datetime | None:
+        """Return when the node was cordoned, or None if it is not being drained.
+
+        The time is Go's zero time if it is unknown.
+        """
         try:
             document = await self._cluster.get(NODES, Key("", node))
         except NotFound:
-            return False
-        return node_drain_state(document) is not NodeDrainState.NONE
+            return None
+        if node_drain_state(document) is NodeDrainState.NONE:
+            return None
+        times = (
+            parse_time(each["time"])
+            for each in document["metadata"].get("managedFields", ())
+            if "time" in each and "f:unschedulable" in each.get("fieldsV1", {}).get("f:spec", ())
+        )
+        return min(times, default=ZERO)
 
     async def pause_reason(self) -> str | None:
         """Return the reason given to ``usher pause``, which may be "", or None if not paused."""

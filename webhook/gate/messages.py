@@ -61,6 +61,8 @@ def waiting_message(
 
 
 def held_event_message(responders: Sequence[str]) -> str:
+    if not responders:
+        return "The eviction is held until the pod's PodDisruptionBudget has room for it."
     return f"The eviction is held until the pod's responders finish: {', '.join(responders)}."
 
 

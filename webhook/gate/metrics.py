@@ -21,7 +21,13 @@ class GateMetrics:
             "held_pods",
             "Pods held for a slot or for their responders. Every replica reports all of them.",
         )
-        self.longest_hold = new.gauge("longest_hold_seconds", "Age of the oldest current hold.")
+        self.longest_hold = new.gauge("longest_hold_seconds", "Age of the oldest of those holds.")
+        self.waiting = new.gauge(
+            "waiting_pods", "Pods that a policy's wait holds. Every replica reports all of them."
+        )
+        self.waits_expired = new.counter(
+            "waits_expired", "Holds by a policy's wait that ended at its limit."
+        )
         self.holds = new.histogram(
             "hold_seconds",
             "Time from the first held call until the responders finished.",

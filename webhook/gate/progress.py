@@ -6,11 +6,21 @@ from hashlib import sha256
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from rules._holds import (
+    HELD_LABEL,
+    PROBE_PASSED_ANNOTATION,
+    PROBE_PROBLEM_ANNOTATION,
+    WAIT_LIMIT_ANNOTATION,
+    WAIT_REASON_ANNOTATION,
+    WAIT_START_ANNOTATION,
+    is_in_wait_phase,
+)
 from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
 from rules.progress import EvictionStage, classify_eviction
 from rules.request_metadata import (
     CALLER_ANNOTATION,
     CALLER_PREFIX,
+    CORDONED_NODE_ANNOTATION,
     OFFER_ANNOTATION,
     QUEUED_ANNOTATION,
     is_descheduler_request,
@@ -49,6 +59,25 @@ class GateEvictionRequest(NamedTuple):
     is_background: bool = False
     callers: Mapping[str, datetime | None] = MappingProxyType({})
     """Each user's last recorded call, by :func:`call_time_annotation`."""
+    node: str = ""
+    """The pod's node, if it was being drained."""
+    is_held: bool = False
+    """Whether it has the held label."""
+    wait_reason: str = ""
+    """Set in its wait phase."""
+    wait_start: datetime | None = None
+    wait_limit: datetime | None = None
+    probe_passed: datetime | None = None
+    probe_problem: str = ""
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it belongs to a drain that has not been given up."""
+        return self.is_active_or_queued or bool(self.wait_reason)
+
+    @property
+    def is_waiting(self) -> bool:
+        return self.is_held and bool(self.wait_reason)
 
     @property
     def is_active_or_queued(self) -> bool:
@@ -60,19 +89,26 @@ class GateEvictionRequest(NamedTuple):
 
 
 def read_gate_request(request: EvictionRequest) -> GateEvictionRequest:
-    conditions = request.status.conditions
+    conditions, annotations = request.status.conditions, request.metadata.annotations
     cached = GateEvictionRequest(
         request.spec.target.pod or PodReference(),
         wants_eviction(request),
         last_eviction_call_time(request),
         is_background=is_descheduler_request(request),
         callers=_call_times_by_user(request),
+        node=annotations.get(CORDONED_NODE_ANNOTATION, ""),
+        is_held=HELD_LABEL in request.metadata.labels,
+        wait_reason=annotations[WAIT_REASON_ANNOTATION] if is_in_wait_phase(request) else "",
+        wait_start=time_from_annotation(request, WAIT_START_ANNOTATION),
+        wait_limit=time_from_annotation(request, WAIT_LIMIT_ANNOTATION),
+        probe_passed=time_from_annotation(request, PROBE_PASSED_ANNOTATION),
+        probe_problem=annotations.get(PROBE_PROBLEM_ANNOTATION, ""),
     )
     if is_queued(request):
         return cached._replace(
             queued_time=time_from_annotation(request, QUEUED_ANNOTATION),
             blocker=queued_reason(request),
-            has_offer=OFFER_ANNOTATION in request.metadata.annotations,
+            has_offer=OFFER_ANNOTATION in annotations,
         )
     if request.status.observed_generation != request.metadata.generation:
         return cached  # the status is about an earlier intent
@@ -97,6 +133,8 @@ class GateProgress(NamedTuple):
     state: EvictionState
     turn: ActiveResponder | None = None
     own: GateEvictionRequest | None = None
+    eviction: Eviction | None = None
+    """The pod's unfinished Eviction."""
 
     @property
     def is_requested(self) -> bool:
@@ -136,4 +174,4 @@ def gate_progress(
         state = EvictionState.REQUESTED
     else:
         state = _FINAL_STATES.get(own.failure, EvictionState.FAILED)
-    return GateProgress(state, turn, own)
+    return GateProgress(state, turn, own, eviction)

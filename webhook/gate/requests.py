@@ -1,7 +1,7 @@
 """Writes the gate's EvictionRequests."""
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -91,11 +91,19 @@ class BackgroundWrites:
 
         Raises WriteError if it failed, even if an earlier call started it.
         """
+        await self.launch(uid, begin)()
+
+    def launch(
+        self, key: str, begin: Callable[[], Coroutine[Any, Any, None]]
+    ) -> Callable[[], Awaitable[None]]:
+        """Start a write now, and return the waiting half of :meth:`run`."""
         timeout = 0 if self.places.locked() else WRITE_WAIT_SECONDS
-        task = self.start(uid, begin)
-        done, _ = await asyncio.wait([task], timeout=timeout)
+        return partial(self._await_briefly, key, self.start(key, begin), timeout)
+
+    async def _await_briefly(self, key: str, task: asyncio.Task[None], seconds: float) -> None:
+        done, _ = await asyncio.wait([task], timeout=seconds)
         if done:
-            self._forget_task(uid, task)
+            self._forget_task(key, task)
             task.result()
 
     def _on_done(self, key: str, task: asyncio.Task[None]) -> None:

@@ -345,14 +345,13 @@ def test_responders_that_are_named_during_a_drain_are_waited_for(
 # --- dry runs, warnings, failures ---------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    ("options", "dry_run"), [({"dryRun": ["All"]}, False), (None, True)], ids=["delete", "request"]
-)
-def test_dry_runs_write_nothing(
-    world: World, site: Running, options: Json | None, *, dry_run: bool
-) -> None:
+def test_dry_runs_write_nothing(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
-    assert FAILOVER in told(call(site, options, dryRun=dry_run))
+    assert f"{FAILOVER}, but a dry run" in told(call(site, dryRun=True))
+    answer = call(site, {"dryRun": ["All"]})
+    assert not told(answer)
+    warning = f"pod web-0 would be held: it has the responders {FAILOVER}"
+    assert answer.response["warnings"] == [warning]
     assert world.writes() == []
 
 

@@ -11,6 +11,7 @@ from rules.facts import LivePod, PodToEvict
 from rules.mutation import ApiMode
 from rules.request import User
 from tests.webhook.reviews import NOW, POD_UID
+from webhook.gate._states import WaitState
 from webhook.gate.decision import (
     Answer,
     CallerKind,
@@ -59,6 +60,31 @@ def replaced(mode: GateMode) -> set:
 def test_only_a_retry_for_a_replaced_pod_gets_404() -> None:
     not_found = {cell for cell in CELLS if decide(*cell).answer is Answer.NOT_FOUND}
     assert not_found == replaced(GateMode.HOLD)
+
+
+def test_wait_holds_every_caller_but_break_glass() -> None:
+    for pod, eviction, caller, mode in CELLS:
+        expected = {GateMode.HOLD: Answer.HOLD, GateMode.WARN: Answer.WARN}.get(mode, Answer.ADMIT)
+        expected = Answer.ADMIT if caller is CallerKind.BREAK_GLASS else expected
+        assert decide(pod, eviction, caller, mode, WaitState.HOLDS).answer is expected
+
+
+def test_skipped_wait_changes_no_answer() -> None:
+    assert [cell for cell in CELLS if decide(*cell, WaitState.SKIPPED) != decide(*cell)] == []
+
+
+@pytest.mark.parametrize("is_dry_run", [False, True])
+def test_failure_holds_evictors_too(is_dry_run) -> None:
+    for cell in product(STALLED, EvictionState, [CallerKind.ANYBODY, CallerKind.EVICTOR]):
+        decision = decide(*cell, GateMode.HOLD, WaitState.UNKNOWN, is_dry_run=is_dry_run)
+        assert decision.answer is Answer.HOLD
+
+
+def test_server_dry_run_gets_a_warning_in_place_of_each_denial() -> None:
+    for cell, wait in product(CELLS, [WaitState.CLEAR, WaitState.HOLDS]):
+        real = decide(*cell, wait).answer
+        expected = Answer.WARN if real in (Answer.HOLD, Answer.NOT_FOUND) else real
+        assert decide(*cell, wait, is_dry_run=True).answer is expected
 
 
 def test_the_reason_is_one_of_the_four() -> None:

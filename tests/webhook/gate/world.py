@@ -15,7 +15,7 @@ from cluster.client import Page, WatchEvent
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Unreachable
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from cluster.resources import EVICTION_REQUESTS, PODS, Resource
+from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, PODS, POLICIES, Resource
 from rules.api import RESPONDERS_ANNOTATION
 from rules.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.webhook.reviews import NOW, POD_UID, Json, eviction, review
@@ -75,6 +75,9 @@ class World:
         """Whether there is the API ``lifecycle.k8s.io``."""
         self.lists_pods = True
         """Whether the webhook may list pods."""
+        self.forbidden: set[Resource] = set()
+        """Other resources that the webhook may not list."""
+        self.watches_policies = True
         self._objects: dict[tuple[str, Key], Json] = {}
         self._events: list[tuple[str, str, Json]] = []
 
@@ -172,17 +175,27 @@ class World:
             assert options == {"fields": "spec.nodeName=node-0", "is_cache_enough": True}
             if not self.lists_pods:
                 raise Forbidden("forbidden", "list pods")
+        elif resource in self.forbidden:
+            raise Forbidden("forbidden", f"list {resource.name}")
         elif not self.served:
             raise NotFound("the server could not find the requested resource")
-        assert namespace == ""
+        if resource is DISRUPTION_BUDGETS:
+            self.asked.append(f"list {resource.name}")
+        assert namespace == "" or resource in (DISRUPTION_BUDGETS, POLICIES)
         assert selector == (GATE_LABEL if resource is EVICTION_REQUESTS else "")
         version = str(len(self._events))
         found = [doc for (name, _), doc in self._objects.items() if name == resource.name]
         yield Page([Raw(json.dumps(each).encode()) for each in found], version)
 
+    async def pages(self, resource: Resource, namespace: str = "") -> AsyncGenerator[Page, None]:
+        async for page in self.encoded_pages(resource, namespace):
+            yield Page([json.loads(bytes(each)) for each in page.items], page.version)
+
     async def watch(
         self, resource: Resource, version: str, opened: Callable[[], None], **_: str
     ) -> AsyncGenerator[WatchEvent, None]:
+        if resource is POLICIES and not self.watches_policies:
+            raise Forbidden("forbidden", f"watch {resource.name}")
         opened()
         told = int(version)
         while True:

@@ -1,0 +1,371 @@
+"""The gate checks a policy's ``wait`` at every call, and keeps its clock on the request."""
+
+import json
+from datetime import timedelta
+
+import pytest
+
+from cluster.resources import (
+    CLUSTER_POLICIES,
+    DISRUPTION_BUDGETS,
+    EVICTIONS,
+    NAMESPACES,
+    NODES,
+    POLICIES,
+)
+from rules._holds import (
+    HELD_LABEL,
+    HOLD_ANNOTATIONS,
+    PROBE_PASSED_ANNOTATION,
+    PROBE_PROBLEM_ANNOTATION,
+    WAIT_REASON_ANNOTATION,
+    WAIT_START_ANNOTATION,
+)
+from rules._wait_annotations import DO_NOT_DISRUPT
+from rules.api import EVICTOR, RESPONDERS_ANNOTATION
+from rules.evaluate import Policy
+from rules.policies import WAIT_RESPONDER
+from rules.request_metadata import QUEUED_ANNOTATION
+from rules.times import format_time
+from tests.webhook.gate.test_calls import OTHER_UID, annotations, begin, denial, told
+from tests.webhook.gate.world import FAILOVER, World, call, gated, under_way
+from tests.webhook.reviews import NOW
+from tests.webhook.running import eventually
+from webhook.gate.decision import GateMode
+
+BUSY = {"while": {"matchLabels": {"busy": "true"}}}
+USHER = {"username": "usher"}
+POLICY = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
+
+
+@pytest.fixture
+def world():
+    world = World()
+    world.put(NODES, {"metadata": {"name": "node-0"}, "spec": {"unschedulable": True}})
+    put_policy(world, BUSY)
+    return world
+
+
+@pytest.fixture
+def site(world, tmp_path):
+    with gated(tmp_path, world, policy=POLICY, wait_probes=True) as running:
+        yield running
+
+
+def put_policy(world, wait, resource=POLICIES, **spec):
+    metadata = {"name": "ci"} | ({"namespace": "default"} if resource is POLICIES else {})
+    spec = {"podSelector": {}, "wait": {"atMost": "4h", **wait}, **spec}
+    world.put(resource, {"metadata": metadata, "spec": spec})
+
+
+def put_runner(world, *responders, busy=True, **metadata):
+    world.put_pod(*responders, metadata={"labels": {"busy": str(busy).lower()}, **metadata})
+
+
+def is_admitted(site, **changes):
+    return call(site, **changes).response["allowed"]
+
+
+def is_marked(world):
+    return HELD_LABEL in world.requests()[0]["metadata"]["labels"]
+
+
+def advance(world, **span):
+    world.time.moment += timedelta(**span)
+
+
+def test_running_pod_without_responders_is_held_and_nothing_starts(world, site):
+    put_runner(world)
+    assert denial(call(site)) == (
+        "ResponderPolicy ci holds the pod while its labels match busy=true; "
+        "waiting until 2026-07-01T16:00:00Z at most"
+    )
+    eventually(lambda: "create events EvictionHeld" in world.asked)
+    assert world.requests()[0]["spec"]["intent"] == "Withdrawn"
+    assert QUEUED_ANNOTATION not in annotations(world)
+    assert is_marked(world)
+    assert site.metric("usher_webhook_gate_waiting_pods") == 1
+    advance(world, hours=3)
+    assert site.metric("usher_webhook_gate_longest_hold_seconds") == 0
+
+
+def test_idle_pod_is_admitted_without_a_write(world, site):
+    put_runner(world, busy=False)
+    assert is_admitted(site)
+    assert world.writes() == []
+
+
+def test_cached_copy_of_an_idle_pod_does_not_admit_it(world, site):
+    put_runner(world, busy=False)
+    assert is_admitted(site)
+    put_runner(world)
+    assert not is_admitted(site)
+
+
+def test_pod_that_is_busy_again_is_held_on_the_same_clock(world, site):
+    put_runner(world)
+    first = denial(call(site))
+    advance(world, hours=1)
+    put_runner(world, busy=False)
+    eventually(lambda: is_admitted(site) and not is_marked(world))
+    put_runner(world)
+    assert denial(call(site)) == first
+    eventually(lambda: is_marked(world))
+
+
+def test_limit_is_final_and_reported_once(world, site):
+    put_runner(world)
+    assert denial(call(site))
+    eventually(world.requests)
+    advance(world, hours=4)
+    assert is_admitted(site)
+    eventually(lambda: "create events EvictionWaitExpired" in world.asked)
+    advance(world, minutes=1)
+    assert is_admitted(site)
+    assert site.metric("usher_webhook_gate_waits_expired_total") == 1
+    assert site.metric("usher_webhook_gate_waiting_pods") == 0
+
+
+def test_clock_starts_again_after_a_withdrawal(world, site):
+    put_runner(world)
+    assert denial(call(site))
+    eventually(world.requests)
+    advance(world, hours=3)
+    world.patch_request({WAIT_REASON_ANNOTATION: None})
+    eventually(lambda: "19:00:00Z at most" in denial(call(site)))
+    eventually(lambda: annotations(world)[WAIT_START_ANNOTATION] == "2026-07-01T15:00:00Z")
+
+
+def test_without_a_controller_an_old_clock_does_not_count(world, tmp_path):
+    put_runner(world)
+    with gated(tmp_path, world, gate_slots=False) as site:
+        assert denial(call(site))
+        eventually(world.requests)
+        advance(world, days=1)
+        assert "07-02T16:00:00Z at most" in denial(call(site))
+
+
+def test_retries_are_recorded_once_in_five_minutes(world, site):
+    put_runner(world)
+    for _ in range(15 * 3):
+        assert denial(call(site))
+        advance(world, seconds=20)
+    assert len([each for each in world.writes() if "evictionrequests" in each]) == 3
+
+
+def test_message_names_the_cap(world, tmp_path):
+    put_runner(world)
+    with gated(tmp_path, world, wait_limit=timedelta(hours=1)) as site:
+        assert "(controller.waitLimit caps its atMost at 1h)" in denial(call(site))
+
+
+def test_window_that_has_closed_holds_again(world, tmp_path):
+    put_policy(world, {"atMost": "24h", "windows": [{"from": "12:00", "for": "10m"}]})
+    put_runner(world)
+    with gated(tmp_path, world) as site:
+        assert is_admitted(site)
+        advance(world, minutes=10)
+        assert "window opens at 2026-07-02T12:00:00Z" in denial(call(site))
+
+
+def test_annotation_holds_the_pod_only_while_it_is_there(world, tmp_path):
+    put_policy(world, {"whileAnnotated": True})
+    put_runner(world)
+    with gated(tmp_path, world) as site:
+        assert is_admitted(site)
+        put_runner(world, annotations={DO_NOT_DISRUPT: "true"})
+        assert f"annotated {DO_NOT_DISRUPT}=true" in denial(call(site))
+        put_runner(world)
+        eventually(lambda: is_admitted(site))
+
+
+def test_responders_start_after_the_wait_and_lose_their_slot_to_a_new_one(world, site):
+    put_runner(world, FAILOVER)
+    assert denial(call(site))
+    put_runner(world, FAILOVER, busy=False)
+    eventually(lambda: not is_admitted(site) and QUEUED_ANNOTATION in annotations(world))
+    assert WAIT_REASON_ANNOTATION not in annotations(world)
+    world.grant()
+    advance(world, minutes=1)
+    put_runner(world, FAILOVER)
+    eventually(lambda: "16:00:00Z at most" in call(site).response["status"]["message"])
+    eventually(lambda: world.requests()[0]["spec"]["intent"] == "Withdrawn")
+    assert QUEUED_ANNOTATION not in annotations(world)
+
+
+def test_conditions_do_not_prolong_an_outage(world, site):
+    begin(world, site)
+    put_runner(world, FAILOVER)
+    assert "failing over" in told(call(site))
+    world.put(EVICTIONS, under_way(EVICTOR))
+    eventually(lambda: is_admitted(site))
+    eventually(lambda: "create events EvictionWaitSkipped" in world.asked)
+
+
+def waiting_eviction(active, created):
+    document = json.loads(json.dumps(under_way(active)).replace(FAILOVER, WAIT_RESPONDER))
+    document["metadata"]["creationTimestamp"] = format_time(created)
+    for name in ("targetResponders", "responders"):
+        entries = document["status"][name]
+        document["status"][name] = [e for e in entries if e["name"] in (WAIT_RESPONDER, EVICTOR)]
+    return document
+
+
+@pytest.mark.parametrize(("active", "user"), [(FAILOVER, {"username": "jane"}), (EVICTOR, USHER)])
+def test_gate_continues_the_clock_of_an_eviction(world, site, active, user):
+    put_runner(world, WAIT_RESPONDER)
+    world.put(EVICTIONS, waiting_eviction(active, NOW - timedelta(hours=3)))
+    eventually(lambda: "13:00:00Z at most" in denial(call(site, userInfo=user)))
+    assert (WAIT_START_ANNOTATION in annotations(world)) is (user != USHER)
+    advance(world, hours=1)
+    assert is_admitted(site, userInfo=user)
+
+
+def test_evictor_is_held_when_the_pod_cannot_be_read(world, site):
+    put_runner(world)
+    world.is_silent = True
+    assert "connection refused" in denial(call(site, userInfo=USHER))
+
+
+def test_break_glass_warn_mode_and_dry_run_pass_without_a_write(world, site, tmp_path):
+    put_runner(world)
+    assert is_admitted(site, userInfo={"username": "jane", "groups": ["on-call"]})
+    (warning,) = call(site, {"dryRun": ["All"]}).response["warnings"]
+    assert warning.startswith("pod web-0 would be held: ResponderPolicy ci holds the pod while")
+    assert denial(call(site, dryRun=True))
+    (tmp_path / "other").mkdir()
+    with gated(tmp_path / "other", world, GateMode.WARN) as other:
+        assert "only warns: ResponderPolicy ci" in call(other).response["warnings"][0]
+    assert world.writes() == []
+
+
+def test_pod_on_a_failed_node_is_not_held(world, site):
+    status = {"conditions": [{"type": "Ready", "status": "Unknown"}]}
+    world.put(NODES, {"metadata": {"name": "node-0"}, "spec": {}, "status": status})
+    put_runner(world)
+    assert is_admitted(site)
+
+
+def test_pod_with_invalid_responders_is_held(world, site):
+    put_runner(world, annotations={RESPONDERS_ANNOTATION: "{"})
+    assert "busy=true" in denial(call(site))
+
+
+def test_cluster_policy_follows_namespace_labels(world, site):
+    put_policy(world, {}, CLUSTER_POLICIES, namespaceSelector={"matchLabels": {"tier": "ci"}})
+    world.put(NAMESPACES, {"metadata": {"name": "default", "labels": {"tier": "ci"}}})
+    put_runner(world, busy=False)
+    eventually(lambda: not is_admitted(site))
+    world.put(NAMESPACES, {"metadata": {"name": "default", "labels": {"tier": "web"}}})
+    eventually(lambda: is_admitted(site))
+
+
+def test_policies_are_listed_if_they_cannot_be_watched(world, tmp_path):
+    world.watches_policies = False
+    put_runner(world, busy=False)
+    with gated(tmp_path, world) as site:
+        assert is_admitted(site)
+        put_policy(world, {})
+        eventually(lambda: not is_admitted(site))
+
+
+def test_missing_permission_warns_and_leaves_a_listed_wait_to_the_controller(world, tmp_path):
+    world.forbidden = {POLICIES}
+    put_runner(world)
+    with gated(tmp_path, world) as site:
+        assert "gate ignores policies" in call(site).response["warnings"][0]
+        put_runner(world, WAIT_RESPONDER, name="web-1", uid=OTHER_UID)
+        assert WAIT_RESPONDER in told(call(site, pod="web-1"))
+
+
+def test_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
+    put_policy(world, {"until": {"httpGet": {"port": "admin", "path": "/safe"}}})
+    put_runner(world)
+    with gated(tmp_path, world) as site:
+        assert "(probes are off" in denial(call(site))
+    (tmp_path / "on").mkdir()
+    with gated(tmp_path / "on", world, wait_probes=True) as site:
+        world.patch_request({PROBE_PROBLEM_ANNOTATION: "it answered 503"})
+        eventually(lambda: "port admin answers 200 (it answered 503)" in denial(call(site)))
+        world.patch_request(
+            {PROBE_PROBLEM_ANNOTATION: None, PROBE_PASSED_ANNOTATION: format_time(NOW)}
+        )
+        eventually(lambda: is_admitted(site))
+        advance(world, seconds=10)
+        assert "(no recent answer)" in denial(call(site))
+
+
+@pytest.mark.parametrize(("age", "code"), [(10, 404), (100, 429)])
+def test_retry_long_after_the_last_record_spares_a_new_successor(world, site, age, code):
+    put_runner(world)
+    assert denial(call(site))
+    eventually(world.requests)
+    advance(world, minutes=4)
+    created = format_time(world.time.moment - timedelta(seconds=age))
+    put_runner(world, uid=OTHER_UID, creationTimestamp=created)
+    eventually(lambda: "16:00:00Z" not in call(site).response["status"]["message"])
+    assert denial(call(site), code)
+
+
+def test_request_from_an_earlier_release_gets_the_held_label(world, site):
+    begin(world, site)
+    request = world.requests()[0]
+    assert annotations(world).keys().isdisjoint(HOLD_ANNOTATIONS)
+    del request["metadata"]["labels"][HELD_LABEL]
+    world.patch_request({})
+    eventually(lambda: told(call(site)) and is_marked(world))
+
+
+# --- pods without responders beside started pods ------------------------------------------------
+
+
+def put_plain_pod(world, name, app):
+    world.put_pod(metadata={"name": name, "uid": f"uid-{name}", "labels": {"app": app}})
+
+
+def test_pod_is_queued_only_while_it_shares_a_pdb_with_a_started_pod(tmp_path):
+    world = World()
+    for app in ("db", "web"):
+        spec = {"selector": {"matchLabels": {"app": app}}}
+        world.put(DISRUPTION_BUDGETS, {"metadata": {"name": app}, "spec": spec})
+        put_plain_pod(world, f"{app}-1", app)
+    world.put_pod(FAILOVER, metadata={"labels": {"app": "db"}})
+    with gated(tmp_path, world) as site:
+        assert is_admitted(site, pod="db-1")
+        assert "list poddisruptionbudgets" not in world.asked
+        assert told(call(site))
+        eventually(world.requests)
+        assert is_admitted(site, pod="web-1")
+        assert "other pods of PodDisruptionBudget db" in denial(call(site, pod="db-1"))
+        eventually(lambda: len(world.requests()) == 2)
+        assert QUEUED_ANNOTATION in world.requests()[1]["metadata"]["annotations"]
+
+
+# --- successors ---------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("cordoned_seconds_ago", "code"), [(60, 404), (-30, 429)])
+def test_successor_on_the_same_node_gets_404_unless_it_was_cordoned_again(
+    world, site, cordoned_seconds_ago, code
+):
+    begin(world, site)
+    world.put(EVICTIONS, under_way(EVICTOR))
+    eventually(lambda: is_admitted(site))
+    time = format_time(NOW - timedelta(seconds=cordoned_seconds_ago))
+    managed = [{"time": time, "fieldsV1": {"f:spec": {"f:unschedulable": {}}}}]
+    metadata = {"name": "node-0", "managedFields": managed}
+    world.put(NODES, {"metadata": metadata, "spec": {"unschedulable": True}})
+    world.put_pod(FAILOVER, metadata={"uid": OTHER_UID})
+    assert call(site).response["status"]["code"] == code
+
+
+def test_caller_that_was_held_for_the_successor_never_gets_404(world, site):
+    begin(world, site)
+    world.put(EVICTIONS, under_way(EVICTOR))
+    eventually(lambda: is_admitted(site))
+    world.put(NODES, {"metadata": {"name": "node-1"}, "spec": {"unschedulable": True}})
+    world.put_pod(FAILOVER, metadata={"uid": OTHER_UID}, spec={"nodeName": "node-1"})
+    assert told(call(site))
+    eventually(lambda: len(world.requests()) == 2)
+    world.put(NODES, {"metadata": {"name": "node-1"}, "spec": {}})
+    assert told(call(site))

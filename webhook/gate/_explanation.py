@@ -1,0 +1,57 @@
+"""Choose the message or warning that goes with the gate's decision."""
+
+from rules._absent_responders import absent_responder_message
+from rules.texts import printable
+from webhook.gate import messages
+from webhook.gate._findings import EvictionCall, Findings
+from webhook.gate._states import WaitState
+from webhook.gate.decision import Answer, Decision, EvictionState, PodState
+
+
+def explain(call: EvictionCall, findings: Findings, decision: Decision) -> str:
+    if decision.answer is Answer.HOLD:
+        return _hold_message(call, findings)
+    if decision.answer is Answer.NOT_FOUND:
+        return messages.pod_replaced_message(call.name)
+    if decision.answer is Answer.ADMIT:
+        return findings.warning
+    if call.options.dry_run and (findings.is_held or findings.found.state is PodState.PAUSED):
+        return f"pod {call.name} would be held: {_dry_run_reason(call, findings)}"
+    if findings.wait_state is WaitState.HOLDS:
+        return f"pod {call.name} is evicted, as the gate only warns: {findings.wait.message}"
+    return messages.skipped_responders_warning(
+        call.name, findings.found, findings.progress, call.now
+    )
+
+
+def _hold_message(call: EvictionCall, findings: Findings) -> str:
+    if findings.wait_state is WaitState.HOLDS:
+        return printable(findings.wait.message)
+    if findings.shared_pdb and findings.progress.state is not EvictionState.QUEUED:
+        return (
+            f"the eviction is queued: other pods of PodDisruptionBudget {findings.shared_pdb} "
+            "have started their responders"
+        )
+    if call.is_read_only and findings.awaits_responders and not findings.progress.is_requested:
+        return (
+            f"{messages.MESSAGE_PREFIX}: the pod has {_responders(findings)}, but a dry run or a "
+            "call without the gate's secret starts none"
+        )
+    message, turn = (
+        messages.hold_message(findings.found, findings.progress, call.now),
+        findings.progress.turn,
+    )
+    absent = absent_responder_message(turn, call.now) if turn else ""
+    return f"{message}; {absent}" if absent else message
+
+
+def _dry_run_reason(call: EvictionCall, findings: Findings) -> str:
+    if findings.wait_state is WaitState.HOLDS or findings.shared_pdb or findings.found.problem:
+        return _hold_message(call, findings)
+    if findings.progress.is_requested:
+        return _hold_message(call, findings).removeprefix(f"{messages.MESSAGE_PREFIX}: ")
+    return f"it has {_responders(findings)}"
+
+
+def _responders(findings: Findings) -> str:
+    return "the responders " + ", ".join(each.name for each in findings.found.responders)

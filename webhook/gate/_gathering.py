@@ -1,0 +1,221 @@
+"""Gather what the gate's decision depends on, from the cheapest source that is safe.
+
+The caches alone can hold a retry, and a cached pod can show that nothing protects it. A protected
+pod is admitted, and its responders are started, only after an uncached read.
+"""
+
+from datetime import timedelta
+from typing import Final
+
+from cluster._policy_cache import PolicyCache
+from cluster._wait_reader import WaitReader
+from cluster.client import Cluster
+from cluster.facts import ClusterLookupError, ClusterStateFinder
+from cluster.failures import ClusterFailure, Forbidden
+from rules._holds import has_disruption_started
+from rules._wait import PROBES_OFF, waiting_pod
+from rules.api import PodReference
+from rules.decode import DecodeError
+from rules.facts import PodToEvict, PodToEvictLookup
+from rules.policies import WAIT_RESPONDER, AnyPolicy
+from rules.times import ZERO
+from webhook.gate import messages
+from webhook.gate._findings import (
+    HELD_STATES,
+    EvictionCall,
+    Findings,
+    hold_start,
+    may_be_out_of_service,
+    needs_uncached_read,
+    predecessor,
+    probe_problem,
+)
+from webhook.gate._started_pods import StartedPods
+from webhook.gate._states import WaitState
+from webhook.gate.cache import GateCache
+from webhook.gate.calls import can_skip_pod_lookup
+from webhook.gate.decision import (
+    CallerKind,
+    ClassifiedPod,
+    EvictionState,
+    GateMode,
+    PodState,
+    classify_pod,
+)
+from webhook.gate.live_state import UncachedReader
+from webhook.gate.requests import WriteError
+from webhook.limits import OverloadedError
+from webhook.settings import WebhookSettings
+
+_CLOCK_ERROR: Final = timedelta(seconds=2)
+"""Of the gate's estimate of the API server's time."""
+_ENDED_STATES: Final = (PodState.GONE, PodState.TERMINAL, PodState.TERMINATING, PodState.MIRROR)
+
+
+class Gatherer:
+    """Each ``from_`` method returns None if the next one is needed."""
+
+    def __init__(
+        self,
+        settings: WebhookSettings,
+        cluster: Cluster,
+        finder: ClusterStateFinder,
+        cache: GateCache,
+        policies: PolicyCache,
+    ) -> None:
+        self._settings = settings
+        self._cache = cache
+        self._policies = policies
+        self._uncached = UncachedReader(cluster, settings.leases)
+        self._waits = WaitReader(cluster)
+        self._started = StartedPods(cluster, finder, cache, settings.mode)
+
+    def from_caches(self, call: EvictionCall) -> Findings | None:
+        """Answer without the pod: for an evictor that no policy concerns, and for most retries."""
+        may_wait = self._may_wait(call.namespace)
+        if call.caller is CallerKind.EVICTOR:
+            return None if may_wait else Findings(ClassifiedPod(PodState.UNKNOWN))
+        held = self._held_in_cache(call)
+        if held is None or (own := held.progress.own) is None:
+            return None
+        eviction = held.progress.eviction
+        if may_wait and not (eviction and has_disruption_started(eviction)):
+            return None
+        return held if can_skip_pod_lookup(own, call.now, call.user.name) else None
+
+    def from_cached_pod(self, call: EvictionCall, target: PodToEvict | None) -> Findings | None:
+        """Answer for a pod that nothing protects."""
+        found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
+        if self._cache.requests(call.namespace, call.name):
+            return None
+        if target is None or found.state in _ENDED_STATES:
+            return Findings(found)
+        policies = self._policies.wait_policies(call.namespace)
+        if found.state is not PodState.PLAIN or policies is None:
+            return None
+        if policies.selecting(target.labels) or self._cache.started_pods(call.namespace):
+            return None
+        return Findings(found)
+
+    async def from_cluster(self, call: EvictionCall, cached: PodToEvict | None) -> Findings:
+        """Answer for any pod. Raises ClusterLookupError."""
+        try:
+            findings = await self._assess(call, cached)
+            requests = self._cache.requests(call.namespace, call.name)
+            if is_enforced(call, self._settings) and needs_uncached_read(call, findings, requests):
+                return await self._read_uncached(call)
+        except (ClusterFailure, DecodeError) as failure:
+            raise ClusterLookupError(str(failure)) from failure
+        return findings
+
+    def after_failure(self, call: EvictionCall, failure: Exception) -> Findings:
+        """Hold the call: under ``failurePolicy: Ignore``, an HTTP error would admit it."""
+        if isinstance(failure, WriteError):
+            found = ClassifiedPod(PodState.UNRECORDED, problem=str(failure))
+        elif call.caller is not CallerKind.EVICTOR and (held := self._held_in_cache(call)):
+            return held
+        elif isinstance(failure, OverloadedError):
+            found = ClassifiedPod(PodState.OVERLOADED, problem=messages.OVERLOADED)
+        elif isinstance(failure, ClusterLookupError):
+            problem = messages.lookup_failed_message(str(failure))
+            found = ClassifiedPod(PodState.UNKNOWN, problem=problem)
+        else:
+            found = ClassifiedPod(PodState.UNKNOWN, problem=messages.UNKNOWN)
+        return Findings(found, wait_state=WaitState.UNKNOWN)
+
+    def _may_wait(self, namespace: str) -> bool:
+        policies = self._policies.wait_policies(namespace)
+        return policies is None or bool(policies)
+
+    def _held_in_cache(self, call: EvictionCall) -> Findings | None:
+        """Return the hold for responders that the caches show. It may be a predecessor's."""
+        cached = self._cache.eviction_in_progress(call.namespace, call.name, call.precondition_uid)
+        if cached is None or call.is_from_descheduler or cached.own.has_offer:
+            return None
+        is_held = cached.progress.state in HELD_STATES
+        return Findings(ClassifiedPod(PodState.GUARDED), cached.progress) if is_held else None
+
+    async def _read_uncached(self, call: EvictionCall) -> Findings:
+        pause = await self._uncached.pause_reason()  # first, so that the pod is fresher
+        target = await self._uncached.get_pod(PodToEvictLookup(call.namespace, call.name))
+        if await self._is_retry_for_replaced_pod(call, target):
+            return Findings(ClassifiedPod(PodState.REPLACED))
+        findings = await self._assess(call, target)
+        is_stoppable = findings.is_protected and target is not None and target.is_running
+        if pause is not None and is_stoppable and not findings.is_held:
+            paused = ClassifiedPod(PodState.PAUSED, problem=messages.paused_message(pause))
+            return findings._replace(found=paused)
+        return findings
+
+    async def _is_retry_for_replaced_pod(
+        self, call: EvictionCall, target: PodToEvict | None
+    ) -> bool:
+        """A missing pod counts too: by the time the API server looks, it may have a successor."""
+        earlier = predecessor(call, self._cache.requests(call.namespace, call.name), target)
+        if earlier is None or target is None or not target.node:
+            return earlier is not None
+        drained_since = await self._uncached.draining_since(target.node)
+        if drained_since is None:
+            return True
+        # On a node that is being drained, only the drain that removed the predecessor skips it.
+        last_call = earlier.last_eviction_call_time(call.user.name) or ZERO
+        return target.node == earlier.node and drained_since - last_call <= _CLOCK_ERROR
+
+    async def _assess(self, call: EvictionCall, target: PodToEvict | None) -> Findings:
+        found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
+        if target is None or found.state in _ENDED_STATES:
+            return Findings(found)
+        policies, warning = await self._selecting_policies(call, target)
+        findings = Findings(found, target=target, is_selected=bool(policies), warning=warning)
+        if not target.is_running:
+            return findings
+        # The gate does the wait responder's work itself, if it can see the policies.
+        if [each.name for each in found.responders] == [WAIT_RESPONDER] and not warning:
+            found = found._replace(state=PodState.PLAIN)
+        pdb = ""
+        is_queued_by_gate = self._settings.gate_slots and call.caller is not CallerKind.EVICTOR
+        if found.state is PodState.PLAIN and is_queued_by_gate:
+            pdb = await self._started.shared_pdb(call, target)
+            found = found._replace(state=PodState.GUARDED) if pdb else found
+        if (found.state is PodState.GUARDED or policies) and (
+            why := self._cache.not_ready_reason()
+        ):
+            raise ClusterLookupError(why)
+        pod = PodReference(name=call.name, uid=target.pod.uid)
+        progress = self._cache.progress(call.namespace, pod)
+        findings = findings._replace(found=found, progress=progress, shared_pdb=pdb)
+        return await self._with_wait(call, findings, target, policies) if policies else findings
+
+    async def _selecting_policies(
+        self, call: EvictionCall, target: PodToEvict
+    ) -> tuple[tuple[AnyPolicy, ...], str]:
+        """Return the pod's wait policies, or a warning if the webhook may not read them."""
+        try:
+            policies = await self._policies.read_wait_policies(call.namespace)
+        except Forbidden as denial:
+            # A role written for an earlier release lacks this permission, and drains must end.
+            return (), f"Usher's gate ignores policies: {denial.explanation}"
+        return policies.selecting(target.labels), ""
+
+    async def _with_wait(
+        self,
+        call: EvictionCall,
+        findings: Findings,
+        target: PodToEvict,
+        policies: tuple[AnyPolicy, ...],
+    ) -> Findings:
+        progress, settings = findings.progress, self._settings
+        if progress.state is EvictionState.UNSERVED:  # there is nowhere to keep the clock
+            warning = "Usher's gate ignores policies: the cluster does not serve lifecycle.k8s.io"
+            return findings._replace(warning=warning)
+        is_too_late = may_be_out_of_service(findings.found, progress)
+        problem = probe_problem(progress.own, call.now) if settings.wait_probes else PROBES_OFF
+        pod = waiting_pod(target, policies, "" if is_too_late else problem)
+        start = hold_start(progress, call.now, has_controller=settings.gate_slots)
+        wait = await self._waits.decide(pod, target.node, start, settings.wait_limit, call.now)
+        state = WaitState.SKIPPED if is_too_late else WaitState.HOLDS
+        return findings._replace(wait=wait, wait_state=state if wait.holds else WaitState.CLEAR)
+
+
+def is_enforced(call: EvictionCall, settings: WebhookSettings) -> bool:
+    return settings.gate is GateMode.HOLD and call.caller is not CallerKind.BREAK_GLASS
