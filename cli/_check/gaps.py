@@ -12,10 +12,11 @@ from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult
 from rules._wait_annotations import holding_annotations
+from rules._workload_warnings import pod_warnings
 from rules.api import MAX_POD_RESPONDERS
 from rules.field import Path
 from rules.policies import AnyPolicy
-from rules.policy._warnings import pod_warnings, responder_warnings
+from rules.policy._warnings import responder_warnings
 
 _RECREATE: Final = "recreate the pods, for example with 'kubectl rollout restart'"
 

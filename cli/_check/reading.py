@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Sequence
 from dataclasses import replace
-from http import HTTPStatus
 from typing import Final, TypeVar
 
 from cli._check.state import (
@@ -13,7 +12,7 @@ from cli._check.state import (
     Webhook,
     read_gate_answer,
 )
-from cli.drain._policies import list_namespace_labels, list_policies
+from cli._preflight_inputs import list_namespace_labels, list_policies
 from cli.exits import InputError
 from cli.pausing import find_lease
 from cli.preflight._settings import ControllerSettings
@@ -22,7 +21,14 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.leadership import Leadership, read_leader_status
 from cluster.client import PROBE, Cluster
-from cluster.failures import Forbidden, Rejected, ServerFailure, Unauthenticated
+from cluster.failures import (
+    Forbidden,
+    NotFound,
+    Rejected,
+    ServerFailure,
+    TooManyRequests,
+    Unauthenticated,
+)
 from cluster.key import Key
 from cluster.resources import (
     DISRUPTION_BUDGETS,
@@ -129,11 +135,13 @@ class CheckClient(Cluster):
         request = HttpRequest("POST", call, path, {"dryRun": "All"}, body)
         async with await self._send_with_reauth(request) as response:
             answer = read_gate_answer(response.headers.getall("Warning", ()))
-            if response.status == HTTPStatus.NOT_FOUND or answer.probe is Probe.ANSWERED:
-                return answer
             try:
                 await raise_for_status(response, call)
-            except (Rejected, ServerFailure) as failure:
-                is_gate = _GATE_FAILURE in failure.message
-                return GateAnswer(Probe.FAILED_CLOSED if is_gate else Probe.DENIED)
+            except NotFound:
+                pass  # admission let it pass
+            except (Rejected, ServerFailure, TooManyRequests) as failure:
+                if _GATE_FAILURE in failure.message:
+                    return GateAnswer(Probe.FAILED_CLOSED)
+                if answer.probe is not Probe.ANSWERED:
+                    return GateAnswer(Probe.DENIED)
         return answer

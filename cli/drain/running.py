@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from cli.drain._policies import list_namespace_labels, list_policies
+from cli._preflight_inputs import list_namespace_labels, list_policies, list_sibling_pods
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
 from cli.drain.pdb_limits import list_pdbs
@@ -27,7 +27,7 @@ from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
-from cluster.resources import EVICTIONS, PODS
+from cluster.resources import EVICTIONS
 from rules.decode import decode
 from rules.mutation import ApiMode
 from rules.texts import printable
@@ -125,13 +125,8 @@ class DrainRun:
             responders_that_reported(observer.evictions()),
             settings=leadership.settings if leadership else ControllerSettings(),
         )
-        context = await self._with_policies(cluster, context)
-        pods = observer.pods().values()
-        closed = {b.metadata.namespace for b in budgets if b.status.disruptions_allowed <= 0}
-        namespaces = closed & {pod.metadata.namespace for pod in pods if pod.responders}
-        pages = [page for name in namespaces async for page in cluster.encoded_pages(PODS, name)]
-        siblings = (decode(DrainedPod, item) for page in pages for item in page.items)
-        return with_sibling_pods(context, siblings)
+        siblings = await list_sibling_pods(cluster, observer.pods().values(), budgets)
+        return await self._with_policies(cluster, with_sibling_pods(context, siblings))
 
     async def _with_policies(self, cluster: Cluster, context: PreflightContext) -> PreflightContext:
         """Add the policies. They only inform the preflight, so a drain works without them."""

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from functools import partial
 
+from cli._preflight_inputs import list_sibling_pods
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
@@ -36,15 +37,18 @@ class NodeStatusCache(StatusCache[PartialPod]):
 
     async def _poll(self) -> None:
         await super()._poll()
-        namespace, pods, budgets = self._selection.namespace, [], None
+        namespace, pods, budgets, siblings = self._selection.namespace, [], None, []
         try:
             nodes = [name for name in sorted(self._selection.nodes) if await self._is_drained(name)]
             pods = await list_pods(self._cluster, nodes, "", namespace)
             budgets = await list_pdbs(self._cluster, namespace) if pods else ()
+            # Only a primary depends on its siblings enough to poll them.
+            of_one_pod = (each for each in budgets if each.status.current_healthy == 1)
+            siblings = await list_sibling_pods(self._cluster, pods, of_one_pod)
             self._denials = []
         except Forbidden as denied:
             self._denials = [f"pods that remain on cordoned nodes: {denied.explanation}"]
-        self._remaining = list(remaining_pods(pods, budgets, self._cluster.time.now()))
+        self._remaining = list(remaining_pods(pods, budgets, self._cluster.time.now(), siblings))
 
     async def _is_drained(self, name: str) -> bool:
         try:

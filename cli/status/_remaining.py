@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import Final, NamedTuple
 
+from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
@@ -29,10 +30,13 @@ class PodOnCordonedNode(NamedTuple):
 
 
 def remaining_pods(
-    pods: Iterable[DrainedPod], budgets: tuple[DisruptionBudget, ...] | None, now: datetime
+    pods: Iterable[DrainedPod],
+    budgets: tuple[DisruptionBudget, ...] | None,
+    now: datetime,
+    siblings: Iterable[DrainedPod] = (),
 ) -> Iterator[PodOnCordonedNode]:
     """Describe each pod that a drain would evict. ``budgets`` is None if PDBs cannot be read."""
-    context = PreflightContext(now, _ALL_RISKS, budgets or ())
+    context = with_sibling_pods(PreflightContext(now, _ALL_RISKS, budgets or ()), siblings)
     for pod in pods:
         result = check_pod(pod, context)
         if not result.is_skipped:
@@ -46,5 +50,7 @@ def _describe(result: PreflightResult, *, are_pdbs_known: bool) -> tuple[str, st
         return "terminating", finalizers and f"The pod has the finalizers {finalizers}."
     if blocks := [each.text for each in result.remarks if each.effect is DrainEffect.BLOCK]:
         return "blocked", " ".join(f"The pod {text}." for text in blocks)
+    if any(each.reason == "spent-budget" for each in result.remarks):
+        return "remaining", "Its responders have not been asked. Check that the drain is running."
     hint = "No PDB blocks its eviction. Check that the drain is running."
     return "remaining", hint if are_pdbs_known else ""

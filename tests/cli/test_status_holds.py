@@ -162,6 +162,14 @@ def test_pods_left_on_a_cordoned_node():
     assert change_json(gone)["remaining"]["state"] == "gone"
 
 
+def test_primary_is_not_blocked_by_its_pdb():
+    db = "shop/StatefulSet/db"
+    pods = [check_scene.pod(db, 0, FAILOVER), check_scene.pod(db, 1, labels={})]
+    for siblings, state in ((pods, "remaining"), (pods[:1], "blocked")):
+        (pod,) = remaining_pods(pods[:1], (check_scene.pdb(db, 1, 1),), NOW, siblings)
+        assert pod.state == state
+
+
 def test_unreadable_pdbs_are_not_ruled_out():
     (pod,) = remaining_pods([check_scene.pod("shop/Deployment/web")], None, NOW)
     assert (pod.state, pod.message) == ("remaining", "")

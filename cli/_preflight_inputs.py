@@ -1,11 +1,14 @@
-"""Read the policies and namespace labels that the preflight needs."""
+"""Read what the preflight needs besides the drained pods and their PDBs."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 
+from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster, Document
 from cluster.failures import NotFound
-from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES, Resource
+from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, POLICIES, Resource
+from rules.decode import decode
+from rules.pdbs import DisruptionBudget
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 from rules.policy.reading import read_policies
 
@@ -20,6 +23,16 @@ async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]
     pages = cluster.pages(NAMESPACES, is_metadata_enough=True)
     found = [item["metadata"] async for page in pages for item in page.items]
     return {metadata["name"]: metadata.get("labels") or {} for metadata in found}
+
+
+async def list_sibling_pods(
+    cluster: Cluster, pods: Iterable[DrainedPod], budgets: Iterable[DisruptionBudget]
+) -> list[DrainedPod]:
+    """List the namespaces in which one of ``pods`` has responders and a PDB allows 0."""
+    closed = {each.metadata.namespace for each in budgets if each.status.disruptions_allowed <= 0}
+    namespaces = closed & {pod.metadata.namespace for pod in pods if pod.responders}
+    pages = (page for name in namespaces async for page in cluster.encoded_pages(PODS, name))
+    return [decode(DrainedPod, item) async for page in pages for item in page.items]
 
 
 async def _list(cluster: Cluster, resource: Resource, namespace: str) -> list[Document]:
