@@ -1,4 +1,4 @@
-"""Node health's Prometheus metrics, labelled by zone."""
+"""Node health's Prometheus metrics, labeled by zone."""
 
 from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime

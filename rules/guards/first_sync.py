@@ -14,7 +14,7 @@ from rules.api import Eviction
 from rules.field import FieldError, forbidden
 from rules.rule import Context, Rule
 
-_DETAIL = "may not be set in the write that initialises the responders"
+_DETAIL = "may not be set in the write that initializes the responders"
 
 
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:

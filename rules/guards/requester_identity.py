@@ -8,7 +8,7 @@ with update permission may remove its finalizers.
 
 Why: a namespace editor could otherwise impersonate a requester, or cancel a node drain by
 withdrawing its request, adding a missing owner or setting a past deadline.
-Source: Usher's own guard, modelled on ``signers`` in certificates.k8s.io.
+Source: Usher's own guard, modeled on ``signers`` in certificates.k8s.io.
 Admitted: intent Withdrawn, set by a user with permission for the requester name
 Refused: a withdrawal, an owner reference or a deadline from any other user
 Example:

@@ -6,7 +6,7 @@ initialize entries, set ``startTime`` and respond as the default evictor.
 
 Why: in Kubernetes, any user with access to ``evictions/status`` can complete another responder's
 turn or keep it Active forever.
-Source: Usher's own guard, modelled on ``signers`` in certificates.k8s.io.
+Source: Usher's own guard, modeled on ``signers`` in certificates.k8s.io.
 Admitted: a heartbeat of db.acme.io/failover by an account that may respond under that name
 Refused: a completionTime of db.acme.io/failover by any other user
 Example:

@@ -109,30 +109,34 @@ def _collected(collector: Collector) -> Iterator[Family]:
 
 def page() -> str:
     """The whole page."""
+    programs = webhook(), controller(), certificates()
+    shared = [family for family in programs[0] if family in programs[1]]
+    serving, controlling, issuing = (
+        [each for each in found if each not in shared] for found in programs
+    )
     sections = (
-        ("The webhook", "`usher serve`, `--health-port` (8080)", webhook()),
-        ("The controller", "`usher controller`, `--health-port` (8081 in the chart)", controller()),
+        ("The webhook", "`usher serve`, `--health-port` (8080)", serving),
+        ("The controller", "`usher controller`, `--health-port` (8081 in the chart)", controlling),
         (
             "The certificate agent",
             "`usher certs agent`, `--health-port` (8082 in the chart)",
-            certificates(),
+            issuing,
         ),
+        ("The process", "The webhook and the controller both export these", shared),
     )
     return _PREFACE + "".join(_section(*section) for section in sections)
 
 
 def _section(title: str, source: str, families: list[Family]) -> str:
     rows = "".join(map(_row, sorted(families, key=lambda family: family.name)))
-    return (
-        f"\n## {title}\n\n{source}.\n\n| Name | Type | Labels | Help |\n|---|---|---|---|\n{rows}"
-    )
+    return f"\n## {title}\n\n{source}.\n\n| Name and labels | Type | Help |\n|---|---|---|\n{rows}"
 
 
 def _row(family: Family) -> str:
-    labels = ", ".join(f"`{label}`" for label in family.labels) or "none"
+    labels = f"<br>`{{{','.join(family.labels)}}}`" if family.labels else ""
     bounds = ", ".join(f"{bound:g}" for bound in family.bounds)
     text = f"{family.text} Bounds: {bounds}." if bounds else family.text
-    return f"| `{family.name}` | {family.kind} | {labels} | {text} |\n"
+    return f"| `{family.name}`{labels} | {family.kind} | {text} |\n"
 
 
 if __name__ == "__main__":
