@@ -19,7 +19,7 @@ from controller.metrics import Metrics as ControllerMetrics
 from controller.node_health.metrics import NodeMetrics, ZoneCollector
 from controller.state_metrics import StateCollector as ControllerCollector
 from controller.surge.metrics import SurgeMetrics
-from controller.wait.add_on import waiting_pods_gauge
+from controller.wait.add_on import _expired_waits_counter, waiting_pods_gauge
 from webhook.gate.metrics import GateMetrics
 from webhook.metrics import WebhookMetrics
 
@@ -72,6 +72,7 @@ def controller() -> list[Family]:
     registry.register(ZoneCollector(lambda: None, lambda: datetime.now(UTC)))
     SurgeMetrics(registry)
     waiting_pods_gauge(registry)
+    _expired_waits_counter(registry)
     return list(_registered(registry))
 
 
