@@ -11,7 +11,7 @@ from rules.node_drain import NodeDrainState
 from rules.request_metadata import GATE_REQUESTER
 from rules.times import format_time
 from tests.controller.store import START
-from tests.rules.test_slots import pod
+from tests.rules.test_slots import budget, pod
 
 BEHIND_A = "pod a of StatefulSet/db is being evicted first"
 
@@ -61,6 +61,36 @@ def test_free_slot_is_offered_to_one_blocked_pod_after_another():
     assert plan(held("b", queued=30, blocked_by="x", slot_offer_time=ago(10)), last) == {
         "c": "OFFER"
     }
+
+
+@pytest.mark.parametrize(
+    ("pdb", "finished", "changes", "expected"),
+    [
+        (budget(3, 4), 60, {}, {"a": "REQUEUE"}),
+        (budget(3, 4), 59, {}, {}),
+        (budget(3, 4), 60, {"is_ready": True}, {}),
+        (budget(3, 4), 60, {"is_deleted": True}, {}),
+        (budget(3, 4), 60, {"responders": ()}, {}),
+        (budget(4, 4), 60, {}, {}),
+        (budget(0, 0, expectedPods=1), 10, {}, {"a": "REQUEUE"}),
+        (budget(0, 0, expectedPods=2), 10, {}, {}),
+    ],
+)
+def test_unready_pod_is_requeued_if_its_pdb_keeps_refusing(pdb, finished, changes, expected):
+    refused = held("a")._replace(
+        pod=pod("a", **{"is_ready": False} | changes),
+        finished_time=START - timedelta(seconds=finished),
+    )
+    assert plan(refused, budgets=[pdb]) == expected
+    assert plan(refused, budgets=[pdb], requested="a") == {}
+
+
+@pytest.mark.parametrize(
+    ("refusals", "seconds", "action"),
+    [("1", 29, "BLOCK"), ("1", 30, "GRANT"), ("2", 59, "BLOCK"), ("99", 480, "GRANT")],
+)
+def test_refused_pod_is_retried_with_backoff(refusals, seconds, action):
+    assert plan(held("a", queued=0, refusals=refusals, refusal_time=ago(seconds))) == {"a": action}
 
 
 def test_old_call_starts_nothing():

@@ -16,6 +16,7 @@ from rules.times import format_time
 from tests.controller import objects
 from tests.controller.api_world import Link, World
 from tests.controller.objects import NAMESPACE
+from tests.gate.budgets import budget_status, permits_eviction
 from tests.webhook.gate.world import FAILOVER, merged
 from tests.webhook.reviews import review
 from webhook.gate.decision import GateMode
@@ -24,12 +25,20 @@ from webhook.metrics import WebhookMetrics
 from webhook.review import decode
 from webhook.settings import WebhookSettings
 
-BUDGETS = "poddisruptionbudgets"
+BUDGETS, POLICIES = "poddisruptionbudgets", "responderpolicies"
 LEASE = Key("usher-system", "usher-controller")
 
 
-def is_healthy(pod) -> bool:
+def is_running(pod) -> bool:
     return pod["status"]["phase"] == "Running" and "deletionTimestamp" not in pod["metadata"]
+
+
+def is_healthy(pod) -> bool:
+    return is_running(pod) and pod["status"]["conditions"][0]["status"] == "True"
+
+
+def has_responder(pod) -> bool:
+    return bool(pod["spec"]["evictionResponders"])
 
 
 class StatefulWorld(World):
@@ -42,45 +51,54 @@ class StatefulWorld(World):
         """Whether the PDB has a ``minAvailable``, and so expects only the pods that exist."""
         self.cordoned = set()
         self.evictor_calls = 0
-        self._known[BUDGETS], self._events[BUDGETS], self.store.stored[BUDGETS] = {}, [], {}
+        for resource in (BUDGETS, POLICIES):
+            self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
 
     def later(self, delays, action, *arguments):
         asyncio.get_running_loop().call_later(self.chance.choice(delays), action, *arguments)
 
-    def create_pod(self, name, node):
+    def create_pod(self, name, node, *, is_plain=False):
+        responders = [] if is_plain else [{"name": FAILOVER, "priority": 9000}]
         with self.change() as store:
-            store.create_pod(
-                name, nodeName=node, evictionResponders=[{"name": FAILOVER, "priority": 9000}]
-            )
+            store.create_pod(name, nodeName=node, evictionResponders=responders)
             pod = store.pods[name]
             owner = {"kind": "StatefulSet", "name": "db", "controller": True}
             pod["metadata"] |= {"labels": {"app": "db"}, "ownerReferences": [owner]}
             pod["status"] = {"phase": "Pending"}
-        self.later([0.1, 3, 20], self._start_pod, pod)
+        self.later([0.1, 3, 20], self.set_ready, pod, "True")
 
-    def _start_pod(self, pod):
+    def set_ready(self, pod, status):
         with self.change():
-            pod["status"] = {
-                "phase": "Running",
-                "conditions": [{"type": "Ready", "status": "True"}],
-            }
+            ready = {"type": "Ready", "status": status}
+            pod["status"] = {"phase": "Running", "conditions": [ready]}
+
+    def add_wait_policy(self, wait):
+        metadata = {"name": "db", "namespace": NAMESPACE, "uid": "policy"}
+        with self.change() as store:
+            spec = {"podSelector": {}, "wait": wait}
+            store.stored[POLICIES]["db"] = {"metadata": metadata, "spec": spec}
+
+    def _budget(self):
+        spec = {"maxUnavailable": self.max_unavailable}
+        if self.is_absolute:
+            spec = {"minAvailable": self.replicas - self.max_unavailable}
+        counts = {"selected": len(self.store.pods), "healthy": self.replicas - self.unavailable}
+        status = budget_status(spec, replicas=self.replicas, **counts)
+        return spec | {"selector": {"matchLabels": {"app": "db"}}}, status
 
     def count_budget(self):
         """Do the disruption controller's work, which lags behind the pods."""
         if self.max_unavailable is None:
             return
-        healthy = sum(map(is_healthy, self.store.pods.values()))
-        desired = self.replicas - self.max_unavailable
-        status = {
-            "currentHealthy": healthy,
-            "desiredHealthy": desired,
-            "disruptionsAllowed": max(healthy - desired, 0),
-            "expectedPods": len(self.store.pods) if self.is_absolute else self.replicas,
-        }
+        spec, status = self._budget()
         metadata = {"name": "db", "namespace": NAMESPACE, "uid": "pdb"}
-        spec = {"selector": {"matchLabels": {"app": "db"}}}
         with self.change() as store:
             store.stored[BUDGETS]["db"] = {"metadata": metadata, "spec": spec, "status": status}
+
+    def budget_permits(self, pod) -> bool:
+        if self.max_unavailable is None:
+            return True
+        return permits_eviction(*self._budget(), is_ready=is_healthy(pod))
 
     @property
     def unavailable(self) -> int:
@@ -94,7 +112,8 @@ class StatefulWorld(World):
 
     def find(self, resource, name):
         if resource == "nodes":
-            return {"spec": {"unschedulable": name in self.cordoned}}
+            status = {"conditions": [{"type": "Ready", "status": "True"}]}
+            return {"spec": {"unschedulable": name in self.cordoned}, "status": status}
         return super().find(resource, name)
 
     def create_request(self, document):
@@ -120,7 +139,7 @@ class StatefulWorld(World):
 class GateLink(Link):
     def __init__(self, world, loss):
         super().__init__(world, loss)
-        self.deaf_until[BUDGETS] = 0.0
+        self.deaf_until |= {BUDGETS: 0.0, POLICIES: 0.0}
 
     def encoded_pages(self, resource, *_, **__):
         return super().encoded_pages(resource)
@@ -137,7 +156,9 @@ class GateLink(Link):
             return document
         return await self._call(lambda: self._world.create_request(document))
 
-    async def merge(self, _, key, patch):
+    async def merge(self, resource, key, patch, **_):
+        if resource.name == POLICIES:  # its status
+            return self._world.find(POLICIES, key.name)
         return await self._call(lambda: self._world.merge_request(key.name, patch))
 
 

@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from rules._pdb_outlook import UNBLOCK_ANNOTATION, is_primary, needs_always_allow, recount
+from rules._slot_requests import is_backing_off, refusal_count
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
 from rules.decode import decode_model
 from rules.delete_options import DeleteOptions, encode_options, requested_options
@@ -18,6 +19,7 @@ from rules.request_metadata import (
     queued_reason,
     withdrawal_patch,
 )
+from rules.times import ZERO
 
 DB = "db.acme.io/failover"
 
@@ -194,6 +196,21 @@ def test_queued_request_and_its_withdrawal():
     assert not is_queued(request(marks, "acme.io/drain", "Withdrawn"))
     removed = withdrawal_patch()["metadata"]["annotations"]
     assert [removed[name] for name in queued.metadata.annotations] == [None, None]
+
+
+def test_any_requester_can_queue_for_a_slot():
+    marks = {"queued-time": "2026-07-01T12:00:00Z", "slots": "true"}
+    assert is_queued(request(marks, "acme.io/drain", "Withdrawn"))
+
+
+@pytest.mark.parametrize(
+    ("text", "count"),
+    [("2", 2), ("", 0), ("-1", 0), ("9" * 5000, 10**9 - 1)],
+    ids=["number", "empty", "negative", "long"],
+)
+def test_refusal_count_accepts_any_text(text, count):
+    assert refusal_count(request({"refusals": text})) == count
+    assert not is_backing_off(count, None, ZERO)
 
 
 def test_evictor_takes_valid_options_only_from_requests_that_it_acts_for():

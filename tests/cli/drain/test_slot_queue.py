@@ -1,0 +1,101 @@
+"""``usher drain`` gets its slots from the leader, unless that is too old to grant them."""
+
+from datetime import timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from cli.drain._slot_queue import ANSWER_TIME, SlotQueue
+from cli.drain.spec import DrainSpec
+from cli.status.leadership import Leadership
+from cluster.controller_lease import Pause
+from cluster.key import Key
+from rules.api import EvictionRequest
+from rules.decode import decode_model
+from rules.request_metadata import BLOCKER_ANNOTATION, OFFER_ANNOTATION, is_queued, wants_eviction
+from tests.cli.drain.test_slots import budget_pages, pod
+from tests.controller.store import START
+from tests.webhook.gate.world import merged
+
+LEADER = Leadership(Key("usher-system", "usher-controller"), "usher-0")
+PODS = [pod("a"), pod("b")]
+
+
+class Drain:
+    """A queue for two pods under a PDB that allows one, and the API server that it writes to."""
+
+    def __init__(self, **options):
+        self.now, self.stored, self.writes = START, {}, 0
+        self.time, self.pages = SimpleNamespace(now=lambda: self.now), budget_pages
+        self.spec = DrainSpec(("",), frozenset("ab"), **options)
+        self.queue = SlotQueue(self, self, self.spec, "test")
+
+    async def apply(self, _resource, key, document, **_):
+        self.stored[key] = document
+
+    async def merge(self, _resource, key, patch):
+        self.writes += 1
+        self.stored[key]["metadata"] = merged(self.stored[key]["metadata"], patch["metadata"])
+
+    def cache_own_write(self, _):
+        pass
+
+    def pods(self):
+        return {each.key: each for each in PODS}
+
+    def requests(self):
+        return {key: decode_model(EvictionRequest, each) for key, each in self.stored.items()}
+
+    def annotations(self, one):
+        return self.stored[self.spec.request_key(one)]["metadata"]["annotations"]
+
+    async def step(self, wait=timedelta(), leadership=LEADER):
+        self.now += wait
+        ready, blockers = await self.queue.plan(PODS, leadership)
+        for each in ready:
+            await self.queue.request(each)
+        return blockers
+
+    def active(self):
+        return sum(map(wants_eviction, self.requests().values()))
+
+
+@pytest.mark.parametrize(
+    ("leadership", "active"),
+    [
+        (LEADER, 1),
+        (None, 1),
+        (LEADER._replace(leader="", stood_down="Kubernetes runs its own"), 1),
+        (LEADER._replace(leader=""), 0),
+        (LEADER._replace(pause=Pause("incident", None)), 0),
+    ],
+    ids=["old leader", "no Lease", "upstream controller", "no leader", "paused"],
+)
+async def test_command_counts_slots_itself_only_if_a_leader_does_not_answer(leadership, active):
+    drain = Drain()
+    await drain.step(leadership=leadership)
+    await drain.step(leadership=leadership)
+    assert all(map(is_queued, drain.requests().values()))
+    await drain.step(ANSWER_TIME, leadership)
+    assert drain.active() == active
+
+
+async def test_blocked_requests_are_renewed_and_offers_claimed():
+    drain = Drain()
+    await drain.step()
+    for each in PODS:
+        drain.annotations(each)[BLOCKER_ANNOTATION] = "no room"
+    assert await drain.step(ANSWER_TIME) == {"a": "no room", "b": "no room"}
+    assert drain.writes == 0
+    await drain.step(ANSWER_TIME)
+    assert (drain.writes, drain.active()) == (2, 0)
+    drain.annotations(PODS[0])[OFFER_ANNOTATION] = "now"
+    await drain.step()
+    assert [BLOCKER_ANNOTATION in drain.annotations(each) for each in PODS] == [False, True]
+
+
+async def test_no_slot_is_needed_after_the_deadline():
+    drain = Drain(deadline=START + timedelta(seconds=5), then_evict=True)
+    await drain.step()
+    await drain.step(timedelta(seconds=5))
+    assert drain.active() == 2
