@@ -116,10 +116,8 @@ class Model:
             world.later([0, 0, 3], self._set_ready, after["metadata"]["name"])
         elif resource == "evictions" and after and reasons(after):
             world.later([0.1, 3], self._set_ready, after["metadata"]["name"])
-        elif resource == "evictions" and after and states(after).get(EVICTOR) == "Active":
-            self.finished.update(
-                [after["spec"]["target"]["pod"]["uid"]] * (len(states(after)) == 1)
-            )
+        elif resource == "evictions" and after and _has_nothing_to_wait_for(after):
+            self.finished.add(after["spec"]["target"]["pod"]["uid"])
         elif resource == "evictionrequests" and _is_granted(after) and not _is_granted(before):
             self._check_grant(after["spec"]["target"]["pod"])
 
@@ -283,6 +281,10 @@ class Model:
 
 def _is_active(eviction):
     return states(eviction or {}).get(FAILOVER) == "Active"
+
+
+def _has_nothing_to_wait_for(eviction):
+    return states(eviction).get(EVICTOR) == "Active" and FAILOVER not in states(eviction)
 
 
 def _is_granted(request):
