@@ -11,7 +11,7 @@ from rules.request_metadata import BLOCKER_ANNOTATION
 from tests.gate.availability import LONGEST, Schedule
 
 SCHEDULES = int(os.environ.get("USHER_TEST_GATE_SCHEDULES", "400"))
-REMEDY = re.compile("AlwaysAllow|needs more healthy pods|add a replica")
+REMEDY = re.compile("needs more healthy pods|add a replica")
 
 
 def check(seed: int) -> str:
@@ -31,7 +31,8 @@ def check(seed: int) -> str:
     if control.remaining:
         return "blocked, like the control"
     requests = [request for pod in gated.remaining for request in pod.requests.values()]
-    if any(REMEDY.search(each.get(BLOCKER_ANNOTATION, "")) for each in requests):
+    reasons = " ".join(each.get(BLOCKER_ANNOTATION, "") for each in requests)
+    if "AlwaysAllow" in reasons or (gated.incident and REMEDY.search(reasons)):
         return "names its remedy"
     # The control was faster than the incident. Now the PDB would refuse it too.
     assert gated.incident, seed
