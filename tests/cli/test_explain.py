@@ -163,3 +163,11 @@ def test_family_name_finds_its_rules_and_their_files(usher, family):
     assert [rule["name"] for rule in found] == list(FAMILIES[family])
     for rule, file in FAMILIES[family].items():
         assert f'"{rule}"' in (DOCS.parent / "rules" / file).read_text(encoding="utf-8")
+
+
+def test_markdown_lists_a_field_once_for_the_kinds_that_share_it(usher):
+    markdown = usher("explain", "unique-keys", "-o", "markdown").stdout
+    assert "- **ResponderPolicy, ClusterResponderPolicy:** `spec.responders (name)`\n" in markdown
+    assert (
+        "- **Eviction:** `status.requesters (name)`, `status.targetResponders (name)`" in markdown
+    )
