@@ -27,7 +27,9 @@ _RECONCILE_KINDS: Final = {
 }
 
 
-_begins_an_object = re.compile(r'\s*(\{\s*"(apiVersion|kind|items|metadata)"|[^{\[\s])').match
+_begins_an_object = re.compile(
+    r'\s*(\{\s*"(apiVersion|kind|items|metadata|spec|status)"|[^{\[\s])'
+).match
 
 
 def is_dump(beginning: bytes) -> bool:

@@ -4,7 +4,6 @@ import json
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Any, Final
@@ -120,8 +119,7 @@ def read_documents(
             line = text.count("\n", 0, stray_bom.start()) + 1
             hint = f" (line {line} has a byte order mark: put a '---' line between joined files)"
         text = _leading_bom.sub("", text)
-    read = _parse_as_text if as_text else partial(_parse, name)
-    for part in read(text, nulls=nulls):
+    for part in _parse(name, text, nulls=nulls, as_text=as_text):
         yield _with_error_hint(part, hint) if hint else part
 
 
@@ -149,28 +147,24 @@ def _with_error_hint(
     return part
 
 
-def _parse(name: str, text: str, *, nulls: bool) -> Iterator[Document | UnreadableDocument]:
-    is_json = name.endswith(".json")
-    if not is_json and not text.lstrip().startswith("{"):
-        yield from _read_yaml(text, nulls=nulls)
+def _parse(
+    name: str, text: str, *, nulls: bool, as_text: bool
+) -> Iterator[Document | UnreadableDocument]:
+    has_brace = text.lstrip().startswith("{")
+    is_json = name.endswith(".json") and (has_brace or not as_text)
+    if not is_json and not has_brace:
+        yield from _read_yaml(text, nulls=nulls, as_text=as_text)
         return
     try:
-        yield from _read_json(text, partial(_load_json, nulls=nulls))
+        yield from _read_json(
+            text, _load_json_as_text if as_text else partial(_load_json, nulls=nulls)
+        )
     except DecodeError as error:
-        found = list(_read_yaml(text, nulls=nulls))
+        found = list(_read_yaml(text, nulls=nulls, as_text=as_text))
         is_yaml = found and all(
             isinstance(part, Document) and part.value is not None for part in found
         )
         yield from found if is_yaml or not is_json else [_json_error(1, error)]
-
-
-def _parse_as_text(text: str, *, nulls: bool) -> Iterator[Document | UnreadableDocument]:
-    # Not all JSON is YAML: libyaml rejects surrogate pairs, for example.
-    if text.lstrip().startswith("{"):
-        with suppress(DecodeError):
-            yield from _read_json(text, _load_json_as_text)
-            return
-    yield from _read_yaml(text, nulls=nulls, as_text=True)
 
 
 def _load_json_as_text(text: str) -> Any:

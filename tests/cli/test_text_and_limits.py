@@ -1,6 +1,9 @@
 """Unusual but valid input: foreign text, control characters, extreme times and many PDBs."""
 
 import json
+import os
+import subprocess
+import sys
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
@@ -15,12 +18,39 @@ CONTROLS = "x\x1b]0;title\x07\n::error::forged"
 ESCAPED = r"x\x1b]0;title\x07\x0a::error::forged"
 
 
+@pytest.mark.parametrize("output", ["text", "json", "junit", "github"])
+def test_redirected_output_is_utf8_in_a_windows_code_page(output):
+    run = subprocess.run(
+        [sys.executable, "-m", "cli.main", "validate", "-o", output, "-"],
+        input=json.dumps(request("a", intent="é退避")).encode(),
+        env=os.environ | {"PYTHONIOENCODING": "cp1252"},
+        capture_output=True,
+        check=False,
+    )
+    assert run.returncode == 1, run.stderr
+    assert "é退避" in run.stdout.decode()
+
+
 @pytest.mark.parametrize("name", ["config.json", "config.yaml"])
 def test_json_configuration_with_a_surrogate_pair(usher, name):
     Path(name).write_text(json.dumps({"reason": "upgrade 🔧", "output": "json", "quiet": True}))
     run = usher("validate", "--config", name, "-", stdin="{apiVersion: v1, kind: Pod}")
     assert (run.exit_code, run.stderr) == (0, "")
     assert json.loads(run.stdout)["findings"] == []
+
+
+def test_syntax_error_in_a_json_configuration_is_not_blamed_on_a_surrogate_pair(usher):
+    Path("config.json").write_text('{"reason": "\\ud83d\\udd27",\n}')
+    run = usher("validate", "--config", "config.json", "-")
+    assert run.exit_code == 2
+    assert "config.json:2: must be valid JSON: trailing comma" in run.stderr
+
+
+@pytest.mark.parametrize("first", ["spec", "status"])
+def test_plan_recognizes_an_object_by_any_first_key(usher, first):
+    document = request("a")
+    run = usher("plan", "-", stdin=json.dumps({first: document[first]} | document))
+    assert (run.exit_code, json.loads(run.stdout)["key"]) == (0, "db/a")
 
 
 def test_json_scalars_are_read_as_the_text_of_a_flag():
