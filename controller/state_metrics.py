@@ -17,8 +17,11 @@ from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
 from controller.eviction.caches import InformerCaches
 from controller.eviction.compression import CompressedObject, metrics_summary
 from controller.eviction.planning.measurements import WaitReasonLabel, wait_reason_label
+from controller.eviction.routing import target_uid
 from controller.metrics import PREFIX
+from rules._holds import is_waiting
 from rules.api import ConditionType, Eviction, Intent, ResponderState
+from rules.policies import WAIT_RESPONDER
 from rules.turns import find_active_responder
 
 MAX_OLDEST: Final = 100
@@ -109,6 +112,7 @@ class StateCollector(Collector):
         oldest = GaugeMetricFamily(
             f"{PREFIX}oldest_active_eviction_seconds",
             "Age of the oldest active Eviction, by namespace and reason for waiting."
+            " Time under a wait policy does not count."
             f" Limited to {MAX_OLDEST} series; from the leader.",
             labels=("target_namespace", "reason"),
         )
@@ -131,11 +135,24 @@ class StateCollector(Collector):
         now = self._now()
         ages: dict[tuple[str, WaitReasonLabel], timedelta] = {}
         for namespace, eviction in active:
-            created = eviction.metadata.creation_timestamp
-            if created is not None:
+            if (start := self._due_since(namespace, eviction)) is not None:
                 labels = namespace, wait_reason_label(eviction)
-                ages[labels] = max(now - created, ages.get(labels, timedelta()))
+                ages[labels] = max(now - start, ages.get(labels, timedelta()))
         return nlargest(MAX_OLDEST, ages.items(), key=lambda each: each[1])
+
+    def _due_since(self, namespace: str, eviction: Eviction) -> datetime | None:
+        """Return when an Eviction was created or its wait ended; None while a policy holds it."""
+        turn = find_active_responder(eviction.status)
+        if turn and turn.responder == WAIT_RESPONDER:
+            return None
+        requests = self._cache.requests_of(namespace, target_uid(eviction))
+        if any(is_waiting(each.value) for each in requests):
+            return None
+        reports = eviction.status.responders
+        waited = next(
+            (each.completion_time for each in reports if each.name == WAIT_RESPONDER), None
+        )
+        return waited or eviction.metadata.creation_timestamp
 
     def _request_intent_metric(self) -> Metric:
         intents: Counter[str] = Counter(dict.fromkeys(Intent, 0))

@@ -13,7 +13,12 @@ from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.store import build_cache_entry
 from cluster.work_queue import WorkQueue
-from controller.eviction.caches import InformerCaches, eviction_cache_entry, read_pod
+from controller.eviction.caches import (
+    InformerCaches,
+    eviction_cache_entry,
+    read_pod,
+    request_cache_entry,
+)
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning import conditions
@@ -22,7 +27,9 @@ from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.measurements import REASONS, WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import WorkItem as RoutedItem
 from controller.metrics import MAX_OLDEST, Metrics, StateCollector
+from rules._holds import HELD_LABEL, WAIT_REASON_ANNOTATION
 from rules.api import EVICTOR, Eviction
+from rules.policies import WAIT_RESPONDER
 from rules.times import format_time
 from tests.controller import objects
 from tests.controller.extended import Extended
@@ -265,6 +272,46 @@ def test_the_oldest_of_each_namespace() -> None:
     assert _oldest(_collector(view, leads=lambda: True)) == {
         ("shop", "NotStarted"): 180,
         ("bank", "NotStarted"): 120,
+    }
+
+
+def test_time_under_a_wait_policy_does_not_make_an_eviction_overdue():
+    age = 240 * MINUTE
+    created, ended = format_time(START - age), format_time(START - MINUTE)
+
+    def eviction(number, namespace, first, *, has_finished):
+        document = _eviction(number, namespace, age)
+        states = ("Completed", "Active") if has_finished else ("Active", "Inactive")
+        document["status"] = {
+            "targetResponders": [
+                {"name": first, "priority": 10_000, "state": states[0]},
+                {"name": EVICTOR, "priority": 100, "state": states[1]},
+            ],
+            "responders": [
+                {"name": first, "startTime": created}
+                | ({"completionTime": ended} if has_finished else {}),
+                {"name": EVICTOR} | ({"startTime": ended} if has_finished else {}),
+            ],
+        }
+        return document
+
+    busy_again = eviction(4, objects.NAMESPACE, WAIT_RESPONDER, has_finished=True)
+    view = _view(
+        eviction(1, "control", FIRST, has_finished=False),
+        eviction(2, "waiting", WAIT_RESPONDER, has_finished=False),
+        eviction(3, "released", WAIT_RESPONDER, has_finished=True),
+        busy_again,
+    )
+    target = target_of(objects.pod("p4", 4))
+    hold = objects.request("gate", target, 5, ended, "gate.usher.dev/eviction", "Withdrawn")
+    hold["metadata"] |= {
+        "labels": {HELD_LABEL: "true"},
+        "annotations": {WAIT_REASON_ANNOTATION: "busy"},
+    }
+    view.requests.replace([build_cache_entry(hold, request_cache_entry(hold))], 1)
+    assert _oldest(_collector(view, leads=lambda: True)) == {
+        ("control", "ResponderActive"): age.total_seconds(),
+        ("released", "EvictorActive"): 60,
     }
 
 
