@@ -69,7 +69,7 @@ def public_modules(root=Path()):
 
 def record(module_name, path):
     module = import_module(module_name)
-    nodes = dict.fromkeys(getattr(module, "__all__", ()))
+    nodes = dict.fromkeys(vars(module).get("__all__", ()))
     nodes.update(defined(ast.parse(path.read_bytes()).body))
     yield module_name
     for name, node in nodes.items():
