@@ -9,9 +9,8 @@ from difflib import get_close_matches
 from typing import Any, Final
 
 from rules._durations import policy_duration
-from rules.api import EvictionResponder, Pod, TargetResponder
+from rules.api import EvictionResponder, TargetResponder
 from rules.field import ErrorType, FieldError, Path, format_value
-from rules.pod.responder_lists import responder_lists
 from rules.policies import (
     SURGE_RESPONDER,
     WAIT_RESPONDER,
@@ -178,12 +177,6 @@ def _intended_built_in(name: str) -> str | None:
     has_built_in_domain = name.startswith(("surge.usher.", "wait.usher.", "usher.dev/"))
     cutoff = 0 if has_built_in_domain else _TYPO_SIMILARITY
     return next(iter(get_close_matches(name, _BUILT_IN_RESPONDERS, cutoff=cutoff)), None)
-
-
-def pod_warnings(pod: Pod, root: Path) -> Iterator[FieldWarning]:
-    """Yield :func:`responder_warnings` for the pod or pod template at ``root``."""
-    for declared in responder_lists(pod, root):
-        yield from responder_warnings(declared.responders, declared.path)
 
 
 def surge_label_warnings(
