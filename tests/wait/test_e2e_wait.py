@@ -1,162 +1,250 @@
-"""A policy's ``wait`` delays a real ``kubectl drain``, with the chart's RBAC permissions."""
+"""A policy's ``wait`` holds real drains, with the chart's default values and RBAC permissions."""
 
-import base64
-import re
-from concurrent.futures import ThreadPoolExecutor
-from datetime import timedelta
-from pathlib import Path
+from datetime import UTC, datetime, timedelta
 
 import pytest
-import yaml
 
-from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
-from rules.times import parse_time
-from tests.chart.rendering import render
+from rules._holds import WAIT_START_ANNOTATION
+from rules._wait_annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from rules.api import EVICTOR
+from rules.policies import WAIT_RESPONDER
+from tests.controller.program import states
 from tests.controlplane import Mode
-from tests.controlplane.fake_kubelet import RUN_SECONDS
+from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
-from tests.gate.scene import Node, controlled, gated
+from tests.gate.scene import FIRST, Node, controlled, gated
+from tests.gate.tools import KubectlDrain, UsherDrain
+from tests.wait.scene import (
+    BUSY,
+    apply,
+    cordon,
+    finish_job,
+    hold_start,
+    is_marked,
+    is_running,
+    job_on,
+    job_policy_for,
+    policy_for,
+    running_pod,
+    set_busy,
+    wait_for_denial,
+    wait_report,
+    warnings,
+)
 
 pytestmark = pytest.mark.e2e
 
-VALUES = {"registration": {"pods": {"policies": True}}}
-PAGE = (Path(__file__).parents[2] / "docs" / "policies.md").read_text(encoding="utf-8")
-JOB_POLICY = yaml.safe_load(re.search(r"## Protect a Job.*?```yaml\n(.*?)```", PAGE, re.DOTALL)[1])
-CONTAINERS = [{"name": "c", "image": "c"}]
+HELD_AS_BUSY = "while its labels match busy=true"
+
+
+@pytest.fixture(scope="module", params=[Mode.CRD_1_30, Mode.NATIVE], ids=str)
+def bed(request):
+    with gated(request.param, workloads=True) as bed:
+        yield bed
 
 
 @pytest.fixture(scope="module")
-def cluster():
-    with gated(Mode.CRD_1_30, VALUES, workloads=True) as (cluster, webhook):
-        values = {**VALUES, "webhook": {"url": f"https://localhost:{webhook.usher.port}"}}
-        bundle = base64.b64encode(webhook.usher.authority.pem_key_pair.certificate).decode()
-        for configuration in render(values).all("MutatingWebhookConfiguration"):
-            for hook in configuration["webhooks"]:
-                hook["clientConfig"]["caBundle"] = bundle
-                hook["timeoutSeconds"] = 30
-            path = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
-            assert cluster.api("POST", path, configuration).ok
-        yield cluster
+def cluster(bed):
+    return bed[0]
 
 
-@pytest.fixture
-def drain(cluster):
-    flags = ("--force", "--timeout=150s")
-    with ThreadPoolExecutor() as pool:
-        yield lambda node: pool.submit(cluster.plane.kubectl, "drain", node.name, *flags)
+@pytest.fixture(scope="class")
+def controller(cluster, tmp_path_factory):
+    with controlled(cluster, tmp_path_factory.mktemp("controller")) as program:
+        yield program
 
 
-def protected_node(cluster, spec, *, cluster_wide=False):
-    """A node whose namespace has a policy in effect."""
+def busy_runner(cluster, wait=BUSY, *responders, **options):
+    """A node with a busy pod that is older than its policy."""
     node = Node(cluster)
-    kind, path = "ResponderPolicy", f"namespaces/{node.namespace}/responderpolicies"
-    spec = {"podSelector": {}, **spec}
-    if cluster_wide:
-        kind, path = "ClusterResponderPolicy", "clusterresponderpolicies"
-        spec["namespaceSelector"] = {"matchLabels": {"kubernetes.io/metadata.name": node.namespace}}
-    policy = {"apiVersion": POLICY_API_VERSION, "kind": kind, "metadata": {"name": node.namespace}}
-    node.call("POST", f"/apis/{POLICY_API_VERSION}/{path}", {**policy, "spec": spec})
-    metadata = {"name": "probe", "labels": {"batch.kubernetes.io/job-name": "probe"}}
-    probe = {"metadata": metadata, "spec": {"containers": CONTAINERS}}
-    dry_run = f"{node.path('pods')}?dryRun=All"
-    eventually(
-        lambda: WAIT_RESPONDER in str(cluster.api("POST", dry_run, probe).body),
-        "the policy registers the responder",
-    )
-    return node
+    pod = node.run_pod("runner", *responders, labels={"busy": "true", "app": "runner"})
+    apply(node, policy_for(node, wait, **options))
+    return node, pod
 
 
-def running_pod(node):
-    (pod,) = eventually(lambda: node.list("pods"), "the pod exists")
-    name = pod["metadata"]["name"]
-    node.wait_for("pods", name, lambda found: found["status"]["phase"] == "Running")
-    return name
+def denial(node, words):
+    answer = node.evict("runner")
+    assert answer.code == 429, answer.message
+    return words in answer.message and answer.message
 
 
-def start_job(node):
-    spec = {"nodeName": node.name, "restartPolicy": "Never", "containers": CONTAINERS}
-    template = {"metadata": {"annotations": {RUN_SECONDS: "inf"}}, "spec": spec}
-    job = {"metadata": {"name": "backup"}, "spec": {"backoffLimit": 0, "template": template}}
-    node.call("POST", node.path("jobs"), job)
-    return running_pod(node)
+@pytest.mark.usefixtures("controller")
+class TestWithOneController:
+    @pytest.mark.core
+    def test_drain_waits_for_a_job_that_fails_without_the_policy(self, cluster, tmp_path):
+        control, older, by_usher, together = nodes = [Node(cluster) for _ in range(4)]
+        for node in nodes[:3]:
+            apply(node, job_on(node))
+        apply(together, job_policy_for(together), job_on(together))
+        pods = {node: running_pod(node) for node in nodes}
+        drains = {together: KubectlDrain(together, tmp_path)}
+        for node, tool in ((older, KubectlDrain), (by_usher, UsherDrain)):
+            apply(node, job_policy_for(node))
+            drains[node] = tool(node, tmp_path)
 
-
-def start_busy_pod(node):
-    node.create_pod("runner", node=node.name, labels={"busy": "true"})
-    return running_pod(node)
-
-
-def report(node, field="heartbeatTime"):
-    """The wait responder's status entry, once it has ``field``."""
-
-    def entries():
-        statuses = (each.get("status", {}) for each in node.list("evictions"))
-        reports = (entry for status in statuses for entry in status.get("responders", ()))
-        return [entry for entry in reports if entry["name"] == WAIT_RESPONDER and field in entry]
-
-    return eventually(entries, f"the wait responder reports {field}")[0]
-
-
-def wait_for_retry(node, pod):
-    calls = node.evictions_called(429)[pod]
-    eventually(lambda: node.evictions_called(429)[pod] > calls, "kubectl retries")
-
-
-def test_drain_waits_for_a_job_that_fails_without_the_policy(cluster, drain, tmp_path):
-    node, control = protected_node(cluster, JOB_POLICY["spec"]), Node(cluster)
-    pod, _ = start_job(node), start_job(control)
-    with controlled(cluster, tmp_path):
-        draining = drain(node)
-        assert drain(control).result().returncode == 0
+        KubectlDrain(control, tmp_path).wait()
         control.wait_for("jobs", "backup", lambda job: job["status"].get("failed") == 1)
-        report(node)
-        wait_for_retry(node, pod)
-        node.patch(node.path("pods", pod, "status"), {"status": {"phase": "Succeeded"}})
-        assert draining.result().returncode == 0
-    assert "holds the pod until it ends; waiting until 20" in draining.result().stderr
-    node.wait_for("jobs", "backup", lambda job: job["status"].get("succeeded") == 1)
+        for node in (older, together):
+            wait_for_denial(drains[node], "holds the pod until it ends; waiting until 20")
+            assert node.list("evictions") == []
+        assert "expectedCompletionTime" not in wait_report(by_usher)
+        for node in drains:
+            assert is_running(node, pods[node])
+            finish_job(node, pods[node])
+        for node, drain in drains.items():
+            drain.wait()
+            node.wait_for("jobs", "backup", lambda job: job["status"].get("succeeded") == 1)
+        assert "ResponderPolicy jobs holds the pod" in older.events("EvictionHeld")[0]
+        eventually(lambda: not is_marked(older, pods[older]), "the held label is removed")
 
+    def test_server_dry_run_ends_and_says_what_would_hold_each_pod(self, cluster):
+        node, pod = busy_runner(cluster)
+        node.run_pod("db-0", FIRST)
+        flags = ("--force", "--dry-run=server", "--timeout=100s")
+        done = cluster.plane.kubectl("drain", node.name, *flags)
+        assert done.returncode == 0, done.stderr
+        assert f"pod db-0 would be held: it has the responders {FIRST}" in done.stderr
+        assert f"pod runner would be held: ResponderPolicy {node.namespace}" in done.stderr
+        assert is_running(node, pod)
+        assert node.list("evictionrequests") == []
 
-def test_drain_waits_for_a_label(cluster, drain, tmp_path):
-    wait = {"atMost": "4h", "while": {"matchLabels": {"busy": "true"}}}
-    node = protected_node(cluster, {"wait": wait}, cluster_wide=True)
-    pod = start_busy_pod(node)
-    with controlled(cluster, tmp_path, "--wait-limit=1h") as controller:
-        draining = drain(node)
-        held = report(node)
-        capped = parse_time(held["startTime"]) + timedelta(hours=1)
-        assert parse_time(held["expectedCompletionTime"]) == capped
-        wait_for_retry(node, pod)
+    def test_runner_that_is_busy_again_behind_a_pdb_stays(self, cluster, tmp_path):
+        node, pod = busy_runner(cluster, cluster_wide=True)
+        node.create_budget("runners", {"app": "runner"})
+        drain = KubectlDrain(node, tmp_path)
+        start = eventually(lambda: hold_start(node, pod), "the pod is held")
+        set_busy(node, busy=False)
+        wait_for_denial(drain, "disruption budget")
+        eventually(lambda: not is_marked(node, pod), "the held label is removed")
+        set_busy(node, busy=True)
+        node.delete("poddisruptionbudgets", "runners")
+        wait_for_denial(drain, HELD_AS_BUSY)
+        eventually(lambda: is_marked(node, pod), "the held label is back")
+        assert hold_start(node, pod) == start
+        set_busy(node, busy=False)
+        drain.wait()
+        assert node.evictions_called(201) == {"runner": 1}
+
+    def test_idle_moment_between_two_calls_does_not_release_the_runner(self, cluster):
+        node, _ = busy_runner(cluster)
+        control = Node(cluster)
+        control.run_pod("runner", labels={"busy": "true"})
+        assert control.evict("runner").code == 201
+        assert denial(node, HELD_AS_BUSY)
+        set_busy(node, busy=False)
+        eventually(lambda: node.evict("runner", "?dryRun=All").ok, "the gate sees an idle pod")
+        set_busy(node, busy=True)
+        assert denial(node, HELD_AS_BUSY)
+
+    def test_abandoned_drain_ends_the_hold_and_its_clock(self, cluster):
+        node, pod = busy_runner(cluster)
+        cordon(node)
+        assert denial(node, HELD_AS_BUSY)
+        eventually(lambda: is_marked(node, pod), "the pod is held")
+        path = node.path("evictionrequests", node.gate_request(pod)["metadata"]["name"])
+        patch = {"metadata": {"annotations": {WAIT_START_ANNOTATION: ago(hours=5)}}}
+        assert cluster.api("PATCH", path, patch, content_type="application/merge-patch+json").ok
+        eventually(lambda: node.evict("runner", "?dryRun=All").ok, "the limit has passed")
+        cordon(node, unschedulable=False)
+        eventually(lambda: node.events("EvictionWithdrawn"), "the hold is withdrawn")
+        assert not is_marked(node, pod)
+        eventually(lambda: node.evict("runner", "?dryRun=All").code == 429, "the clock is reset")
+        assert denial(node, HELD_AS_BUSY)
+
+    def test_window_that_has_closed_holds_again(self, cluster):
+        opened = datetime.now(UTC) - timedelta(minutes=30)
+        wait = {"atMost": "24h", "windows": [{"from": f"{opened:%H:%M}", "for": "2h"}]}
+        node, _ = busy_runner(cluster, wait)
+        node.create_budget("runners", {"app": "runner"})
+        assert denial(node, "disruption budget")
+        closes = datetime.now(UTC) + timedelta(seconds=3) - opened.replace(second=0)
+        wait["windows"][0]["for"] = f"{closes.seconds}s"
+        apply(node, policy_for(node, wait))
+        eventually(lambda: denial(node, "until a maintenance window opens"), "the window closes")
+        node.delete("poddisruptionbudgets", "runners")
+        assert denial(node, "until a maintenance window opens")
+
+    def test_annotation_that_is_added_during_a_drain_holds_the_pod(self, cluster, tmp_path):
+        node, _ = busy_runner(cluster, {"atMost": "30m", "whileAnnotated": True})
+        node.create_budget("runners", {"app": "runner"})
+        drain, path = KubectlDrain(node, tmp_path), node.path("pods", "runner")
+        wait_for_denial(drain, "disruption budget")
+        node.patch(path, {"metadata": {"annotations": {SAFE_TO_EVICT: "false"}}})
+        node.delete("poddisruptionbudgets", "runners")
+        wait_for_denial(drain, f"while it is annotated {SAFE_TO_EVICT}=false")
+        node.patch(path, {"metadata": {"annotations": {SAFE_TO_EVICT: None}}})
+        drain.wait()
+
+    def test_explicit_request_waits_before_the_pods_own_responders(self, cluster, controller):
+        node = Node(cluster)
+        pod = node.run_pod("runner", FIRST, annotations={DO_NOT_DISRUPT: "true"})
+        apply(node, policy_for(node, {"atMost": "30m", "whileAnnotated": True}))
+        node.request(pod, "drain")
+        assert f"annotated {DO_NOT_DISRUPT}=true" in wait_report(node)["message"]
+        expected = {WAIT_RESPONDER: "Active", FIRST: "Inactive", EVICTOR: "Inactive"}
+        assert states(node.eviction("pod-1-runner")) == expected
         assert controller.metric("usher_controller_waiting_pods") == 1
-        node.patch(node.path("pods", pod), {"metadata": {"labels": {"busy": "false"}}})
-        assert draining.result().returncode == 0
-        assert controller.metric("usher_controller_waiting_pods") == 0
-    assert "while its labels match busy=true" in draining.result().stderr
-    assert node.evictions_called(201) == {pod: 1}
+        node.patch(node.path("pods", "runner"), {"metadata": {"annotations": {DO_NOT_DISRUPT: ""}}})
+        node.wait_for_turn("runner")
+        node.respond()
+        node.wait_until_gone("pods", "runner")
 
+    def test_evictor_is_held_if_the_pod_is_busy_again(self, cluster):
+        node, pod = busy_runner(cluster)
+        set_busy(node, busy=False)
+        node.create_budget("runners", {"app": "runner"})
+        node.request(pod, "drain")
+        node.wait_for_evictor("runner", "disruption budget")
+        set_busy(node, busy=True)
+        node.delete("poddisruptionbudgets", "runners")
+        eventually(lambda: is_marked(node, pod), "the gate holds the evictor")
+        assert is_running(node, pod)
+        node.withdraw("drain")
+        eventually(lambda: not is_marked(node, pod), "the hold ends with the request")
 
-def test_wait_ends_at_the_same_limit_after_a_leader_change(cluster, drain, tmp_path):
-    node = protected_node(cluster, {"wait": {"atMost": "20s", "while": {}}})
-    start_busy_pod(node)
-    with controlled(cluster, tmp_path):
-        draining = drain(node)
-        held = report(node)
-    with controlled(cluster, tmp_path):
-        done = report(node, "completionTime")
-        assert draining.result().returncode == 0
-    assert done["message"].startswith("stopped waiting at the limit of 20s")
-    assert done["startTime"] == held["startTime"]
-    assert done["completionTime"] >= done["expectedCompletionTime"]
-    assert done["expectedCompletionTime"] == held["expectedCompletionTime"]
+    def test_waiting_pod_holds_no_slot(self, cluster, tmp_path):
+        node, pod = busy_runner(cluster, BUSY, FIRST)
+        node.create_budget("runners", {"app": "runner"})
+        node.run_pod("spare", FIRST, labels={"app": "runner"})
+        assert denial(node, HELD_AS_BUSY)
+        drain = KubectlDrain(node, tmp_path)
+        node.wait_for_turn("spare")
+        assert [each["metadata"]["name"] for each in node.list("evictions")] == ["pod-1-spare"]
+        assert is_running(node, pod)
+        drain.kill()
 
-
-def test_pending_pod_and_pod_on_a_failed_node_are_not_held(cluster, tmp_path):
-    pending, failed = (protected_node(cluster, {"wait": {"atMost": "4h"}}) for _ in range(2))
-    pod = start_busy_pod(failed)
-    status = {"conditions": [{"type": "Ready", "status": "Unknown"}]}
-    failed.patch(f"/api/v1/nodes/{failed.name}/status", {"status": status})
-    with controlled(cluster, tmp_path):
+    def test_pending_pod_and_pod_on_a_failed_node_are_not_held(self, cluster):
+        (failed, pod), pending = busy_runner(cluster), Node(cluster)
+        apply(pending, policy_for(pending, {"atMost": "4h"}))
+        status = {"conditions": [{"type": "Ready", "status": "Unknown"}]}
+        failed.patch(f"/api/v1/nodes/{failed.name}/status", {"status": status})
+        eventually(lambda: failed.evict("runner", "?dryRun=All").ok, "the gate admits the pod")
         pending.request(pending.create_pod("runner", node=None), "drain")
-        failed.request(failed.get("pods", pod), "drain")
-        assert report(pending, "completionTime")["message"] == "the pod is not running"
-        assert report(failed, "completionTime")["message"] == "the pod's node is not ready"
+        failed.request(pod, "drain")
+        assert wait_report(pending, "completionTime")["message"] == "the pod is not running"
+        assert wait_report(failed, "completionTime")["message"] == "the pod's node is not ready"
+
+
+def test_limit_survives_a_restart_and_a_leader_change_and_ends_with_a_warning(bed, tmp_path):
+    cluster, webhook = bed
+    wait = BUSY | {"atMost": "25s"}
+    (called, pod), (requested, other) = (busy_runner(cluster, wait) for _ in range(2))
+    with controlled(cluster, tmp_path):
+        first = denial(called, HELD_AS_BUSY)
+        start = eventually(lambda: hold_start(called, pod), "the pod is held")
+        requested.request(other, "drain")
+        wait_report(requested)
+        with webhook.away():
+            pass
+    with controlled(cluster, tmp_path):
+        drain = KubectlDrain(called, tmp_path)
+        text = drain.wait()
+        requested.wait_until_gone("pods", "runner")
+        for node in (called, requested):
+            (warning,) = eventually(lambda n=node: warnings(n, "EvictionWaitExpired"), "it expires")
+            assert "stopped waiting at the limit of 25s" in warning
+        assert webhook.usher.metric("usher_webhook_gate_waits_expired_total") == 1
+    limit = first.rpartition("; ")[2]
+    assert text.count("waiting until") == text.count(limit)
+    assert hold_start(called, pod) == start
+    assert requested.gate_request(other) is None, "the evictor must not wait a second time"

@@ -1,0 +1,107 @@
+"""Policies, Jobs and CI runners on a real control plane, with the chart's default values."""
+
+import re
+from pathlib import Path
+
+import yaml
+
+from rules._holds import HELD_LABEL, WAIT_START_ANNOTATION
+from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
+from tests.controlplane.fake_kubelet import RUN_SECONDS
+from tests.e2e.waiting import eventually
+
+README = (Path(__file__).parents[2] / "README.md").read_text(encoding="utf-8")
+JOB_POLICY = yaml.safe_load(re.search(r"```yaml\n(.*?)```", README, re.DOTALL)[1])
+BUSY = {"atMost": "4h", "while": {"matchLabels": {"busy": "true"}}}
+
+
+def policy_for(node, wait, *, cluster_wide=False):
+    """A policy for all pods in the node's namespace."""
+    kind, spec = "ResponderPolicy", {"podSelector": {}, "wait": wait}
+    metadata = {"name": node.namespace, "namespace": node.namespace}
+    if cluster_wide:
+        kind, metadata = "ClusterResponderPolicy", {"name": node.namespace}
+        spec["namespaceSelector"] = {"matchLabels": {"kubernetes.io/metadata.name": node.namespace}}
+    return {"apiVersion": POLICY_API_VERSION, "kind": kind, "metadata": metadata, "spec": spec}
+
+
+def job_policy_for(node):
+    return JOB_POLICY | {"metadata": JOB_POLICY["metadata"] | {"namespace": node.namespace}}
+
+
+def job_on(node):
+    containers = [{"name": "c", "image": "c"}]
+    spec = {"nodeName": node.name, "restartPolicy": "Never", "containers": containers}
+    template = {"metadata": {"annotations": {RUN_SECONDS: "inf"}}, "spec": spec}
+    return {
+        "apiVersion": "batch/v1",
+        "kind": "Job",
+        "metadata": {"name": "backup", "namespace": node.namespace},
+        "spec": {"backoffLimit": 0, "template": template},
+    }
+
+
+def apply(node, *documents):
+    """Run one ``kubectl apply`` for all of ``documents``."""
+    file = node.cluster.plane.folder / f"{node.namespace}.yaml"
+    file.write_text(yaml.safe_dump_all(documents), encoding="utf-8")
+    node.cluster.plane.kubectl("apply", "-f", str(file), check=True)
+
+
+def running_pod(node):
+    (pod,) = eventually(lambda: node.list("pods"), "the pod exists")
+    name = pod["metadata"]["name"]
+    return node.wait_for("pods", name, lambda found: found["status"]["phase"] == "Running")
+
+
+def finish_job(node, pod):
+    path = node.path("pods", pod["metadata"]["name"], "status")
+    node.patch(path, {"status": {"phase": "Succeeded"}})
+
+
+def set_busy(node, *, busy):
+    node.patch(node.path("pods", "runner"), {"metadata": {"labels": {"busy": str(busy).lower()}}})
+
+
+def cordon(node, *, unschedulable=True):
+    node.patch(f"/api/v1/nodes/{node.name}", {"spec": {"unschedulable": unschedulable}})
+
+
+def is_running(node, pod):
+    found = node.get("pods", pod["metadata"]["name"])
+    return found is not None and "deletionTimestamp" not in found["metadata"]
+
+
+def request_metadata(node, pod):
+    return (node.gate_request(pod) or {}).get("metadata", {"labels": {}, "annotations": {}})
+
+
+def is_marked(node, pod):
+    return HELD_LABEL in request_metadata(node, pod)["labels"]
+
+
+def hold_start(node, pod):
+    return request_metadata(node, pod)["annotations"].get(WAIT_START_ANNOTATION)
+
+
+def wait_report(node, field="heartbeatTime"):
+    """The wait responder's status entry, once it has ``field``."""
+
+    def entries():
+        statuses = (each.get("status", {}) for each in node.list("evictions"))
+        reports = (entry for status in statuses for entry in status.get("responders", ()))
+        return [entry for entry in reports if entry["name"] == WAIT_RESPONDER and field in entry]
+
+    return eventually(entries, f"the wait responder reports {field}")[0]
+
+
+def wait_for_denial(drain, words, *, times=1):
+    """Return when the drain has printed ``words`` so many more times."""
+    seen = drain.count(words)
+    eventually(lambda: drain.has_ended() or drain.count(words) >= seen + times, words)
+    assert not drain.has_ended(), drain.text
+
+
+def warnings(node, reason):
+    found = (each for each in node.list("events") if each["involvedObject"]["kind"] == "Pod")
+    return [e["message"] for e in found if (e["reason"], e["type"]) == (reason, "Warning")]
