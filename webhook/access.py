@@ -10,7 +10,6 @@ from math import inf
 from typing import Final
 
 import structlog
-from msgspec.structs import replace
 
 from webhook._admitted import label_if_admitted
 from webhook._probe import answer_probe, is_probe
@@ -51,7 +50,7 @@ class GateAuthenticator:
             )
 
     def start_review(self, review: Review, began: float, secret: str) -> PendingReview:
-        """Pass ``review`` to the gate, as a dry run if the ``secret`` from its URL is wrong."""
+        """Pass ``review`` to the gate, read-only if the ``secret`` from its URL is wrong."""
         pending = self._route(review, began, secret)
         # /gate itself serves validating webhooks, which may not return a patch.
         return label_if_admitted(review, pending) if self._is_mutating and secret else pending
@@ -83,4 +82,4 @@ class GateAuthenticator:
         if secret and not self._logged_mismatch:
             self._logged_mismatch = True  # once, so that clients cannot flood the log
             _log.warning("gate call with a wrong secret; such calls do not start responders")
-        return self._gate.start_review(replace(review, dry_run=True), began)
+        return self._gate.start_review(review, began, read_only=True)

@@ -15,7 +15,7 @@ def explain(call: EvictionCall, findings: Findings, decision: Decision) -> str:
         return messages.pod_replaced_message(call.name)
     if decision.answer is Answer.ADMIT:
         return findings.warning
-    if call.options.dry_run and (findings.is_held or findings.found.state is PodState.PAUSED):
+    if call.is_dry_run_drain and (findings.is_held or findings.found.state is PodState.PAUSED):
         return f"pod {call.name} would be held: {_dry_run_reason(call, findings)}"
     if findings.wait_state is WaitState.HOLDS:
         return f"pod {call.name} is evicted, as the gate only warns: {findings.wait.message}"

@@ -37,6 +37,8 @@ class EvictionCall(NamedTuple):
     options: DeleteOptions = DeleteOptions()
     is_read_only: bool = False
     """Whether it is a dry run of either kind, or lacks the gate's secret."""
+    is_dry_run_drain: bool = False
+    """Whether only its options ask for a dry run, as with ``kubectl drain --dry-run=server``."""
     is_from_descheduler: bool = False
 
     @property

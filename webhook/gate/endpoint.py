@@ -72,7 +72,13 @@ class DisabledGate:
     def not_ready_reason(self) -> None:
         """Return None: a disabled gate is always ready."""
 
-    def start_review(self, review: Review, began: float) -> PendingReview:
+    def start_review(
+        self,
+        review: Review,
+        began: float,
+        *,
+        read_only: bool = False,  # noqa: ARG002
+    ) -> PendingReview:
         """Admit the eviction. ``began`` is its arrival time, for the latency metric."""
         decision = Decision(Answer.ADMIT, GateMode.OFF)
 
@@ -134,9 +140,14 @@ class Gate:
     def _on_eviction_change(self, namespace: str, pod: PodReference) -> None:
         self._holds.update_hold(namespace, pod)
 
-    def start_review(self, review: Review, began: float) -> PendingReview:
-        """Start deciding an eviction call that arrived at the ``perf_counter`` time ``began``."""
-        call = self._read_call(review)
+    def start_review(
+        self, review: Review, began: float, *, read_only: bool = False
+    ) -> PendingReview:
+        """Start deciding an eviction call that arrived at the ``perf_counter`` time ``began``.
+
+        A ``read_only`` call gets the same answer, but is not recorded.
+        """
+        call = self._read_call(review, read_only=read_only)
         conclude, respond = (
             partial(self._conclude, call),
             partial(self._respond, review, began, call),
@@ -148,7 +159,7 @@ class Gate:
             {lookup.key: True}, lambda _: respond(lookup.outcome), lookup.prepare, lookup.fail
         )
 
-    def _read_call(self, review: Review) -> EvictionCall:
+    def _read_call(self, review: Review, *, read_only: bool) -> EvictionCall:
         body = read(_PolicyV1Eviction, review.raw)
         return EvictionCall(
             review.namespace,
@@ -157,7 +168,9 @@ class Gate:
             classify_caller_kind(review.user, self._policy),
             self._now(),
             body.delete_options,
-            is_read_only=review.dry_run or bool(body.delete_options.dry_run),
+            is_read_only=read_only or review.dry_run or bool(body.delete_options.dry_run),
+            # The API server copies ?dryRun=All into the options, but not the other way round.
+            is_dry_run_drain=bool(body.delete_options.dry_run) and not review.dry_run,
             is_from_descheduler=_DESCHEDULER in body.metadata.annotations.items(),
         )
 
@@ -169,7 +182,7 @@ class Gate:
             call.caller,
             self._mode,
             findings.wait_state,
-            is_dry_run=bool(call.options.dry_run),
+            is_dry_run=call.is_dry_run_drain,
         )
         return _Outcome(findings, decision, self._writer.record(call, findings))
 
@@ -178,7 +191,7 @@ class Gate:
     ) -> bytes:
         findings, decision, _ = outcome
         text, turn = explain(call, findings, decision), findings.progress.turn
-        if decision.answer is Answer.WARN and not call.options.dry_run:
+        if decision.answer is Answer.WARN and not call.is_dry_run_drain:
             _log.warning(
                 "admitted without its responders", reason=text, **review_log_fields(review)
             )

@@ -57,7 +57,7 @@ def waiting_message(
     if not responders:
         return f"{MESSAGE_PREFIX}: waiting for the controller to call the pod's responders"
     names = ", ".join(each.name for each in responders)
-    return f"{MESSAGE_PREFIX}: waiting for the pod's responders, which are being called: {names}"
+    return f"{MESSAGE_PREFIX}: waiting for the pod's responders to start: {names}"
 
 
 def held_event_message(responders: Sequence[str]) -> str:

@@ -348,6 +348,7 @@ def test_responders_that_are_named_during_a_drain_are_waited_for(
 def test_dry_runs_write_nothing(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
     assert f"{FAILOVER}, but a dry run" in told(call(site, dryRun=True))
+    assert told(call(site, {"dryRun": ["All"]}, dryRun=True))
     answer = call(site, {"dryRun": ["All"]})
     assert not told(answer)
     warning = f"pod web-0 would be held: it has the responders {FAILOVER}"

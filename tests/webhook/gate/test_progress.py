@@ -102,7 +102,7 @@ def test_who_waits_reads_for_whom(changes: dict[str, Any], told: str) -> None:
 
 def test_before_the_first_turn_all_are_named_that_are_known() -> None:
     responders = (EvictionResponder(name="a.io/b"), EvictionResponder(name="c.io/d"))
-    assert waiting_message(None, responders, NOW).endswith("being called: a.io/b, c.io/d")
+    assert waiting_message(None, responders, NOW).endswith("responders to start: a.io/b, c.io/d")
     assert waiting_message(None, (), NOW).endswith("the controller to call the pod's responders")
     assert "a.io/b, c.io/d" in held_event_message([each.name for each in responders])
 
