@@ -63,7 +63,8 @@ mode: auto
 crds:
   # Install the CRDs of `usher.dev` and, unless `mode` is `native`, of `lifecycle.k8s.io`.
   enabled: true
-  # Keep the CRDs and their objects on `helm uninstall`, and when Argo CD prunes or deletes.
+  # Keep the CRDs and their objects on `helm uninstall`, and when Argo CD prunes or deletes. From
+  # Kubernetes 1.37, this also keeps an inactive admission policy that a reinstallation needs.
   keep: true
 
 # -- Webhook registration
@@ -200,7 +201,7 @@ certificates:
     replicas: 1
     # Resource requests and limits.
     resources:
-      requests: {cpu: 100m, memory: 128Mi}
+      requests: {cpu: 20m, memory: 48Mi}
       limits: {memory: 256Mi}
     # Extra arguments for `usher certs agent`, each as `--flag=value`.
     extraArgs: []
@@ -254,7 +255,7 @@ webhook:
   mutations: [fill-target-uid, trim-requesters, register-responders]
   # Resource requests and limits. Avoid a CPU limit: throttling causes webhook timeouts.
   resources:
-    requests: {cpu: 100m, memory: 128Mi}
+    requests: {cpu: 50m, memory: 64Mi}
     limits: {memory: 256Mi}
   # Extra arguments for `usher serve`, each as `--flag=value`.
   extraArgs: []
@@ -319,7 +320,7 @@ controller:
     largeClusterSizeThreshold: 50
   # Resource requests and limits.
   resources:
-    requests: {cpu: 100m, memory: 128Mi}
+    requests: {cpu: 30m, memory: 80Mi}
     limits: {memory: 256Mi}
   # Extra arguments for `usher controller`, each as `--flag=value`.
   extraArgs: []

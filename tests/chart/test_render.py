@@ -371,8 +371,11 @@ def test_the_controller_is_no_stranger_to_the_webhook() -> None:
     objects = rendered("defaults").objects
     assert f"--controllers={user}" in _flags(objects, "webhook")
     for name, webhook in _webhooks(rendered("defaults")).items():
-        wanted = None if name.startswith("pods.") else f'request.userInfo.username != "{user}"'
+        is_reviewed = name.startswith("pods.") or name.endswith("gate.usher.dev")
+        wanted = None if is_reviewed else f'request.userInfo.username != "{user}"'
         assert _conditions(webhook).get("not-by-usher-controller") == wanted
+    closed = _webhooks(rendered("fail-closed"))["closed.gate.usher.dev"]
+    assert "not-by-usher-controller" in _conditions(closed)
 
 
 def test_without_a_controller_nobody_passes_for_one() -> None:
@@ -482,6 +485,14 @@ def test_wait_probes_open_the_network_policy_to_pods_only(is_enabled):
     assert more == ([to_pods] if is_enabled else [])
     for name in ("webhook", "controller"):
         assert parsed(_flags(found.objects, name))[1]["wait_probes"] is is_enabled
+
+
+def test_the_default_installation_requests_at_most_300m_and_576_mib():
+    deployment = rendered("defaults").one("Deployment")
+    requests = [each["resources"]["requests"] for each in containers([deployment])]
+    replicas = deployment["spec"]["replicas"]
+    assert replicas * sum(int(each["cpu"].removesuffix("m")) for each in requests) <= 300
+    assert replicas * sum(int(each["memory"].removesuffix("Mi")) for each in requests) <= 576
 
 
 def test_an_audit_holds_nobody() -> None:

@@ -1395,8 +1395,6 @@ spec:
     expression: params.spec.target.pod.name == request.name && params.spec.requester == "gate.usher.dev/eviction" && object.?deleteOptions.?preconditions.?uid.orValue(params.spec.target.pod.uid)
       == params.spec.target.pod.uid && !params.?status.?conditions.orValue([]).exists(each, each.type == "TargetEvicted" &&
       each.status == "True")
-  - name: not-by-usher-controller
-    expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
   validations:
   - expression: 'false'
     reason: Forbidden

@@ -32,9 +32,6 @@ webhooks:
       values:
       - kube-system
       - usher-system
-  matchConditions:
-  - name: not-by-usher-controller
-    expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
   rules:
   - apiGroups:
     - ''
@@ -131,9 +128,6 @@ webhooks:
       values:
       - kube-system
       - usher-system
-  matchConditions:
-  - name: not-by-usher-controller
-    expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
   rules:
   - apiGroups:
     - ''

@@ -166,8 +166,8 @@ spec:
           limits:
             memory: 256Mi
           requests:
-            cpu: 100m
-            memory: 128Mi
+            cpu: 20m
+            memory: 48Mi
         volumeMounts:
         - mountPath: /certs
           name: certs
@@ -254,8 +254,8 @@ spec:
           limits:
             memory: 256Mi
           requests:
-            cpu: 100m
-            memory: 128Mi
+            cpu: 50m
+            memory: 64Mi
         volumeMounts:
         - mountPath: /certs
           name: certs
@@ -304,8 +304,8 @@ spec:
           limits:
             memory: 256Mi
           requests:
-            cpu: 100m
-            memory: 128Mi
+            cpu: 30m
+            memory: 80Mi
       volumes:
       - emptyDir:
           medium: Memory

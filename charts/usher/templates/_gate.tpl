@@ -44,11 +44,12 @@ matchExpressions:
 {{- end }}
 {{- end -}}
 
-{{/* The gate's matchConditions, as a YAML list. Takes (list root blocksWhileUnavailable). */}}
+{{/* The user's matchConditions for the gate, and the named templates' conditions, as a YAML list.
+     Takes (list root template...). */}}
 {{- define "usher.gateConditions" -}}
 {{- $root := first . -}}
-{{- $conditions := concat (include "usher.notByController" $root | fromYamlArray) (default list $root.Values.registration.gate.matchConditions) -}}
-{{- if last . }}{{ $conditions = concat $conditions (include "usher.notByBreakGlass" $root | fromYamlArray) }}{{ end -}}
+{{- $conditions := default list $root.Values.registration.gate.matchConditions -}}
+{{- range rest . }}{{ $conditions = concat $conditions (include . $root | fromYamlArray) }}{{ end -}}
 {{- range $conditions }}
 - name: {{ .name | quote }}
   expression: {{ .expression | quote }}

@@ -31,7 +31,7 @@ spec:
         && params.spec.requester == "gate.usher.dev/eviction"
         && object.?deleteOptions.?preconditions.?uid.orValue(params.spec.target.pod.uid) == params.spec.target.pod.uid
         && !params.?status.?conditions.orValue([]).exists(each, each.type == "TargetEvicted" && each.status == "True")
-    {{- with include "usher.gateConditions" (list . true) | trim }}
+    {{- with include "usher.gateConditions" (list . "usher.notByBreakGlass") | trim }}
     {{- . | nindent 4 }}
     {{- end }}
   validations:

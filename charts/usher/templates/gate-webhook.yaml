@@ -11,6 +11,8 @@
 {{- with .failClosedBy }}
 {{- if eq . "pod" }}{{ $objects = $label }}{{ else }}{{ $namespaces = merge $namespaces $label }}{{ end }}
 {{- end }}
+{{- /* The controller's evictions pass the gate too, which checks wait again, but never fail closed. */}}
+{{- $exempt := ternary (list "usher.notByController" "usher.notByBreakGlass") list (eq .failurePolicy "Fail") }}
 {{- $at := dict "timeoutSeconds" $gate.timeoutSeconds "objectSelector" $objects }}
 {{- $annotations := ternary (dict "usher.dev/inject-gate-secret" "true") dict (empty .path) }}
 ---
@@ -21,7 +23,7 @@ webhooks:
     failurePolicy: {{ .failurePolicy }}
     namespaceSelector:
       {{- toYaml $namespaces | nindent 6 }}
-    {{- with include "usher.gateConditions" (list $ (eq .failurePolicy "Fail")) | trim }}
+    {{- with include "usher.gateConditions" (prepend $exempt $) | trim }}
     matchConditions:
       {{- . | nindent 6 }}
     {{- end }}
