@@ -10,6 +10,8 @@ from typing import Annotated, Final, TypeAlias
 
 from msgspec import field
 
+from rules._policy_until import HttpGet as HttpGet  # noqa: PLC0414 - exported
+from rules._policy_until import WaitUntil as WaitUntil  # noqa: PLC0414 - exported
 from rules.api import (
     MAX_PRIORITY,
     ApiType,
@@ -70,21 +72,6 @@ class MaintenanceWindow(ApiType):
     start: Annotated[str, Required()] = field(name="from", default="")
     duration: Annotated[str, Required()] = field(name="for", default="")
     time_zone: str = ""
-
-
-class HttpGet(ApiType):
-    """An endpoint on the pod's own IP. It has no host, scheme or headers, by design."""
-
-    port: Annotated[Int32 | str | None, Required()] = None
-    """The name or number of a port that the pod declares."""
-    path: str = ""
-    """The path, with an optional query. Empty means ``/``."""
-
-
-class WaitUntil(ApiType):
-    """A question to the pod, which is held until it answers yes."""
-
-    http_get: Annotated[HttpGet | None, Required()] = None
 
 
 class WaitSpec(ApiType):
