@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import os
 import ssl
 import sys
 from datetime import UTC, datetime, timedelta
@@ -97,18 +96,6 @@ async def token_sent(api):
     return (await ClusterEvictions(client.CustomObjectsApi(api), "db").get("db", "a"))["token"]
 
 
-@pytest.mark.parametrize("ca", ["root", "middle"])
-async def test_accepts_the_cas_that_client_go_accepts(server, ca):
-    async with connect(server.kubeconfig(ca)) as api:
-        assert await token_sent(api) == "first"
-
-
-async def test_rejects_another_ca(server):
-    async with connect(server.kubeconfig("other")) as api:
-        with pytest.raises(ClusterError, match="CERTIFICATE_VERIFY_FAILED"):
-            await token_sent(api)
-
-
 async def test_uses_and_reloads_the_service_account(server, monkeypatch):
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(server.port))
@@ -153,19 +140,6 @@ async def test_impersonation_is_never_dropped(server):
     ]
 
 
-@pytest.mark.parametrize(
-    ("user", "message"),
-    [
-        ({"as-groups": ["a"]}, "needs a user name"),
-        ({"as": " "}, "needs a user name"),
-        ({"auth-provider": {"name": "azure"}}, "azure is not supported"),
-    ],
-)
-async def test_unusable_identity_is_rejected(server, user, message):
-    with pytest.raises(config.ConfigException, match=message):
-        await connect(server.kubeconfig(**user)).__aenter__()
-
-
 async def test_uses_an_oidc_id_token_and_never_sends_the_refresh_token(server):
     settings = dict.fromkeys(("client-id", "client-secret", "refresh-token"), "x")
     settings["idp-issuer-url"] = f"https://127.0.0.1:{server.port}"
@@ -176,19 +150,6 @@ async def test_uses_an_oidc_id_token_and_never_sends_the_refresh_token(server):
     settings["id-token"] = "e30.e30.e30"
     async with connect(server.kubeconfig(**user)) as api:
         assert await token_sent(api) == "e30.e30.e30"
-
-
-async def test_chooses_the_context_and_credentials_that_kubectl_would(server):
-    user = {"tokenFile": "token", "token": "stale", "exec": {"command": "missing"}}
-    second = server.folder / "second"
-    second.write_text("current-context: other")
-    async with connect(f"{server.kubeconfig(**user)}{os.pathsep}{second}") as api:
-        assert await token_sent(api) == "first"
-
-
-async def test_missing_configuration_is_explained(server):
-    with pytest.raises(config.ConfigException, match="no kubeconfig, and not running in a pod"):
-        await connect().__aenter__()
 
 
 async def test_truncated_watch_event_is_a_retryable_error(server):

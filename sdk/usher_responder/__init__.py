@@ -15,7 +15,9 @@ checkpoint. A complete responder::
         run(fail_over)
 """
 
-from usher_responder.connection import connect
+from importlib import import_module
+from typing import TYPE_CHECKING
+
 from usher_responder.protocol import Pod, PodDetails
 from usher_responder.responder import Responder, responder
 from usher_responder.runner import respond, run
@@ -32,3 +34,15 @@ __all__ = [
     "responder",
     "run",
 ]
+
+if TYPE_CHECKING:
+    from usher_responder.connection import connect
+else:
+
+    def __getattr__(name: str) -> object:
+        """Import the names that need kubernetes-asyncio on first use."""
+        if name == "connect":
+            return import_module("usher_responder.connection").connect
+        if name in ("connection", "election", "health", "kubeconfig", "permissions"):
+            return import_module(f"usher_responder.{name}")
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

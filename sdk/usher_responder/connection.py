@@ -12,6 +12,7 @@ from typing import Final
 import aiohttp
 from kubernetes_asyncio import client, config
 
+from usher_responder._proxies import environment_proxy, exempt_from_python_proxies, is_usable
 from usher_responder.kubeconfig import Loader
 
 _TOKEN_RELOAD_SECONDS: Final = 60.0
@@ -25,7 +26,7 @@ _log = logging.getLogger("usher_responder")
 
 @asynccontextmanager
 async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client.ApiClient, None]:
-    """Open a kubernetes-asyncio client that reloads its token and verifies TLS like client-go.
+    """Open a kubernetes-asyncio client that handles tokens, TLS and proxies like client-go.
 
     Tries ``kubeconfig``, ``$KUBECONFIG``, ``~/.kube/config`` and the pod's service account, in that
     order. The result also becomes the library's default configuration, for handlers that create
@@ -41,19 +42,33 @@ async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client
         config.load_incluster_config(configuration)  # type: ignore[no-untyped-call]
     else:
         raise config.ConfigException("found no kubeconfig, and not running in a pod")
+    _choose_proxy(configuration)
     client.Configuration.set_default(
         _always_failing_config(configuration.host) if impersonation else configuration
     )
     async with client.ApiClient(configuration) as api:
-        # The library takes no TLS context, so replace its session.
+        # The library takes no TLS context and reads the proxy variables itself, so
+        # replace its session.
         await api.rest_client.pool_manager.close()
         api.rest_client.pool_manager = aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(ssl=_tls_context(configuration)),
             headers=impersonation,
-            trust_env=True,
             read_bufsize=_READ_BUFFER_BYTES,
         )
         yield api
+
+
+def _choose_proxy(configuration: client.Configuration) -> None:
+    """Use the kubeconfig's ``proxy-url``, or else the proxy that the environment selects."""
+    server = configuration.host or ""
+    if proxy := configuration.proxy or environment_proxy(server, os.environ):
+        if not is_usable(proxy):
+            raise config.ConfigException(
+                "the proxy's URL must begin with http:// or https:// and name a host"
+            )
+        configuration.proxy = proxy
+    else:
+        exempt_from_python_proxies(server, os.environ)
 
 
 def _always_failing_config(host: str | None) -> client.Configuration:

@@ -17,7 +17,8 @@ from uuid import uuid4
 
 from kubernetes_asyncio import client
 
-from usher_responder.evictions import ClusterError, MissingError, raise_as_cluster_error
+from usher_responder._client import raise_as_cluster_error
+from usher_responder.evictions import ClusterError, MissingError
 from usher_responder.permissions import RequiredPermission
 from usher_responder.protocol import Document
 

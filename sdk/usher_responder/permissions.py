@@ -7,7 +7,8 @@ from typing import Final, NamedTuple
 
 from kubernetes_asyncio import client
 
-from usher_responder.evictions import REQUEST_SECONDS, ClusterError, raise_as_cluster_error
+from usher_responder._client import raise_as_cluster_error
+from usher_responder.evictions import REQUEST_SECONDS, ClusterError
 from usher_responder.protocol import GROUP, PLURAL
 
 _RECHECK_SECONDS: Final = 60.0

@@ -4,14 +4,20 @@ from collections.abc import Mapping
 from typing import Final
 
 import pytest
+from usher_responder import _proxies
 
-from cluster.proxies import environment_proxy
+from cluster import proxies
 
 PROXY: Final = "http://proxy.corp.example:3128"
 SERVICE: Final = "https://10.96.0.1:443"
 SIX: Final = "https://[fd00::1]:443"
 NAMED: Final = "https://api.corp.example:6443"
 ZONE: Final = "https://corp.example"
+
+
+@pytest.fixture(params=[proxies, _proxies], ids=["usher", "sdk"])
+def environment_proxy(request):
+    return request.param.environment_proxy
 
 
 @pytest.mark.parametrize(
@@ -69,7 +75,9 @@ ZONE: Final = "https://corp.example"
         ("https://localhost.corp.example", "", False),
     ],
 )
-def test_what_goes_straight(url: str, exceptions: str, *, goes_straight: bool) -> None:
+def test_what_goes_straight(
+    environment_proxy, url: str, exceptions: str, *, goes_straight: bool
+) -> None:
     environment = {"HTTPS_PROXY": PROXY, "NO_PROXY": exceptions}
     assert environment_proxy(url, environment) == (None if goes_straight else PROXY)
 
@@ -89,5 +97,7 @@ def test_what_goes_straight(url: str, exceptions: str, *, goes_straight: bool) -
         (SERVICE, {"HTTPS_PROXY": "proxy.corp.example:3128"}, PROXY),
     ],
 )
-def test_which_proxy_it_is(url: str, environment: Mapping[str, str], proxy: str | None) -> None:
+def test_which_proxy_it_is(
+    environment_proxy, url: str, environment: Mapping[str, str], proxy: str | None
+) -> None:
     assert environment_proxy(url, environment) == proxy

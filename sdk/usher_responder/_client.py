@@ -1,0 +1,148 @@
+"""Reads, watches and updates Evictions with kubernetes-asyncio."""
+
+import json
+from collections.abc import AsyncGenerator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from datetime import datetime
+from http import HTTPStatus
+from typing import Any, Final
+
+import aiohttp
+from kubernetes_asyncio import client, config, watch
+
+from usher_responder.evictions import (
+    REQUEST_SECONDS,
+    ClusterError,
+    Event,
+    ForbiddenError,
+    Listing,
+    MissingError,
+    ServerTime,
+)
+from usher_responder.protocol import (
+    GROUP,
+    PLURAL,
+    VERSION,
+    Document,
+    Pod,
+    PodDetails,
+    field_manager,
+    status_patch,
+)
+
+_WATCH_SECONDS: Final = 240
+"""The API server closes a watch after this long, and the SDK lists again."""
+
+
+class ClusterEvictions:
+    """Reads, watches and updates Evictions through a real API server."""
+
+    def __init__(self, api: client.CustomObjectsApi, namespace: str | None) -> None:
+        """Watch ``namespace``, or all namespaces if it is None."""
+        self._api = api
+        self._namespace = namespace
+        self._time = ServerTime()
+
+    def now(self) -> datetime:
+        """Return the API server's time."""
+        return self._time.now()
+
+    async def get(self, namespace: str, name: str) -> Document:
+        """Fetch one Eviction."""
+        return await self._request(
+            self._api.get_namespaced_custom_object_with_http_info,
+            *(GROUP, VERSION, namespace, PLURAL, name),
+        )
+
+    async def report(self, eviction: Document, report: Document) -> None:
+        """Server-side apply ``report`` to ``status.responders``, as that responder's manager."""
+        metadata = eviction["metadata"]
+        await self._request(
+            self._api.patch_namespaced_custom_object_status_with_http_info,
+            *(GROUP, VERSION, metadata["namespace"], PLURAL, metadata["name"]),
+            body=status_patch(eviction, report),
+            field_manager=field_manager(report["name"]),
+            force=True,
+            _content_type="application/apply-patch+yaml",
+        )
+
+    @asynccontextmanager
+    async def follow(self, responder: str) -> AsyncGenerator[Listing, None]:
+        """List and watch the Evictions that carry the responder's name as a label."""
+        api = self._api
+        watch_call: Any
+        list_call: Any
+        if self._namespace is None:
+            path: tuple[str, ...] = (GROUP, VERSION, PLURAL)
+            watch_call = api.list_custom_object_for_all_namespaces
+            list_call = api.list_custom_object_for_all_namespaces_with_http_info
+        else:
+            path = (GROUP, VERSION, self._namespace, PLURAL)
+            watch_call = api.list_namespaced_custom_object
+            list_call = api.list_namespaced_custom_object_with_http_info
+        found = await self._request(list_call, *path, label_selector=responder)
+        async with watch.Watch() as events:
+            events.stream(
+                watch_call,
+                *path,
+                label_selector=responder,
+                resource_version=found["metadata"]["resourceVersion"],
+                timeout_seconds=_WATCH_SECONDS,
+                _request_timeout=_WATCH_SECONDS + REQUEST_SECONDS,
+            )
+            yield Listing(found["items"], _watch_events(events))
+
+    async def get_pod(self, pod: Pod) -> PodDetails:
+        """Fetch a pod. Raises MissingError if its name now belongs to another pod."""
+        core = client.CoreV1Api(self._api.api_client)  # type: ignore[attr-defined]
+        with raise_as_cluster_error():
+            found = await core.read_namespaced_pod(
+                pod.name, pod.namespace, _request_timeout=REQUEST_SECONDS
+            )
+        if found.metadata.uid != pod.uid:
+            raise MissingError(f"pod {pod.namespace}/{pod.name} was replaced")
+        return PodDetails(
+            ip=found.status.pod_ip,
+            labels=found.metadata.labels or {},
+            node=found.spec.node_name,
+            is_terminating=found.metadata.deletion_timestamp is not None,
+        )
+
+    async def _request(self, send: Any, *path: str, **options: Any) -> Document:
+        document: Document
+        with raise_as_cluster_error():
+            document, _, headers = await send(*path, _request_timeout=REQUEST_SECONDS, **options)
+        self._time.learn(headers.get("Date"))
+        return document
+
+
+async def _watch_events(events: watch.Watch) -> AsyncGenerator[Event, None]:
+    with raise_as_cluster_error():
+        async for event in events:
+            if not isinstance(event, dict):  # the library yields undecodable lines as text
+                raise ClusterError("the watch returned a truncated or malformed event")
+            yield Event(event["object"], event["type"] == "DELETED")
+
+
+@contextmanager
+def raise_as_cluster_error() -> Iterator[None]:
+    """Raise the client library's errors as :class:`ClusterError` or one of its subclasses."""
+    try:
+        yield
+    except client.ApiException as error:
+        message = _status_message(error)
+        if error.status == HTTPStatus.NOT_FOUND:
+            raise MissingError(message) from None
+        if error.status == HTTPStatus.FORBIDDEN:
+            raise ForbiddenError(message) from None
+        raise ClusterError(message) from None
+    # Timeouts are OSErrors, oversized lines ValueErrors, and empty token files ConfigExceptions.
+    except (aiohttp.ClientError, OSError, ValueError, config.ConfigException) as error:
+        raise ClusterError(f"{type(error).__name__}: {error}") from None
+
+
+def _status_message(error: client.ApiException) -> str:
+    try:
+        return str(json.loads(error.body or "")["message"])
+    except (ValueError, KeyError, TypeError):
+        return str(error.body or error.reason)

@@ -1,0 +1,75 @@
+"""Selects a proxy from the environment as Go does. Python ignores CIDRs and ports in NO_PROXY.
+
+Usher's own client, which the SDK cannot import, has the same rules. One set of tests covers both.
+"""
+
+import re
+from collections.abc import Mapping, MutableMapping
+from contextlib import suppress
+from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+from typing import Final
+from urllib.parse import urlsplit
+
+_DEFAULT_PORTS: Final = {"http": 80, "https": 443}
+_HOST_AND_PORT: Final = re.compile(r"(?:\[(.*)\]|([^:]*)):([^:]*)")
+
+
+def environment_proxy(url: str, environment: Mapping[str, str]) -> str | None:
+    """Return the proxy URL for ``url``, or None for a direct connection."""
+    parts = urlsplit(url)
+    proxy, host = _getenv(environment, f"{parts.scheme}_proxy"), parts.hostname or ""
+    address = _parse_address(host)
+    if not proxy or host == "localhost" or (address and address.is_loopback):
+        return None
+    port = str(parts.port or _DEFAULT_PORTS.get(parts.scheme))
+    entries = _getenv(environment, "no_proxy").lower().split(",")
+    if any(_matches(entry.strip(), host, port) for entry in entries):
+        return None
+    return proxy if "://" in proxy else f"http://{proxy}"
+
+
+def is_usable(proxy: str) -> bool:
+    with suppress(ValueError):
+        parts = urlsplit(proxy)
+        return parts.scheme in _DEFAULT_PORTS and bool(parts.hostname)
+    return False
+
+
+def exempt_from_python_proxies(url: str, environment: MutableMapping[str, str]) -> None:
+    """List the host of ``url`` in ``no_proxy``, for the clients that handlers create themselves.
+
+    kubernetes-asyncio has no setting that keeps those from applying Python's rules.
+    """
+    parts = urlsplit(url)
+    listed = environment.get("no_proxy", environment.get("NO_PROXY", ""))
+    is_listed = listed == "*" or parts.hostname in listed.split(",")
+    if _getenv(environment, f"{parts.scheme}_proxy") and not is_listed:
+        environment["no_proxy"] = ",".join(filter(None, (listed, parts.hostname)))
+
+
+def _getenv(environment: Mapping[str, str], name: str) -> str:
+    return environment.get(name.upper()) or environment.get(name) or ""
+
+
+def _matches(entry: str, host: str, port: str) -> bool:
+    address = _parse_address(host)
+    if entry == "*":
+        return True
+    if entry.partition("/")[2].isdecimal():
+        with suppress(ValueError):
+            return address is not None and address in ip_network(entry, strict=False)
+    if split := _HOST_AND_PORT.fullmatch(entry):
+        entry = (split[1] or split[2] or "") if split[3] in ("", port) else ""
+    if address or not entry:
+        return address is not None and address == _parse_address(entry)
+    if entry.startswith((".", "*.")):
+        return host.endswith(entry.removeprefix("*"))
+    return f".{host}".endswith(f".{entry}")
+
+
+def _parse_address(text: str) -> IPv4Address | IPv6Address | None:
+    try:
+        address = ip_address(text)
+    except ValueError:
+        return None
+    return (address.ipv4_mapped if isinstance(address, IPv6Address) else None) or address

@@ -1,0 +1,287 @@
+"""Usher's client and the SDK's connect alike. Every host name and address leads to loopback."""
+
+import asyncio
+import json
+import os
+import socket
+import sys
+from base64 import b64encode
+from contextlib import asynccontextmanager, suppress
+from datetime import timedelta
+from unittest.mock import patch
+
+import aiohttp
+import pytest
+from aiohttp import web
+from kubernetes_asyncio import client, config
+from kubernetes_asyncio.config import incluster_config
+from usher_responder import connect, connection
+from usher_responder.evictions import ClusterError, ClusterEvictions
+
+from cluster import configuration
+from cluster.client import Cluster
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.kubeconfig import ConfigurationError, find_kubeconfig
+from cluster.resources import EVICTIONS
+from tests.cluster.authority import HOST, Signed, server_context, serving
+
+SERVICE_IP = "192.0.2.1"
+OLD_STYLE = {"has_identifiers": False, "names_usage": False}
+ROOT = Signed.make("root", is_authority=True, **OLD_STYLE)
+MIDDLE = Signed.make("middle", ROOT, is_authority=True, **OLD_STYLE)
+LEAF = Signed.make("kube-apiserver", MIDDLE, host=SERVICE_IP, **OLD_STYLE)
+OTHER = Signed.make("other", is_authority=True)
+REQUEST_ERRORS = (ClusterError, ClusterFailure)
+CONFIGURATION_ERRORS = (config.ConfigException, ConfigurationError)
+
+
+@asynccontextmanager
+async def usher():
+    async with Cluster(find_kubeconfig(None, "", os.environ), "usher-test") as cluster:
+        yield lambda: cluster.get(EVICTIONS, Key("db", "a"))
+
+
+@asynccontextmanager
+async def sdk():
+    async with connect() as api:
+        yield lambda: ClusterEvictions(client.CustomObjectsApi(api), "db").get("db", "a")
+
+
+@asynccontextmanager
+async def handlers_own():
+    """A client that a handler creates from the library's default configuration."""
+    async with connect(), client.ApiClient() as api:
+        yield lambda: ClusterEvictions(client.CustomObjectsApi(api), "db").get("db", "a")
+
+
+both = pytest.mark.parametrize("connected", [usher, sdk])
+
+
+class Network:
+    """An API server, a proxy in front of it, and the files that a client reads."""
+
+    def __init__(self, folder):
+        self.folder, self.port, self.proxy = folder, 0, ""
+        self.headers, self.tunnels, self.tasks = [], [], []
+        (folder / "token").write_text("first")
+        (folder / "ca.crt").write_bytes(ROOT.pem)
+
+    async def answer(self, request):
+        self.headers = list(request.headers.items())
+        return web.json_response({"token": request.headers["Authorization"].split()[1]})
+
+    async def tunnel(self, reader, writer):
+        self.tasks.append(asyncio.current_task())
+        self.tunnels.append((await reader.readuntil(b"\r\n\r\n")).decode())
+        upstream_reader, upstream = await asyncio.open_connection(HOST, self.port)
+        writer.write(b"HTTP/1.1 200 OK\r\n\r\n")
+        await asyncio.gather(copy(reader, upstream), copy(upstream_reader, writer))
+
+    def use_service_account(self):
+        os.environ["KUBERNETES_SERVICE_HOST"] = SERVICE_IP
+        os.environ["KUBERNETES_SERVICE_PORT"] = str(self.port)
+
+    def use_kubeconfig(self, host=SERVICE_IP, cluster=(), **user):
+        server = {"server": f"https://{host}:{self.port}", "certificate-authority": "ca.crt"}
+        document = {
+            "current-context": "a",
+            "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+            "clusters": [{"name": "a", "cluster": server | dict(cluster)}],
+            "users": [{"name": "a", "user": user or {"tokenFile": "token"}}],
+        }
+        (self.folder / "config").write_text(json.dumps(document))
+        os.environ["KUBECONFIG"] = str(self.folder / "config")
+
+
+async def copy(reader, writer):
+    with suppress(OSError):
+        while data := await reader.read(65536):
+            writer.write(data)
+    writer.transport.abort()
+
+
+async def resolve_to_loopback(_connector, host, port, **_):
+    return [
+        {
+            "hostname": host,
+            "host": HOST,
+            "port": port,
+            "family": socket.AF_INET,
+            "proto": 0,
+            "flags": 0,
+        }
+    ]
+
+
+@pytest.fixture
+def environment(tmp_path):
+    with patch.dict(os.environ, {"HOME": str(tmp_path)}, clear=True):
+        yield
+
+
+@pytest.fixture
+async def network(environment, tmp_path, monkeypatch):
+    monkeypatch.setattr(aiohttp.TCPConnector, "_resolve_host", resolve_to_loopback)
+    monkeypatch.setattr(client.Configuration, "_default", None)
+    monkeypatch.setattr(configuration, "SERVICE_ACCOUNT", tmp_path)
+    monkeypatch.setattr(incluster_config, "SERVICE_TOKEN_FILENAME", str(tmp_path / "token"))
+    monkeypatch.setattr(incluster_config, "SERVICE_CERT_FILENAME", str(tmp_path / "ca.crt"))
+    network, app = Network(tmp_path), web.Application()
+    app.router.add_route("*", "/{path:.*}", network.answer)
+    async with (
+        serving(app, server_context(tmp_path, LEAF, MIDDLE)) as network.port,
+        await asyncio.start_server(network.tunnel, HOST, 0) as proxy,
+    ):
+        network.proxy = f"{HOST}:{proxy.sockets[0].getsockname()[1]}"
+        yield network
+        await asyncio.gather(*network.tasks)
+
+
+async def token_sent(connected):
+    async with connected() as get:
+        return (await get())["token"]
+
+
+@pytest.mark.parametrize("connected", [usher, sdk, handlers_own])
+@pytest.mark.parametrize(
+    ("host", "no_proxy", "is_proxied"),
+    [
+        (SERVICE_IP, "", True),
+        (SERVICE_IP, ".svc,192.0.2.0/24", False),
+        (SERVICE_IP, "198.51.100.0/24", True),
+        (SERVICE_IP, "2.1", True),
+        (SERVICE_IP, SERVICE_IP + ":{port}", False),
+        (SERVICE_IP, SERVICE_IP + ":1", True),
+        ("[2001:db8::1]", "2001:db8::/32", False),
+        ("api.corp.example", "*.corp.example", False),
+        ("api.corp.example", ".api.corp.example", True),
+        ("api.corp.example", "other.example, *", False),
+        (HOST, "", False),
+    ],
+)
+async def test_no_proxy(network, connected, host, no_proxy, is_proxied):
+    network.use_kubeconfig(host, {"tls-server-name": SERVICE_IP})
+    os.environ |= {"HTTPS_PROXY": network.proxy, "NO_PROXY": no_proxy.format(port=network.port)}
+    assert await token_sent(connected) == "first"
+    assert bool(network.tunnels) == is_proxied
+
+
+@both
+@pytest.mark.parametrize(("no_proxy", "is_proxied"), [("192.0.2.0/24", False), (".svc", True)])
+async def test_no_proxy_in_a_pod(network, connected, no_proxy, is_proxied):
+    network.use_service_account()
+    os.environ |= {"https_proxy": f"http://{network.proxy}", "no_proxy": no_proxy}
+    assert await token_sent(connected) == "first"
+    assert bool(network.tunnels) == is_proxied
+
+
+@both
+async def test_proxy_url_of_the_kubeconfig_overrides_no_proxy(network, connected):
+    network.use_kubeconfig(cluster={"proxy-url": f"http://ops:secret@{network.proxy}"})
+    os.environ["NO_PROXY"] = "*"
+    assert await token_sent(connected) == "first"
+    assert f"Proxy-Authorization: Basic {b64encode(b'ops:secret').decode()}" in network.tunnels[0]
+
+
+@both
+@pytest.mark.parametrize("proxy", ["socks5://ops:secret@127.0.0.1:1", "http://", "http://[a"])
+async def test_unusable_proxy_is_rejected_without_its_password(network, connected, proxy):
+    network.use_kubeconfig()
+    os.environ["HTTPS_PROXY"] = proxy
+    with pytest.raises(CONFIGURATION_ERRORS, match="proxy's URL must begin with") as error:
+        await token_sent(connected)
+    assert "secret" not in str(error.value)
+
+
+@both
+async def test_netrc_is_ignored(network, connected):
+    network.use_kubeconfig()
+    (network.folder / ".netrc").write_text("default login ops password secret")
+    assert await token_sent(connected) == "first"
+
+
+@both
+@pytest.mark.parametrize("ca", [ROOT, MIDDLE], ids=["root", "intermediate"])
+async def test_accepts_the_cas_that_client_go_accepts(network, connected, ca):
+    network.use_kubeconfig()
+    (network.folder / "ca.crt").write_bytes(ca.pem)
+    assert await token_sent(connected) == "first"
+
+
+@both
+@pytest.mark.parametrize(("ca", "host"), [(OTHER, SERVICE_IP), (ROOT, HOST)], ids=["CA", "name"])
+async def test_rejects_a_wrong_certificate(network, connected, ca, host):
+    network.use_kubeconfig(host)
+    (network.folder / "ca.crt").write_bytes(ca.pem)
+    with pytest.raises(REQUEST_ERRORS, match="certificate verify failed"):
+        await token_sent(connected)
+    assert not network.headers
+
+
+@both
+@pytest.mark.parametrize("configure", [Network.use_service_account, Network.use_kubeconfig])
+async def test_reloads_a_rotated_token(network, connected, configure, monkeypatch):
+    monkeypatch.setattr(configuration, "_RELOAD_SECONDS", 0)
+    monkeypatch.setattr(connection, "_TOKEN_RELOAD_SECONDS", 0)
+    monkeypatch.setattr(incluster_config, "TOKEN_REFRESH_PERIOD", timedelta())
+    configure(network)
+    async with connected() as get:
+        assert await get() == {"token": "first"}
+        (network.folder / "token").write_text("second")
+        assert await get() == {"token": "second"}
+
+
+@both
+async def test_runs_an_exec_plugin(network, connected):
+    version = "client.authentication.k8s.io/v1beta1"
+    output = {"apiVersion": version, "kind": "ExecCredential", "status": {"token": "from-plugin"}}
+    arguments = ["-c", f"print({json.dumps(output)!r})"]
+    network.use_kubeconfig(
+        exec={"apiVersion": version, "command": sys.executable, "args": arguments}
+    )
+    assert await token_sent(connected) == "from-plugin"
+
+
+@both
+async def test_chooses_the_context_and_credentials_that_kubectl_would(network, connected):
+    plugin = {"apiVersion": "client.authentication.k8s.io/v1beta1", "command": "missing"}
+    network.use_kubeconfig(tokenFile="token", token="stale", exec=plugin)
+    (network.folder / "second").write_text("current-context: other")
+    os.environ["KUBECONFIG"] += f"{os.pathsep}{network.folder / 'second'}"
+    assert await token_sent(connected) == "first"
+
+
+@both
+async def test_sends_the_impersonation_headers(network, connected):
+    user = {"as": "ops", "as-uid": "7", "as-groups": ["a", "b"], "as-user-extra": {"a/b": ["c"]}}
+    network.use_kubeconfig(tokenFile="token", **user)
+    await token_sent(connected)
+    assert [each for each in network.headers if each[0].startswith("Impersonate-")] == [
+        ("Impersonate-User", "ops"),
+        ("Impersonate-Uid", "7"),
+        ("Impersonate-Group", "a"),
+        ("Impersonate-Group", "b"),
+        ("Impersonate-Extra-a%2Fb", "c"),
+    ]
+
+
+@both
+@pytest.mark.parametrize(
+    ("user", "message"),
+    [
+        ({"as-groups": ["a"]}, "needs a user"),
+        ({"as": " "}, "needs a user|is blank"),
+        ({"auth-provider": {"name": "azure"}}, "auth-provider '?azure"),
+    ],
+)
+async def test_unusable_identity_is_rejected(network, connected, user, message):
+    network.use_kubeconfig(**user)
+    with pytest.raises(CONFIGURATION_ERRORS, match=message):
+        await token_sent(connected)
+
+
+@both
+async def test_missing_configuration_is_explained(network, connected):
+    with pytest.raises(CONFIGURATION_ERRORS, match=r"no kubeconfig.*not running in a pod"):
+        await token_sent(connected)
