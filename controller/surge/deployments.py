@@ -12,10 +12,22 @@ from msgspec import field
 
 from controller.surge import model
 from controller.surge.model import FailureReason, ReplacementProblem
-from rules.api import TERMINAL_PHASES, ApiType, Condition, ConditionStatus, ObjectMeta
+from rules.api import (
+    TERMINAL_PHASES,
+    ApiType,
+    Condition,
+    ConditionStatus,
+    EvictionResponder,
+    ObjectMeta,
+    PodSpec,
+)
 from rules.api import OwnerReference as Owner
+from rules.api import Pod as DeclaringPod
+from rules.disruption_slots import NON_DISRUPTIVE_RESPONDERS
+from rules.pdbs import PodForPdbCheck
 from rules.pod_parts import SpecWithNodeName, StatusWithConditions
 from rules.policies import LabelRequirement, LabelSelector, Operator
+from rules.responders import responders_of
 from rules.states import condition_of
 
 DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
@@ -83,6 +95,8 @@ class ReplicaContainerStatus(ApiType):
 class ReplicaPodStatus(StatusWithConditions):
     init_container_statuses: tuple[ReplicaContainerStatus, ...] = ()
     container_statuses: tuple[ReplicaContainerStatus, ...] = ()
+    message: str = ""
+    """Why the kubelet rejected or evicted the pod."""
 
 
 class SpreadConstraint(ApiType):
@@ -103,8 +117,22 @@ class SpreadConstraint(ApiType):
         return ",".join(filter(None, (selector_query(self.label_selector), *same)))
 
 
+class _ClaimReference(ApiType):
+    claim_name: str = ""
+
+
+class _Volume(ApiType):
+    persistent_volume_claim: _ClaimReference = _ClaimReference()
+
+
 class ReplicaPodSpec(SpecWithNodeName):
     topology_spread_constraints: tuple[SpreadConstraint, ...] = ()
+    volumes: tuple[_Volume, ...] = ()
+    eviction_responders: tuple[EvictionResponder, ...] = ()
+
+    @property
+    def claim_names(self) -> set[str]:
+        return {each.persistent_volume_claim.claim_name for each in self.volumes} - {""}
 
 
 class TopologyNodeSpec(ApiType):
@@ -128,6 +156,23 @@ class ReplicaPod(ApiType):
         """Whether a ReplicaSet counts the pod: it is neither finished nor terminating."""
         is_deleted = self.metadata.deletion_timestamp is not None
         return not is_deleted and self.status.phase not in TERMINAL_PHASES
+
+    @property
+    def is_ready(self) -> bool:
+        return _find_condition(self.status.conditions, "Ready").status == ConditionStatus.TRUE
+
+    @property
+    def is_out_of_service(self) -> bool:
+        """Whether the pod is unready, and one of its responders may be the cause."""
+        spec = PodSpec(eviction_responders=self.spec.eviction_responders)
+        return not self.is_ready and any(
+            each.name not in NON_DISRUPTIVE_RESPONDERS
+            for each in responders_of(DeclaringPod(metadata=self.metadata, spec=spec))
+        )
+
+    def for_pdb_check(self) -> PodForPdbCheck:
+        metadata = self.metadata
+        return PodForPdbCheck(metadata.namespace, metadata.labels, self.status.phase, self.is_ready)
 
 
 class ScaleTarget(ApiType):
@@ -199,7 +244,7 @@ def summarize_deployment(
     autoscaler: AutoscalerObject | None,
     now: datetime,
 ) -> model.Deployment:
-    """Summarize a Deployment, its active ``pods`` and its HPA for the surge planner."""
+    """Summarize a Deployment, its ``pods`` and its HPA for the surge planner."""
     spec = deployment.spec
     min_ready = timedelta(seconds=spec.min_ready_seconds)
     failure = _find_condition(deployment.status.conditions, "ReplicaFailure")
@@ -208,19 +253,23 @@ def summarize_deployment(
     return model.Deployment(
         replicas=spec.replicas,
         max_surge=spec.strategy.rolling_update.max_surge,
-        pods=[_to_replica(pod, min_ready, now) for pod in pods],
+        pods=[_to_replica(pod, min_ready, now) for pod in pods if pod.is_active],
         rollout=rollout_progress(deployment),
         obstacle=surge_blocker(deployment),
         trouble=not_created if failure.status == ConditionStatus.TRUE else None,
         autoscaler=model.Autoscaler(limits.min_replicas, limits.max_replicas) if limits else None,
+        is_unobserved=rollout_progress(deployment) == _UNOBSERVED,
+        failed_pods=[
+            _to_replica(pod, min_ready, now)
+            for pod in pods
+            if pod.status.phase == "Failed" and pod.metadata.deletion_timestamp is None
+        ],
     )
 
 
 def _to_replica(pod: ReplicaPod, min_ready: timedelta, now: datetime) -> model.Replica:
-    ready = _find_condition(pod.status.conditions, "Ready")
-    since = ready.last_transition_time or now
-    is_ready = ready.status == ConditionStatus.TRUE
-    metadata = pod.metadata
+    since = _find_condition(pod.status.conditions, "Ready").last_transition_time or now
+    metadata, is_ready = pod.metadata, pod.is_ready
     return model.Replica(
         uid=metadata.uid,
         name=metadata.name,
@@ -232,6 +281,9 @@ def _to_replica(pod: ReplicaPod, min_ready: timedelta, now: datetime) -> model.R
 
 
 def _unready_cause(pod: ReplicaPod) -> ReplacementProblem:
+    if pod.status.phase == "Failed":
+        message = f"replacement {pod.metadata.name} failed: {pod.status.message}"
+        return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
     scheduled = _find_condition(pod.status.conditions, "PodScheduled")
     if scheduled.status == ConditionStatus.FALSE:
         message = scheduled.message or scheduled.reason

@@ -1,7 +1,8 @@
 """The surge planner's inputs, outputs and stored state.
 
 :class:`Surge` and its parts are stored as JSON in a ConfigMap, so their field names and enum values
-are a storage format.
+are a storage format. Add only fields with defaults, and no enum values: after a rollback, an
+earlier release must still read the replica count to restore.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,7 +24,7 @@ class ReplacementPhase(StrEnum):
     LEAVING = "Leaving"
     """The extra replica is removed, and the ReplicaSet is about to delete the pod."""
     GIVEN_UP = "GivenUp"
-    """The replacement failed. It is not retried during this turn."""
+    """The replacement failed. It is retried only while a PDB would refuse the eviction."""
     SURPLUS = "Surplus"
     """This pod is an unneeded replacement, which the ReplicaSet is about to delete."""
 
@@ -36,9 +37,9 @@ class FailureReason(StrEnum):
     ROLLOUT = "Rollout"
     """The Deployment is stuck in a rollout."""
     AUTOSCALER = "Autoscaler"
-    """The HorizontalPodAutoscaler is at ``maxReplicas``."""
+    """The HorizontalPodAutoscaler is at ``maxReplicas``, or a client reverts the replica count."""
     NOT_CREATED = "NotCreated"
-    """The API server rejects new pods, usually because of a quota."""
+    """The API server rejects new pods, usually because of a quota, or rejects the scaling."""
     UNSCHEDULABLE = "Unschedulable"
     """The replacement fits no node, or its node would violate a topology spread constraint."""
     NOT_READY = "NotReady"
@@ -58,11 +59,14 @@ class Replacement(ApiType):
     """The pod's UID."""
     name: str
     since: Time
+    """When the replacement started, plus the time that it was held. In GivenUp: when it failed."""
     phase: ReplacementPhase = ReplacementPhase.ADDING
     cost: str | None = None
     """The pod's original deletion cost, if it had one."""
     trouble: ReplacementProblem | None = None
     """The cause of the GivenUp phase."""
+    held_since: Time | None = None
+    """Since when a wait policy keeps surge from removing the pod."""
 
 
 class ReplicaOverride(ApiType):
@@ -132,6 +136,16 @@ class Surge(ApiType):
     def pod_uids(self, *phases: ReplacementPhase) -> set[str]:
         return {each.pod for each in self.replacements_in_phases(*phases)}
 
+    @property
+    def marked_pods(self) -> set[str]:
+        """The UIDs of the pods that surge is going to remove. It sets their deletion cost."""
+        return {e.pod for e in self.replacements if e.phase is not ReplacementPhase.GIVEN_UP}
+
+    def pods_to_keep(self, deployment: "Deployment") -> list["Replica"]:
+        """Return the pods that remain when the surge has succeeded."""
+        marked = self.marked_pods
+        return [pod for pod in deployment.pods if pod.uid not in marked]
+
 
 class Autoscaler(NamedTuple):
     minimum: int
@@ -187,6 +201,23 @@ class Deployment(NamedTuple):
     """Why the ReplicaSet cannot create pods."""
     autoscaler: Autoscaler | None = None
     spreads: Sequence[TopologySpread] = ()
+    is_trouble_final: bool = False
+    """Whether waiting will not end ``trouble``."""
+    is_unobserved: bool = False
+    """Whether the Deployment's status is older than its spec, so that ``rollout`` is a guess."""
+    exclusive_claim: str = ""
+    """The name of a PersistentVolumeClaim of its pods that only one node can mount."""
+    failed_pods: Sequence[Replica] = ()
+    interference: ReplacementProblem | None = None
+    """Why added replicas do not last: a client reverts them, or the API server rejects them."""
+    may_raise_minimum: bool = True
+    """Whether raising the autoscaler's ``minReplicas`` has any effect."""
+    last_failure: ReplacementProblem | None = None
+    """A recent :attr:`SurgePlan.failure` with the same pod template."""
+
+    @property
+    def is_rolling_out(self) -> bool:
+        return bool(self.rollout) and not self.is_unobserved
 
 
 class PodToReplace(NamedTuple):
@@ -195,6 +226,18 @@ class PodToReplace(NamedTuple):
     pod: str
     """The pod's UID."""
     since: datetime
+    hold: str = ""
+    """Why a wait policy holds the pod, if one does."""
+    refusing_pdb: str = ""
+    """The name of the PDB that would refuse the pod's eviction without the surge, if any."""
+    refused_since: datetime | None = None
+    is_out_of_service: bool = False
+    """Whether the pod is unready after another responder's turn."""
+
+    @property
+    def keeps_turn(self) -> bool:
+        """Whether a handover would gain nothing. After one, a withdrawal can end an outage."""
+        return bool(self.refusing_pdb) and not self.is_out_of_service
 
 
 class SaveSurgeState(NamedTuple):
@@ -233,3 +276,5 @@ class SurgePlan(NamedTuple):
     """Progress messages by pod UID."""
     given_up: Mapping[str, ReplacementProblem] = {}
     """The pods to hand over to the next responder, by UID, with the cause."""
+    failure: ReplacementProblem | None = None
+    """A failure to remember for the Deployment, so that its other pods do not repeat it."""

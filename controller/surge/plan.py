@@ -10,18 +10,22 @@ youngest (``ActivePodsWithRanks``, pkg/controller/controller_utils.go, Kubernete
 deletion cost selects a ready pod only while all other pods are ready too.
 """
 
-from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
-from math import ceil
 from typing import Final
 
 from msgspec.structs import replace
 
+from controller.surge._causes import (
+    find_failures,
+    find_obstacles,
+    find_stuck_rollout,
+    find_unready_sibling,
+)
+from controller.surge._pdbs import resolve_count
 from controller.surge.model import (
     FIRST_TO_GO,
     Deployment,
-    FailureReason,
     OriginalPods,
     PodToReplace,
     Replacement,
@@ -38,13 +42,10 @@ from controller.surge.model import (
     Write,
 )
 
-_MARKED: Final = (ReplacementPhase.ADDING, ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS)
-"""The phases in which a pod has the lowest deletion cost."""
-_PLACEMENT_RULES: Final = ("anti-affinity", "topology spread")
-"""Words in kube-scheduler's message that suggest that the old pod blocks its replacement. Other
-causes, such as a lack of capacity, are waited out because a node autoscaler may resolve them."""
-_CREATION_TIMEOUT: Final = timedelta(minutes=1)
-"""How long the API server may reject new pods. Terminating pods still count against a quota."""
+_LAST_TO_GO: Final = "2147483647"
+"""The deletion cost of a held pod, so that another client's scale-down takes its replacement."""
+_MIN_RETRY_DELAY: Final = timedelta(minutes=1)
+_MAX_RETRY_DELAY: Final = timedelta(minutes=10)
 _SCALE_DOWN_TIMEOUT: Final = timedelta(minutes=1)
 """How long a handover waits for the deletion of surplus pods, which a rollout may prevent."""
 
@@ -63,19 +64,36 @@ def plan(
     """
     if surge is None and not turns:
         return SurgePlan(None)
-    requested = [turn.pod for turn in turns]
+    existing = {pod.uid for pod in deployment.pods}
     before = _adopt_live_replica_counts(surge, deployment)
+    active = _active_turns(before, deployment, [turn for turn in turns if turn.pod in existing])
+    requested = [turn.pod for turn in active]
     after = _drop_obsolete_replacements(before, deployment, requested)
-    after = _start_replacements(after, deployment, requested, now)
-    after = _fail_stuck_replacements(after, deployment, now, patience)
+    after = _drop_failures_to_retry(after, active, now)
+    stuck_rollout = find_stuck_rollout(deployment, active, now, patience)
+    obstacles = find_obstacles(after, deployment, active, stuck_rollout, now)
+    after, obstacles = _start_replacements(after, deployment, requested, obstacles, now)
+    after = _apply_holds(after, deployment, active, now)
+    failures = find_failures(after, deployment, active, now, patience)
+    after = _give_up(after, failures.causes, now)
     after = _mark_surplus_pods(before, after, deployment, now)
     after = _mark_replaced_pods_for_removal(after, deployment)
     after = _set_replica_counts(after, deployment, requested)
+    causes = obstacles | _stored_causes(after, deployment, requested)
+    leaving = {t.pod: causes[t.pod] for t in active if t.pod in causes and not t.keeps_turn}
     write = next(_pending_writes(surge, after, deployment), None)
-    progress = {
-        uid: _progress_message(uid, ahead, after, deployment) for ahead, uid in enumerate(requested)
-    }
-    return SurgePlan(write, progress, _pods_for_next_responder(after, deployment, requested, now))
+    failure, last = failures.costly or (stuck_rollout if active else None), deployment.last_failure
+    is_known = failure and last and failure.reason is last.reason
+    return SurgePlan(
+        write,
+        progress={
+            turn.pod: _progress_message(turn, ahead, causes.get(turn.pod), after, deployment)
+            for ahead, turn in enumerate(turns)
+        },
+        given_up={} if _is_removing_surplus(after, deployment, now) else leaving,
+        # Remembered any earlier, the failure would look like a repeat of itself.
+        failure=failure if not is_known and isinstance(write, SaveSurgeState | None) else None,
+    )
 
 
 def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> Surge:
@@ -86,9 +104,21 @@ def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> S
         minimum = minimum or ReplicaOverride.from_replicas(autoscaler.minimum)
         minimum = minimum.adopt_live_replicas(autoscaler.minimum)
     replicas = surge.replicas.adopt_live_replicas(deployment.replicas)
-    is_idle = not surge.replacements_in_phases(*_MARKED) and replicas.users == deployment.replicas
+    is_idle = not surge.marked_pods and replicas.users == deployment.replicas
     baseline = OriginalPods.from_pods(deployment.pods) if is_idle else surge.baseline
     return replace(surge, replicas=replicas, minimum=minimum, baseline=baseline)
+
+
+def _active_turns(
+    surge: Surge, deployment: Deployment, turns: Sequence[PodToReplace]
+) -> list[PodToReplace]:
+    """Leave out the held pods, except ready ones whose replacement no other pod could use."""
+    running = surge.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
+    running &= {pod.uid for pod in deployment.pods if pod.is_ready}
+    started = {each.pod for each in surge.replacements}
+    waiting = sum(not turn.hold and turn.pod not in started for turn in turns)
+    kept = [turn for turn in turns if turn.hold and turn.pod in running][waiting:]
+    return [turn for turn in turns if not turn.hold or turn in kept]
 
 
 def _drop_obsolete_replacements(
@@ -109,23 +139,42 @@ def _drop_obsolete_replacements(
     return surge
 
 
+def _drop_failures_to_retry(surge: Surge, turns: Sequence[PodToReplace], now: datetime) -> Surge:
+    """Forget a failure after as much time as the turn had taken, if the pod keeps its turn."""
+    starts = {turn.pod: turn.since for turn in turns if turn.keeps_turn}
+    due = set()
+    for each in surge.replacements_in_phases(ReplacementPhase.GIVEN_UP):
+        if start := starts.get(each.pod):
+            delay = min(max(each.since - start, _MIN_RETRY_DELAY), _MAX_RETRY_DELAY)
+            if now - each.since >= delay:
+                due.add(each.pod)
+    return _drop_replacements(surge, due)
+
+
 def _start_replacements(
-    surge: Surge, deployment: Deployment, requested: Sequence[str], now: datetime
-) -> Surge:
-    """Start replacing the pods that ``maxSurge`` allows, or fail all waiting ones if blocked."""
+    surge: Surge,
+    deployment: Deployment,
+    requested: Sequence[str],
+    obstacles: dict[str, ReplacementProblem],
+    now: datetime,
+) -> tuple[Surge, dict[str, ReplacementProblem]]:
+    """Run the replacements that have room and no obstacle. Also return all obstacles."""
+    surge = _drop_replacements(surge, obstacles)
+    if autoscaler := deployment.autoscaler:
+        room = max(autoscaler.maximum - surge.replicas.users, 0)
+        excess = surge.replacements_in_phases(ReplacementPhase.ADDING)[room:]
+        surge = _drop_replacements(surge, [each.pod for each in excess])
     pods = {pod.uid: pod for pod in deployment.pods}
-    unstarted = pods.keys() - {each.pod for each in surge.replacements}
+    unstarted = pods.keys() - {each.pod for each in surge.replacements} - obstacles.keys()
     waiting = [pods[uid] for uid in requested if uid in unstarted]
-    startable = _pods_within_surge_limit(surge, deployment, waiting)
-    started = _add_replacements(surge, [_new_replacement(pod, now) for pod in startable])
-    autoscaler, blocker = deployment.autoscaler, deployment.obstacle
-    if autoscaler and autoscaler.maximum <= surge.replicas.users:
-        message = f"its autoscaler allows no more than {autoscaler.maximum} replicas"
-        blocker = ReplacementProblem(FailureReason.AUTOSCALER, message)
-    if blocker := blocker or _unready_pod_problem(started, deployment):
-        failed = [_failed_replacement(_new_replacement(pod, now), blocker) for pod in waiting]
-        return _add_replacements(surge, failed)
-    return started
+    new = [
+        _new_replacement(pod, now) for pod in _pods_within_surge_limit(surge, deployment, waiting)
+    ]
+    started = replace(surge, replacements=(*surge.replacements, *new))
+    if sibling := find_unready_sibling(started, deployment):
+        blocked = surge.pod_uids(ReplacementPhase.ADDING) | {pod.uid for pod in waiting}
+        return _drop_replacements(surge, blocked), obstacles | dict.fromkeys(blocked, sibling)
+    return started, obstacles
 
 
 def _pods_within_surge_limit(
@@ -136,7 +185,7 @@ def _pods_within_surge_limit(
     if deployment.rollout or leaving:
         return  # a scale-up would cancel the scale-down that is in progress
     original, autoscaler = surge.replicas.users, deployment.autoscaler
-    limit = _max_surge(deployment.max_surge, original)
+    limit = max(resolve_count(deployment.max_surge, original), 1)
     adding = len(surge.replacements_in_phases(ReplacementPhase.ADDING))
     for pod in sorted(waiting, key=lambda pod: pod.is_ready):
         # An unready pod cannot wait for a slot, because the pods that hold the slots wait for it.
@@ -146,90 +195,31 @@ def _pods_within_surge_limit(
             yield pod
 
 
-def _max_surge(value: int | str, replicas: int) -> int:
-    """Resolve ``maxSurge`` to at least one pod. Percentages round up, as in Kubernetes."""
-    if isinstance(value, str):
-        value = ceil(int(value.removesuffix("%")) * replicas / 100)
-    return max(value, 1)
-
-
-def _fail_stuck_replacements(
-    surge: Surge, deployment: Deployment, now: datetime, timeout: timedelta
+def _apply_holds(
+    surge: Surge, deployment: Deployment, turns: Sequence[PodToReplace], now: datetime
 ) -> Surge:
-    """Give up on the replacements that cannot succeed or have timed out."""
-    adding = surge.replacements_in_phases(ReplacementPhase.ADDING)
-    # Each new pod that cannot be placed or created ends one replacement, the latest first.
-    failures = list(_scheduling_conflicts(surge, deployment))
-    if deployment.trouble and all(now - each.since >= _CREATION_TIMEOUT for each in adding):
-        missing = surge.replicas.users - len(_pods_to_keep(surge, deployment))
-        failures += [deployment.trouble] * missing
-    if cause := _unready_pod_problem(surge, deployment) or _spread_violation(surge, deployment):
-        failures = [cause] * len(adding)
-    causes = {
-        each.pod: _timeout_cause(surge, deployment)
-        for each in adding
-        if now - each.since >= timeout
-    }
-    causes |= {each.pod: cause for each, cause in zip(reversed(adding), failures, strict=False)}
-    replacements = tuple(
-        _failed_replacement(each, causes[each.pod]) if each.pod in causes else each
-        for each in surge.replacements
-    )
-    return replace(surge, replacements=replacements)
+    """Suspend the replacements of held pods, with their timeouts, and resume the others."""
+    held = {turn.pod for turn in turns if turn.hold}
+    is_scale_down_pending = deployment.replicas > surge.replicas.wanted
+
+    def updated(each: Replacement) -> Replacement:
+        if each.pod not in held and each.held_since:
+            return replace(each, since=each.since + (now - each.held_since), held_since=None)
+        if each.pod in held and (each.phase is ReplacementPhase.ADDING or is_scale_down_pending):
+            return replace(each, phase=ReplacementPhase.ADDING, held_since=each.held_since or now)
+        return each
+
+    return replace(surge, replacements=tuple(map(updated, surge.replacements)))
 
 
-def _unready_pod_problem(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
-    """Return a problem if scaling down would delete an unready original pod by mistake."""
-    for pod in () if deployment.rollout else _pods_to_keep(surge, deployment):
-        if not pod.is_ready and not surge.is_new_pod(pod):
-            message = f"pod {pod.name} is not ready, and scaling back down would delete it instead"
-            return ReplacementProblem(FailureReason.NOT_READY, message)
-    return None
+def _give_up(surge: Surge, causes: Mapping[str, ReplacementProblem], now: datetime) -> Surge:
+    def updated(each: Replacement) -> Replacement:
+        if each.pod not in causes:
+            return each
+        phase = ReplacementPhase.GIVEN_UP
+        return replace(each, phase=phase, trouble=causes[each.pod], since=now, held_since=None)
 
-
-def _scheduling_conflicts(surge: Surge, deployment: Deployment) -> Iterator[ReplacementProblem]:
-    for pod in _pods_to_keep(surge, deployment):
-        if any(rule in pod.scheduling_error for rule in _PLACEMENT_RULES):
-            message = f"replacement {pod.name} cannot be scheduled: {pod.scheduling_error}"
-            yield ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
-
-
-def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
-    """Return a problem if a new pod would violate ``maxSkew`` once the replaced pods are gone.
-
-    The scheduler still counted the requested pods, so only their domains need another check.
-    """
-    marked = surge.pod_uids(*_MARKED)
-    staying = _pods_to_keep(surge, deployment)
-    for spread in deployment.spreads:
-        if len(staying) < surge.replicas.users or spread.has_unscheduled_pods:
-            continue  # a later replacement may still restore the balance
-        domains = spread.domains
-        counts = Counter(domain for uid, domain in domains.items() if uid not in marked)
-        vacated = [domains[uid] for uid in surge.pod_uids(ReplacementPhase.ADDING) & domains.keys()]
-        for pod in filter(surge.is_new_pod, staying):
-            domain = domains.get(pod.uid, "")
-            if any(counts[domain] - counts[each] > spread.max_skew for each in vacated):
-                message = (
-                    f"replacement {pod.name} was scheduled to {spread.key}={domain}, which would "
-                    f"violate the topology spread constraint (maxSkew {spread.max_skew})"
-                )
-                return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
-    return None
-
-
-def _timeout_cause(surge: Surge, deployment: Deployment) -> ReplacementProblem:
-    problems = [deployment.trouble] if deployment.trouble else []
-    problems += [
-        replace(pod.trouble, message=f"{pod.name}: {pod.trouble.message}")
-        for pod in _pods_to_keep(surge, deployment)
-        if pod.trouble
-    ]
-    if not problems:
-        return ReplacementProblem(
-            FailureReason.NOT_READY, "no replacement became available in time"
-        )
-    return replace(problems[0], message="; ".join(each.message for each in problems))
+    return replace(surge, replacements=tuple(map(updated, surge.replacements)))
 
 
 def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now: datetime) -> Surge:
@@ -241,7 +231,7 @@ def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now:
     replacing = after.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
     excess = len(pods) - after.replicas.users - len(replacing)
     # A rollout also has excess pods. Count only those that this surge is responsible for.
-    abandoned = before.pod_uids(*_MARKED) & {pod.uid for pod in pods}
+    abandoned = before.marked_pods & {pod.uid for pod in pods}
     added = deployment.replicas - after.replicas.users - len(replacing)
     count = max(min(excess, max(len(abandoned - replacing), added)), 0)
     candidates = sorted(
@@ -253,7 +243,9 @@ def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now:
     surplus = {}
     for pod in candidates[:count]:
         replacement = stored.get(pod.uid) or _new_replacement(pod, now)
-        surplus[pod.uid] = replace(replacement, phase=ReplacementPhase.SURPLUS, trouble=None)
+        surplus[pod.uid] = replace(
+            replacement, phase=ReplacementPhase.SURPLUS, trouble=None, held_since=None
+        )
     kept = [each for each in after.replacements if each.phase is not ReplacementPhase.SURPLUS]
     kept = [each for each in kept if each.pod not in surplus]
     return replace(after, replacements=(*kept, *surplus.values()))
@@ -261,7 +253,7 @@ def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now:
 
 def _mark_replaced_pods_for_removal(surge: Surge, deployment: Deployment) -> Surge:
     """Move the pods being replaced to Leaving once enough others exist and all are available."""
-    staying = _pods_to_keep(surge, deployment)
+    staying = surge.pods_to_keep(deployment)
     if len(staying) < surge.replicas.users or not all(pod.is_available for pod in staying):
         return surge
     return _change_replacement_phase(surge, ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
@@ -275,7 +267,8 @@ def _set_replica_counts(surge: Surge, deployment: Deployment, requested: Collect
     minimum = surge.minimum
     if minimum and deployment.autoscaler:
         # An autoscaler would remove the added replica at once.
-        min_replicas = max(minimum.users, needed) if adding else minimum.users
+        raised = needed if adding and deployment.may_raise_minimum else 0
+        min_replicas = min(max(minimum.users, raised), deployment.autoscaler.maximum)
         minimum = minimum.with_pending_scale(deployment.autoscaler.minimum, min_replicas)
     replicas = surge.replicas.with_pending_scale(deployment.replicas, wanted)
     return replace(surge, replicas=replicas, minimum=minimum)
@@ -286,30 +279,34 @@ def _min_safe_replicas(surge: Surge, deployment: Deployment, requested: Collecti
     unready = [pod for pod in deployment.pods if not pod.is_ready]
     if all(surge.is_new_pod(pod) or pod.uid in requested for pod in unready):
         return 0
-    marked = surge.pod_uids(*_MARKED)
+    marked = surge.marked_pods
     return len(deployment.pods) - sum(pod.uid in marked for pod in unready)
 
 
-def _pods_for_next_responder(
-    surge: Surge, deployment: Deployment, requested: Collection[str], now: datetime
+def _stored_causes(
+    surge: Surge, deployment: Deployment, requested: Collection[str]
 ) -> dict[str, ReplacementProblem]:
-    """Return the pods to hand over to the next responder now, with the cause."""
+    """Return why replacements failed, and why requested surplus pods cannot be deleted."""
+    causes = {each.pod: each.trouble for each in surge.replacements if each.trouble}
+    if sibling := find_unready_sibling(surge, deployment):
+        surplus = surge.pod_uids(ReplacementPhase.SURPLUS)
+        causes |= dict.fromkeys(surplus.intersection(requested), sibling)
+    return causes
+
+
+def _is_removing_surplus(surge: Surge, deployment: Deployment, now: datetime) -> bool:
+    """Whether a handover must wait: an eviction now would let a misplaced pod survive."""
     surplus = surge.replacements_in_phases(ReplacementPhase.SURPLUS)
     is_scaling_down = len(deployment.pods) > surge.replicas.wanted
-    if is_scaling_down and any(now - each.since < _SCALE_DOWN_TIMEOUT for each in surplus):
-        return {}  # an eviction before the scale-down would let a misplaced pod survive
-    causes = {each.pod: each.trouble for each in surge.replacements if each.trouble}
-    if cause := _unready_pod_problem(surge, deployment):
-        causes |= {each.pod: cause for each in surplus if each.pod in requested}
-    return causes
+    return is_scaling_down and any(now - each.since < _SCALE_DOWN_TIMEOUT for each in surplus)
 
 
 def _pending_writes(before: Surge | None, after: Surge, deployment: Deployment) -> Iterator[Write]:
     pods = {pod.uid: pod for pod in deployment.pods}
-    marked = after.pod_uids(*_MARKED)
+    marked = after.marked_pods
     for each in before.replacements if before else ():
         pod = pods.get(each.pod)
-        if pod and pod.uid not in marked and pod.cost == FIRST_TO_GO != each.cost:
+        if pod and pod.uid not in marked and each.cost != pod.cost in (FIRST_TO_GO, _LAST_TO_GO):
             yield SetDeletionCost(pod.uid, pod.name, each.cost)
     scaling = list(_scaling_writes(after, deployment))
     if not after.replacements and not scaling and deployment.replicas == after.replicas.users:
@@ -318,10 +315,11 @@ def _pending_writes(before: Surge | None, after: Surge, deployment: Deployment) 
         return
     if after != before:
         yield SaveSurgeState(after)
-    for pod in deployment.pods:
+    for each in after.replacements:
         # Mark early: the ReplicaSet controller may see a new replica count before an annotation.
-        if pod.uid in marked and pod.cost != FIRST_TO_GO:
-            yield SetDeletionCost(pod.uid, pod.name, FIRST_TO_GO)
+        cost = _LAST_TO_GO if each.held_since else FIRST_TO_GO
+        if each.pod in marked and pods[each.pod].cost != cost:
+            yield SetDeletionCost(each.pod, each.name, cost)
     yield from scaling
 
 
@@ -337,26 +335,36 @@ def _scaling_writes(surge: Surge, deployment: Deployment) -> Iterator[Write]:
 _PHASE_MESSAGES: Final = {
     ReplacementPhase.LEAVING: "a replacement is ready, and the pod is about to be deleted",
     ReplacementPhase.SURPLUS: "the pod is surplus and about to be deleted",
-    ReplacementPhase.GIVEN_UP: "removing the unused replacement",
 }
 
 
-def _progress_message(uid: str, ahead: int, surge: Surge, deployment: Deployment) -> str:
-    phase = next((each.phase for each in surge.replacements if each.pod == uid), None)
+def _progress_message(
+    turn: PodToReplace,
+    ahead: int,
+    cause: ReplacementProblem | None,
+    surge: Surge,
+    deployment: Deployment,
+) -> str:
+    phase = next((each.phase for each in surge.replacements if each.pod == turn.pod), None)
+    if turn.hold and phase not in _PHASE_MESSAGES:
+        return turn.hold
+    if cause:
+        refusal = f"PodDisruptionBudget {turn.refusing_pdb} would refuse the eviction"
+        action = f"{refusal}, so surge will try again" if turn.keeps_turn else "about to hand over"
+        return f"{action}: {cause.message}"
     if phase in _PHASE_MESSAGES:
         return _PHASE_MESSAGES[phase]
     if phase is ReplacementPhase.ADDING:
         return _replacement_progress(surge, deployment)
     if deployment.rollout:
         return f"waiting for the rollout of its Deployment: {deployment.rollout}"
-    # The count changes the message, which sends a heartbeat.
     return f"waiting for its turn; pods before it: {ahead}"
 
 
 def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
     if deployment.trouble:
         return f"waiting for a new pod: {deployment.trouble.message}"
-    pending = [pod for pod in _pods_to_keep(surge, deployment) if not pod.is_available]
+    pending = [pod for pod in surge.pods_to_keep(deployment) if not pod.is_available]
     for pod in pending:
         if pod.scheduling_error:
             return f"waiting for {pod.name} to be scheduled: {pod.scheduling_error}"
@@ -365,24 +373,18 @@ def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
     return "waiting for a new pod"
 
 
-def _pods_to_keep(surge: Surge, deployment: Deployment) -> list[Replica]:
-    """Return the pods that the next scale-down must keep."""
-    marked = surge.pod_uids(*_MARKED)
-    return [pod for pod in deployment.pods if pod.uid not in marked]
-
-
 def _change_replacement_phase(surge: Surge, old: ReplacementPhase, new: ReplacementPhase) -> Surge:
-    changed = (replace(r, phase=new) if r.phase is old else r for r in surge.replacements)
+    changed = (
+        replace(each, phase=new) if each.phase is old and not each.held_since else each
+        for each in surge.replacements
+    )
     return replace(surge, replacements=tuple(changed))
 
 
-def _add_replacements(surge: Surge, replacements: Sequence[Replacement]) -> Surge:
-    return replace(surge, replacements=(*surge.replacements, *replacements))
+def _drop_replacements(surge: Surge, pods: Collection[str]) -> Surge:
+    kept = tuple(each for each in surge.replacements if each.pod not in pods)
+    return replace(surge, replacements=kept)
 
 
 def _new_replacement(pod: Replica, now: datetime) -> Replacement:
     return Replacement(pod=pod.uid, name=pod.name, since=now, cost=pod.cost)
-
-
-def _failed_replacement(replacement: Replacement, cause: ReplacementProblem) -> Replacement:
-    return replace(replacement, phase=ReplacementPhase.GIVEN_UP, trouble=cause)

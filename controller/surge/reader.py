@@ -1,6 +1,6 @@
 """Reads the surge planner's input directly from the API server, so that it is never stale."""
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import structlog
@@ -9,8 +9,17 @@ from cachetools import LRUCache, TTLCache
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
-from cluster.resources import AUTOSCALERS, DEPLOYMENTS, NODES, PODS, REPLICA_SETS
+from cluster.resources import (
+    AUTOSCALERS,
+    DEPLOYMENTS,
+    DISRUPTION_BUDGETS,
+    NODES,
+    PODS,
+    REPLICA_SETS,
+    Resource,
+)
 from controller.surge import model
+from controller.surge._pdbs import Pdb
 from controller.surge.deployments import (
     AutoscalerObject,
     DeploymentObject,
@@ -20,16 +29,19 @@ from controller.surge.deployments import (
     controller_of,
     selector_query,
     summarize_deployment,
-    surge_blocker,
     unsupported_owner_problem,
 )
 from controller.surge.model import ReplacementProblem
 from rules.api import OwnerReference
 from rules.decode import decode
+from rules.pdbs import pdbs_for_pod
 from rules.times import ZERO
 
 _CACHE_SIZE: Final = 4096
-_NODE_CACHE_SECONDS: Final = 10.0
+_CACHE_SECONDS: Final = 10.0
+_CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
+_SINGLE_NODE_MODES: Final = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
+_REVISION: Final = "deployment.kubernetes.io/revision"
 
 _log = structlog.get_logger()
 
@@ -42,6 +54,12 @@ class ObservedDeployment(NamedTuple):
     """The Deployment's resource version."""
     autoscaler: Document | None
     document: Document | None = None
+    pods: Mapping[str, ReplicaPod] = {}
+    """The pods that are neither finished nor terminating, by UID."""
+    pdbs: Sequence[Pdb] = ()
+    """The PDBs of the namespace."""
+    revision: str = ""
+    """Identifies the pod template."""
 
 
 class Reader:
@@ -51,12 +69,14 @@ class Reader:
         """Create a reader that looks for HorizontalPodAutoscalers only if ``has_autoscalers``."""
         self._cluster = cluster
         self._has_autoscalers = has_autoscalers
-        self._nodes: TTLCache[str, TopologyNode] = TTLCache(_CACHE_SIZE, _NODE_CACHE_SECONDS)
+        self._nodes: TTLCache[str, TopologyNode] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
+        self._claims: TTLCache[Key, bool] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
+        """Whether only one node can mount the PersistentVolumeClaim."""
         self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
         """The controller of each ReplicaSet, by the ReplicaSet's UID."""
 
     async def find_deployment(self, pod: Key, uid: str) -> OwnerReference | ReplacementProblem:
-        """Return the pod's Deployment, or why it cannot surge. Raises NotFound without the pod."""
+        """Return the pod's Deployment, or why it has none. Raises NotFound without the pod."""
         metadata = decode(MetadataOnlyObject, await self._cluster.get(PODS, pod)).metadata
         if metadata.uid != uid:
             raise NotFound("the pod was recreated with another UID")
@@ -64,8 +84,7 @@ class Reader:
         owner = await self._replica_set_owner(pod.namespace, replica_set)
         if owner.kind != "Deployment":
             return unsupported_owner_problem(owner if owner.name else replica_set)
-        found = await self._cluster.get(DEPLOYMENTS, Key(pod.namespace, owner.name))
-        return surge_blocker(decode(DeploymentObject, found)) or owner
+        return owner
 
     async def read_deployment(self, key: Key, uid: str) -> ObservedDeployment | None:
         """Read the Deployment, or return None if it was deleted."""
@@ -76,28 +95,75 @@ class Reader:
         found = decode(DeploymentObject, live)
         if found.metadata.uid != uid:
             return None
+        # Read PDBs before pods, so that no PDB counts a pod as healthy that still looks unready.
+        pages = self._cluster.encoded_pages(DISRUPTION_BUDGETS, key.namespace)
+        pdbs = [decode(Pdb, each) async for page in pages for each in page.items]
         pods = await self._list_owned_pods(key.namespace, found)
+        active = [pod for pod in pods if pod.is_active]
         document = await self._find_autoscaler(key)
         autoscaler = decode(AutoscalerObject, document) if document else None
-        planned = summarize_deployment(found, pods, autoscaler, self._cluster.time.now())
-        planned = planned._replace(spreads=[each async for each in self._spread_constraints(pods)])
-        return ObservedDeployment(planned, found.metadata.resource_version, document, live)
+        planned = summarize_deployment(found, pods, autoscaler, self._cluster.time.now())._replace(
+            spreads=[each async for each in self._spread_constraints(active)],
+            exclusive_claim=await self._find_exclusive_claim(key.namespace, active),
+        )
+        return ObservedDeployment(
+            planned,
+            found.metadata.resource_version,
+            document,
+            live,
+            {pod.metadata.uid: pod for pod in active},
+            pdbs,
+            found.metadata.annotations.get(_REVISION, ""),
+        )
+
+    async def is_pdb_stale(self, pod: ReplicaPod, pdbs: Sequence[Pdb]) -> bool:
+        """Whether the pod's PDB still counts a pod that is gone, such as an unused replacement."""
+        for pdb in pdbs_for_pod(pod.for_pdb_check(), pdbs):
+            query = selector_query(pdb.spec.selector) if pdb.spec.selector else ""
+            pods = await self._list_pods(pod.metadata.namespace, query)
+            healthy = sum(p.is_ready and p.metadata.deletion_timestamp is None for p in pods)
+            if pdb.status.current_healthy > healthy:
+                return True
+        return False
 
     async def _list_owned_pods(
         self, namespace: str, deployment: DeploymentObject
     ) -> list[ReplicaPod]:
-        """List the Deployment's pods that are neither finished nor terminating."""
         pods = []
-        for pod in await self._active_pods(namespace, selector_query(deployment.spec.selector)):
+        for pod in await self._list_pods(namespace, selector_query(deployment.spec.selector)):
             owner = await self._replica_set_owner(namespace, controller_of(pod.metadata))
             if owner.uid == deployment.metadata.uid:
                 pods.append(pod)
         return pods
 
-    async def _active_pods(self, namespace: str, selector: str) -> list[ReplicaPod]:
+    async def _list_pods(self, namespace: str, selector: str) -> list[ReplicaPod]:
         pages = self._cluster.encoded_pages(PODS, namespace, selector)
-        pods = [decode(ReplicaPod, each) async for page in pages for each in page.items]
-        return [pod for pod in pods if pod.is_active]
+        return [decode(ReplicaPod, each) async for page in pages for each in page.items]
+
+    async def _find_exclusive_claim(self, namespace: str, pods: Sequence[ReplicaPod]) -> str:
+        """Return the name of a claim of the pods that a second node cannot mount, or ""."""
+        if len({pod.spec.node_name for pod in pods if pod.is_ready}) > 1:
+            return ""  # some storage, such as NFS, does not enforce access modes
+        for name in sorted({name for pod in pods for name in pod.spec.claim_names}):
+            if await self._is_exclusive(Key(namespace, name)):
+                return name
+        return ""
+
+    async def _is_exclusive(self, claim: Key) -> bool:
+        is_exclusive = self._claims.get(claim)
+        if is_exclusive is None:
+            found: Document = {}
+            try:
+                found = await self._cluster.get(_CLAIMS, claim)
+            except NotFound:
+                pass
+            except Forbidden as failure:
+                _log.warning("cannot check a volume's access modes", error=failure.explanation)
+            # The status has the modes of the bound volume, which may exceed the requested ones.
+            modes = found.get("status", {}).get("accessModes")
+            modes = modes or found.get("spec", {}).get("accessModes")
+            is_exclusive = self._claims[claim] = bool(modes) and set(modes) <= _SINGLE_NODE_MODES
+        return is_exclusive
 
     async def _spread_constraints(
         self, pods: Sequence[ReplicaPod]
@@ -112,7 +178,8 @@ class Reader:
             if constraint.when_unsatisfiable != "DoNotSchedule" or not selector:
                 continue
             domains = {}
-            for pod in await self._active_pods(newest.metadata.namespace, selector):
+            counted = await self._list_pods(newest.metadata.namespace, selector)
+            for pod in (each for each in counted if each.is_active):
                 node = await self._get_node(pod.spec.node_name)
                 is_ignored = constraint.node_taints_policy == "Honor" and node.spec.unschedulable
                 if key in node.metadata.labels and not is_ignored:

@@ -1,7 +1,7 @@
 """Reconciles surging Deployments: read, plan, make one write, and repeat.
 
 Plans depend only on fresh reads and the stored state, so a crash loses nothing. A Deployment is
-requeued when a turn starts or ends and when one of its pods changes.
+requeued when a turn starts or ends and when one of its pods or a PDB of its namespace changes.
 """
 
 import asyncio
@@ -11,12 +11,13 @@ from datetime import datetime, timedelta
 from typing import Any, Final, TypeAlias
 
 import structlog
+from cachetools import TTLCache
 from prometheus_client import CollectorRegistry
 
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
 from cluster.recorder import Record
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
@@ -24,6 +25,8 @@ from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
+from controller.surge._interference import Interference
+from controller.surge._pdbs import without_surge
 from controller.surge.deployments import MetadataOnlyObject, controller_of
 from controller.surge.events import (
     no_replacement_event,
@@ -36,6 +39,8 @@ from controller.surge.model import (
     ReplacementPhase,
     ReplacementProblem,
     SaveSurgeState,
+    SetDeletionCost,
+    SetMinReplicas,
     SetReplicas,
     Surge,
 )
@@ -46,10 +51,17 @@ from controller.surge.registration import SurgePolicyManager
 from controller.surge.store import SurgeStore
 from controller.surge.writer import SurgeWriter
 from rules.decode import DecodeError, Encoded, decode
+from rules.pdbs import find_pdb_denial, pdbs_for_pod
+from rules.states import HEARTBEAT_DEADLINE
 
 RESYNC_INTERVAL: Final = timedelta(seconds=10)
 """The resync interval, which catches timeouts and replica changes by other clients."""
 _DEBOUNCE_SECONDS: Final = 0.2
+_PDB_DEBOUNCE_SECONDS: Final = 2.0
+_HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
+_QUOTA_RELEASE_SECONDS: Final = 60.0
+"""How long after a pod's deletion a quota may still make room for a replacement."""
+_MAX_NAMESPACES: Final = 1024
 
 ReportProgress: TypeAlias = Callable[[str], Awaitable[None]]
 """Reports a progress message in the Eviction's status."""
@@ -85,11 +97,21 @@ class _WaitingTurn:
     item: WorkItem | None = None
     """The Deployment's work queue item, once it is known."""
     last_message: str = ""
+    last_heartbeat: datetime | None = None
+    refused_since: datetime | None = None
+    """Since when a PDB would refuse the pod's eviction."""
 
     async def report_progress(self, message: str) -> None:
-        """Report progress if ``message`` is new. A repeat would be a heartbeat without progress."""
+        """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
         if message != self.last_message:
             self.last_message = message
+            await self.send_report(message)
+
+    async def send_heartbeat(self, message: str, now: datetime) -> None:
+        """Report a planned wait, and repeat it often enough to keep the turn."""
+        is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
+        if is_due or message != self.last_message:
+            self.last_message, self.last_heartbeat = message, now
             await self.send_report(message)
 
     def finish(self, problem: ReplacementProblem | None = None) -> None:
@@ -108,8 +130,13 @@ class SurgeReconciler:
         record: Record,
         registry: CollectorRegistry,
         add: Callable[[WorkItem, float], None],
+        find_hold: Callable[[Key, str], Awaitable[str]] | None = None,
     ) -> None:
-        """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay."""
+        """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay.
+
+        ``find_hold(pod, uid)`` returns why a wait policy holds the pod, or "".
+        """
+        self._find_hold = find_hold
         self._settings = settings
         self._cluster = cluster
         self._leader = lead
@@ -124,6 +151,9 @@ class SurgeReconciler:
         """By the UID of the pod."""
         self._items: set[WorkItem] = set()
         """The work queue items of the surging Deployments."""
+        self._interference: dict[WorkItem, Interference] = {}
+        self._deletions: TTLCache[str, bool] = TTLCache(_MAX_NAMESPACES, _QUOTA_RELEASE_SECONDS)
+        """The namespaces in which a pod was terminating a moment ago."""
 
     @property
     def handlers(self) -> Mapping[str, Handler]:
@@ -163,6 +193,7 @@ class SurgeReconciler:
     def stop(self) -> None:
         """Stop tracking Deployments after a pause or the loss of the Lease."""
         self._items.clear()
+        self._interference.clear()
         self._metrics.running.set(0)
 
     def on_pod_event(self, document: Encoded) -> None:
@@ -173,11 +204,19 @@ class SurgeReconciler:
             metadata = decode(MetadataOnlyObject, document).metadata
         except DecodeError:
             return  # the informer logs it
+        if metadata.deletion_timestamp:
+            self._deletions[metadata.namespace] = True
         # ReplicaSets are named after their Deployments. A wrong guess only delays the requeue.
         name = controller_of(metadata).name.rpartition("-")[0]
         for item in tuple(self._items):
             if item.key == (metadata.namespace, name):
                 self._enqueue(item, _DEBOUNCE_SECONDS)
+
+    def on_pdb_change(self, namespace: str) -> None:
+        """Requeue the namespace's Deployments whose pods the PDB may have held or released."""
+        for waiter in self._waiters.values():
+            if waiter.item and waiter.item.key.namespace == namespace:
+                self._enqueue(waiter.item, _PDB_DEBOUNCE_SECONDS)
 
     def _enqueue_deployment(self, item: WorkItem) -> None:
         self._items.add(item)
@@ -242,6 +281,7 @@ class SurgeReconciler:
         if self._store.get(item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL
         self._items.discard(item)
+        self._interference.pop(item, None)
         return None
 
     def _waiting_turns(self, item: WorkItem) -> Iterator[_WaitingTurn]:
@@ -256,7 +296,7 @@ class SurgeReconciler:
                 waiter.finish()
             write: model.Write | None = SaveSurgeState(None) if surge else None
         else:
-            write = await self._plan(item, surge, observed.deployment)
+            write = await self._plan(item, surge, observed)
         if write is None:
             return False
         if not self._leader.leads():
@@ -267,10 +307,28 @@ class SurgeReconciler:
                 await self._writer.release_field_ownership(item.key, observed, replicas=replicas)
             await self._save_surge(item, surge, write.surge)
         elif observed:
-            await self._writer.write(item.key, write, observed)
-            if isinstance(write, SetReplicas) and not self._settings.releases_replicas:
-                self._warn_of_apply_conflict(item, observed)
+            await self._write(item, surge, write, observed)
         return True
+
+    async def _write(
+        self,
+        item: WorkItem,
+        surge: Surge | None,
+        write: SetReplicas | SetMinReplicas | SetDeletionCost,
+        observed: ObservedDeployment,
+    ) -> None:
+        """Apply a write. If one that a replacement needs is rejected, let the next plan know."""
+        interference = self._interference.setdefault(item, Interference())
+        try:
+            await self._writer.write(item.key, write, observed)
+        except (Forbidden, Rejected) as failure:
+            is_replacing = surge and surge.pod_uids(ReplacementPhase.ADDING)
+            if is_replacing and interference.record_rejection(write, _describe_failure(failure)):
+                return
+            raise
+        interference.record_write(write)
+        if isinstance(write, SetReplicas) and not self._settings.releases_replicas:
+            self._warn_of_apply_conflict(item, observed)
 
     def _warn_of_apply_conflict(self, item: WorkItem, observed: ObservedDeployment) -> None:
         if observed.document and (manager := replicas_field_manager(observed.document)):
@@ -278,37 +336,83 @@ class SurgeReconciler:
             self._record(replicas_ownership_event(manager), [deployment])
 
     async def _plan(
-        self, item: WorkItem, surge: Surge | None, deployment: model.Deployment
+        self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
     ) -> model.Write | None:
         """Return the Deployment's next surge write, and report progress in its pods' Evictions."""
-        pods = {pod.uid for pod in deployment.pods}
         for waiter in self._waiting_turns(item):
-            if waiter.pod not in pods:
+            if waiter.pod not in observed.pods:
                 waiter.finish()
-        requested = [
-            PodToReplace(uid, self._waiters[uid].since) for uid in pods & self._waiters.keys()
-        ]
-        turns = sorted(requested, key=lambda turn: (turn.since, turn.pod))
-        now, timeout = self._cluster.time.now(), self._settings.patience
-        planned = plan(surge, deployment, turns, now, timeout)
+        waiters = {uid: self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()}
+        turns = [await self._describe_turn(each, surge, observed) for each in waiters.values()]
+        turns.sort(key=lambda turn: (turn.since, turn.pod))
+        deployment = (
+            self._interference.setdefault(item, Interference())
+            .observe(observed)
+            ._replace(
+                last_failure=self._store.last_failure(item.target, observed.revision),
+                is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
+            )
+        )
+        now = self._cluster.time.now()
+        planned = plan(surge, deployment, turns, now, self._settings.patience)
+        if planned.failure:
+            if not self._leader.leads():
+                raise NotLeadingError
+            await self._store.save_failure(item.target, observed.revision, planned.failure)
         for uid, message in planned.progress.items():
-            if uid not in planned.given_up and uid in self._waiters:
-                await self._waiters[uid].report_progress(message)
-        if planned.write is None:
-            # Hand over only after the surge is undone.
-            for uid, problem in planned.given_up.items():
-                if uid in self._waiters:
-                    self._waiters[uid].finish(problem)
+            problem = planned.given_up.get(uid)
+            if problem is None:
+                await waiters[uid].send_heartbeat(message, now)
+            # Hand over only after the surge is undone, and the PDB has noticed.
+            elif planned.write is None and not await self._reader.is_pdb_stale(
+                observed.pods[uid], observed.pdbs
+            ):
+                waiters[uid].finish(problem)
         return planned.write
+
+    async def _describe_turn(
+        self, waiter: _WaitingTurn, surge: Surge | None, observed: ObservedDeployment
+    ) -> PodToReplace:
+        """Find out whether a wait policy holds the pod, and whether its PDB would."""
+        pod, deployment = observed.pods[waiter.pod], observed.deployment
+        key = Key(pod.metadata.namespace, pod.metadata.name)
+        hold = await self._find_hold(key, waiter.pod) if self._find_hold else ""
+        pdbs, checked = observed.pdbs, pod.for_pdb_check()
+        if surge:
+            original = surge.replicas.adopt_live_replicas(deployment.replicas).users
+            pdbs = without_surge(pdbs, deployment, original)
+        denial = find_pdb_denial(checked, pdbs_for_pod(checked, pdbs))
+        waiter.refused_since = denial and (waiter.refused_since or self._cluster.time.now())
+        return PodToReplace(
+            waiter.pod,
+            waiter.since,
+            hold,
+            ", ".join(each.metadata.name for each in denial.budgets) if denial else "",
+            waiter.refused_since,
+            pod.is_out_of_service,
+        )
+
+    def _is_rejection_final(self, namespace: str, deployment: model.Deployment) -> bool:
+        """Whether the API server will keep rejecting new pods, if it does now."""
+        if deployment.trouble is None or "Internal error" in deployment.trouble.message:
+            return False  # an admission webhook is unavailable
+        if "quota" not in deployment.trouble.message:
+            return True
+        surges = (each.surge for _, each in self._store if each.namespace == namespace)
+        is_alone = sum(len(each.marked_pods) for each in surges) <= 1
+        return is_alone and namespace not in self._deletions
 
     async def _save_surge(self, item: WorkItem, before: Surge | None, after: Surge | None) -> None:
         await self._store.save(item.target, item.key, after)
         self._metrics.running.set(len(tuple(self._store)))
+        if item in self._interference and not (after and after.pod_uids(ReplacementPhase.ADDING)):
+            self._interference[item].problem = None
         deployment = object_reference("apps/v1", "Deployment", item.key, item.target)
         for replacement, event in replacement_events(before, after):
             pod = Key(item.key.namespace, replacement.name)
             self._record(event, [deployment, object_reference("v1", "Pod", pod, replacement.pod)])
             if replacement.phase is ReplacementPhase.LEAVING:
+                self._interference.pop(item, None)
                 duration = self._cluster.time.now() - replacement.since
                 self._metrics.ready_seconds.observe(duration.total_seconds())
 

@@ -3,10 +3,13 @@
 Each write has a resource version precondition, so a former leader cannot overwrite its successor's
 state. An annotation on the Deployment would not do: Kubernetes copies it to ReplicaSets, ``kubectl
 rollout undo`` brings it back, and writing it needs permission to patch Deployments.
+
+Recent failures are in an annotation of the ConfigMap, because they outlast their surges.
 """
 
 import asyncio
 from collections.abc import Iterator
+from datetime import timedelta
 from typing import Final
 
 import msgspec
@@ -16,8 +19,8 @@ from cluster.client import Cluster, Document
 from cluster.failures import Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import CONFIG_MAPS
-from controller.surge.model import Surge
-from rules.api import ApiType
+from controller.surge.model import ReplacementProblem, Surge
+from rules.api import ApiType, Time
 from rules.decode import DecodeError, read
 
 _log = structlog.get_logger()
@@ -25,6 +28,17 @@ _DESCRIPTION: Final = (
     "The original replica counts of Deployments whose pods are being replaced. "
     "Usher removes each entry after it restores the count."
 )
+_FAILURES_ANNOTATION: Final = "usher.dev/surge-failures"
+_FAILURE_LIFETIME: Final = timedelta(hours=1)
+_MAX_FAILURES: Final = 200
+_MAX_MESSAGE_BYTES: Final = 500
+"""With :data:`_MAX_FAILURES`, stays within the API's limit of 256 KiB for annotations."""
+
+
+class _StoredFailure(ApiType):
+    revision: str
+    time: Time
+    problem: ReplacementProblem
 
 
 class StoredSurge(ApiType):
@@ -45,6 +59,7 @@ class SurgeStore:
         self._version = ""
         """Resource version of the ConfigMap; "" for none."""
         self._entries: dict[str, StoredSurge] = {}
+        self._failures: dict[str, _StoredFailure] = {}
         self._write_lock = asyncio.Lock()
 
     def __iter__(self) -> Iterator[tuple[str, StoredSurge]]:
@@ -55,6 +70,15 @@ class SurgeStore:
         entry = self._entries.get(uid)
         return entry.surge if entry else None
 
+    def last_failure(self, uid: str, revision: str) -> ReplacementProblem | None:
+        """Return the Deployment's recent failure, unless its pod template has changed since."""
+        failure = self._failures.get(uid)
+        is_current = failure and failure.revision == revision and self._is_recent(failure)
+        return failure.problem if failure and is_current else None
+
+    def _is_recent(self, failure: _StoredFailure) -> bool:
+        return self._cluster.time.now() - failure.time < _FAILURE_LIFETIME
+
     async def load(self) -> None:
         """Read the ConfigMap. Raises ClusterFailure."""
         try:
@@ -63,6 +87,12 @@ class SurgeStore:
             config_map = {"metadata": {"resourceVersion": ""}}
         self._version = config_map["metadata"]["resourceVersion"]
         self._entries = dict(self._decode_entries(config_map.get("data") or {}))
+        text = config_map["metadata"].get("annotations", {}).get(_FAILURES_ANNOTATION, "{}")
+        try:
+            self._failures = read(dict[str, _StoredFailure], text.encode())
+        except DecodeError as error:
+            _log.error("ignoring invalid surge failures", text=text, error=str(error))
+            self._failures = {}
 
     def _decode_entries(self, data: dict[str, str]) -> Iterator[tuple[str, StoredSurge]]:
         for uid, text in data.items():
@@ -80,23 +110,46 @@ class SurgeStore:
             entries = {key: value for key, value in self._entries.items() if key != uid}
             if surge is not None:
                 entries[uid] = StoredSurge(deployment.namespace, deployment.name, surge)
-            try:
-                written = await self._write(entries)
-            except Conflict:
-                await self.load()
-                raise
-            except NotFound:
-                self._version = ""  # the ConfigMap was deleted; the retry creates it
-                raise
-            self._version = written["metadata"]["resourceVersion"]
-            self._entries = entries
+            await self._store(entries, self._failures)
 
-    async def _write(self, entries: dict[str, StoredSurge]) -> Document:
+    async def save_failure(self, uid: str, revision: str, problem: ReplacementProblem) -> None:
+        """Remember a failure for an hour. Raises ClusterFailure."""
+        text = "".join(each if each.isprintable() else " " for each in problem.message)
+        message = text.encode()[:_MAX_MESSAGE_BYTES].decode(errors="ignore")
+        failure = _StoredFailure(
+            revision, self._cluster.time.now(), ReplacementProblem(problem.reason, message)
+        )
+        async with self._write_lock:
+            others = {key: value for key, value in self._failures.items() if key != uid}
+            await self._store(self._entries, others | {uid: failure})
+
+    async def _store(
+        self, entries: dict[str, StoredSurge], failures: dict[str, _StoredFailure]
+    ) -> None:
+        recent = [(uid, each) for uid, each in failures.items() if self._is_recent(each)]
+        failures = dict(recent[-_MAX_FAILURES:])
+        try:
+            written = await self._write(entries, failures)
+        except Conflict:
+            await self.load()
+            raise
+        except NotFound:
+            self._version = ""  # the ConfigMap was deleted; the retry creates it
+            raise
+        self._version = written["metadata"]["resourceVersion"]
+        self._entries, self._failures = entries, failures
+
+    async def _write(
+        self, entries: dict[str, StoredSurge], failures: dict[str, _StoredFailure]
+    ) -> Document:
         metadata = {"name": self._key.name, "namespace": self._key.namespace}
+        annotations = {"kubernetes.io/description": _DESCRIPTION}
+        if failures:
+            annotations[_FAILURES_ANNOTATION] = msgspec.json.encode(failures).decode()
         document: Document = {
             "apiVersion": "v1",
             "kind": "ConfigMap",
-            "metadata": metadata | {"annotations": {"kubernetes.io/description": _DESCRIPTION}},
+            "metadata": metadata | {"annotations": annotations},
             "data": {uid: msgspec.json.encode(each).decode() for uid, each in entries.items()},
         }
         if not self._version:

@@ -47,13 +47,13 @@ def serve_metrics(cluster: Cluster) -> None:
     eventually(lambda: cluster.api("GET", f"{_METRICS}/pods").ok, "metrics are served")
 
 
-def autoscale(shop: Shop, name: str = "web") -> None:
+def autoscale(shop: Shop, name: str = "web", maximum: int = 3) -> None:
     """Have a Deployment scaled: one pod is enough as long as each uses half of what it may."""
     target = {"type": "AverageValue", "averageValue": "100Mi"}
     spec = {
         "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": name},
         "minReplicas": 1,
-        "maxReplicas": 3,
+        "maxReplicas": maximum,
         "metrics": [{"type": "Resource", "resource": {"name": "memory", "target": target}}],
     }
     path = shop.path("horizontalpodautoscalers")
@@ -62,6 +62,10 @@ def autoscale(shop: Shop, name: str = "web") -> None:
 
 def use_half(shop: Shop, pod: Object) -> None:
     """Say that ``pod`` uses half of what it may."""
+    report_memory(shop, pod, "50Mi")
+
+
+def report_memory(shop: Shop, pod: Object, usage: str) -> None:
     metadata = {key: pod["metadata"][key] for key in ("name", "labels")}
     document = {
         "apiVersion": f"{_GROUP}/v1beta1",
@@ -69,6 +73,6 @@ def use_half(shop: Shop, pod: Object) -> None:
         "metadata": metadata,
         "timestamp": datetime.now(UTC).isoformat(),
         "window": "30s",
-        "containers": [{"name": "c", "usage": {"memory": "50Mi"}}],
+        "containers": [{"name": "c", "usage": {"memory": usage}}],
     }
     shop.call("POST", f"{_METRICS}/namespaces/{shop.namespace}/pods", document)

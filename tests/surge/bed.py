@@ -253,7 +253,8 @@ class Shop(Node):
     def nothing_is_left(self) -> bool:
         """Whether nothing is remembered, and no pod has a cost."""
         memory = self.cluster.api("GET", MEMORY)
-        return not (memory.ok and memory.body.get("data")) and not self.marked()
+        entries = map(json.loads, memory.body.get("data", {}).values() if memory.ok else ())
+        return all(each["namespace"] != self.namespace for each in entries) and not self.marked()
 
     def wait_until_settled(self, replicas: int, name: str = "web") -> None:
         """Return when the Deployment has ``replicas``, all ready, and nothing is left."""

@@ -85,10 +85,10 @@ def test_without_a_replacement_the_next_responder_follows(cluster: Cluster, tmp_
     for prepare, reason, _ in IN_VAIN:
         shop = shops[reason]
         shop.deploy()
-        shop.protect()
         prepare(shop)
         pods[reason], versions[reason] = shop.pods(), shop.version()
-    with controlled(cluster, tmp_path, "--surge", "--surge-timeout", "10s") as controller:
+    flags = ("--surge", "--surge-timeout", "10s", "--no-evictor")
+    with controlled(cluster, tmp_path, *flags) as controller:
         evictions = {reason: shop.ask()[0] for reason, shop in shops.items()}
         for _, reason, words in IN_VAIN:
             shop, name = shops[reason], evictions[reason]

@@ -243,7 +243,12 @@ def test_a_deployment_that_makes_no_pod_first_is_left_alone(
     shop.protect()
     shop.patch(shop.path("deployments", "web"), {"spec": changes})
     (eviction,) = shop.ask()
+    assert words in shop.wait_for_message(eviction, "would refuse the eviction")
+    assert shop.replicas() == 1
+    shop.open()
+    shop.delete("poddisruptionbudgets", "web")
     assert words in shop.wait_for_message(eviction, "Gave up: ")
+    shop.wait_until_drained([eviction])
     shop.wait_until_settled(1)
 
 

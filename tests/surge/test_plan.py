@@ -46,6 +46,10 @@ class World:
     obstacle: ReplacementProblem | None = None
     trouble: ReplacementProblem | None = None
     spreads: tuple = ()
+    facts: dict = field(default_factory=dict)
+    """Further fields of the planner's Deployment."""
+    turn_facts: dict = field(default_factory=dict)
+    """Further fields of each PodToReplace, by pod."""
     least_available: int = 0
     """How many pods were available, at the least, when the ReplicaSet deleted one."""
 
@@ -89,13 +93,19 @@ class World:
             trouble=self.trouble,
             autoscaler=self.autoscaler,
             spreads=self.spreads,
+            **self.facts,
         )
-        turns = [PodToReplace(name, since) for name, since in self.turns.items()]
+        turns = [
+            PodToReplace(name, since, **self.turn_facts.get(name, {}))
+            for name, since in self.turns.items()
+        ]
         return plan(self.surge, deployment, turns, self.now, PATIENCE)
 
     def step(self) -> SurgePlan:
         """Plan, and carry the next write out."""
         planned = self.look()
+        if planned.failure:
+            self.facts["last_failure"] = planned.failure
         match planned.write:
             case SaveSurgeState(surge):
                 self.surge = surge

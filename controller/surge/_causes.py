@@ -1,0 +1,243 @@
+"""Decides why surge cannot replace a pod. Pure.
+
+An *obstacle* is visible without trying. It is not stored, so surge starts as soon as it is gone.
+A *failure* ends a replacement that has started, and is stored with it.
+
+While a PDB would refuse the eviction, giving up gains nothing. Surge then tries even where success
+is unlikely, and lets a replacement wait without a timeout.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from controller.surge.model import (
+    Deployment,
+    FailureReason,
+    PodToReplace,
+    Replacement,
+    ReplacementPhase,
+    ReplacementProblem,
+    Replica,
+    Surge,
+)
+from rules.times import format_duration
+
+_CONFLICTS: Final = (
+    "affinity rules",
+    "topology spread",
+    "free ports",
+    "ReadWriteOncePod",
+    "no available disk",
+    "resourceclaim in use",
+    "resourceclaim not available",
+)
+"""Words in kube-scheduler's message that suggest that running pods block the replacement. Other
+causes, such as a lack of capacity, are waited out because a node autoscaler may resolve them."""
+_TERMINATION_TIME: Final = timedelta(minutes=1)
+"""How long terminating pods may keep a new one from being created or scheduled."""
+_PDB_SETTLE_TIME: Final = timedelta(seconds=10)
+"""How long a PDB must refuse before surge tries against the odds. Its status lags behind."""
+_MAX_FAILED_PODS: Final = 3
+_UNREADY: Final = ReplacementProblem(
+    FailureReason.NOT_READY, "the pod is not ready, so a replacement would protect nothing"
+)
+
+
+class Failures(NamedTuple):
+    causes: dict[str, ReplacementProblem]
+    """By the UID of the pod whose replacement has failed."""
+    costly: ReplacementProblem | None
+    """A cause that took time or pods to find, and is worth remembering."""
+
+
+def find_stuck_rollout(
+    deployment: Deployment, turns: Sequence[PodToReplace], now: datetime, timeout: timedelta
+) -> ReplacementProblem | None:
+    """Return why the Deployment's rollout is not worth waiting for, if there is one."""
+    if not deployment.is_rolling_out:
+        return None
+    # Every eviction restarts the progress deadline, so an earlier verdict counts too.
+    for known in (deployment.obstacle, deployment.last_failure):
+        if known and known.reason is FailureReason.ROLLOUT:
+            return known
+    waited = max((now - turn.since for turn in turns), default=timedelta())
+    problems = [deployment.trouble.message] if deployment.trouble and waited >= timeout else []
+    for pod in deployment.pods:
+        limit = _TERMINATION_TIME if _has_conflict(pod) else timeout
+        if pod.trouble and min(waited, now - pod.created) >= limit:
+            problems.append(f"{pod.name}: {pod.trouble.message}")
+    if not problems:
+        return None
+    message = f"its Deployment is stuck in a rollout: {problems[0]}"
+    return ReplacementProblem(FailureReason.ROLLOUT, message)
+
+
+def find_obstacles(
+    surge: Surge,
+    deployment: Deployment,
+    turns: Sequence[PodToReplace],
+    stuck_rollout: ReplacementProblem | None,
+    now: datetime,
+) -> dict[str, ReplacementProblem]:
+    """Return, by pod UID, why a replacement should not start or continue."""
+    pods = {pod.uid: pod for pod in deployment.pods}
+    phases = {each.pod: each.phase for each in surge.replacements}
+    full = _autoscaler_problem(surge, deployment)
+    serves = any(pods[turn.pod].is_ready or surge.is_new_pod(pods[turn.pod]) for turn in turns)
+    doubt = _likely_failure(deployment) if serves else _UNREADY
+    new_pods_start = any(p.is_ready and surge.is_new_pod(p) for p in surge.pods_to_keep(deployment))
+    obstacles = {}
+    for turn in turns:
+        if turn.pod not in phases:
+            cause = stuck_rollout or deployment.obstacle or full
+            cause = cause or (None if _must_try(turn, now) else doubt)
+        elif phases[turn.pod] is ReplacementPhase.ADDING:
+            # Outside a rollout, a paused Deployment still scales, and so does any strategy.
+            cause = stuck_rollout or full
+            cause = cause or (deployment.obstacle if deployment.is_rolling_out else None)
+            cause = cause or (None if turn.refusing_pdb or new_pods_start else doubt)
+        else:
+            continue
+        if cause:
+            obstacles[turn.pod] = cause
+    return obstacles
+
+
+def _must_try(turn: PodToReplace, now: datetime) -> bool:
+    """Whether only a replacement can get the pod past its PDB."""
+    if turn.refused_since is None:
+        return False
+    return turn.is_out_of_service or now - turn.refused_since >= _PDB_SETTLE_TIME
+
+
+def _autoscaler_problem(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
+    autoscaler = deployment.autoscaler
+    if autoscaler is None or surge.replicas.users < autoscaler.maximum:
+        return None
+    message = f"its autoscaler allows no more than {autoscaler.maximum} replicas"
+    return ReplacementProblem(FailureReason.AUTOSCALER, message)
+
+
+def _likely_failure(deployment: Deployment) -> ReplacementProblem | None:
+    """Predict a failure that would take long, or cost pods, to confirm."""
+    if claim := deployment.exclusive_claim:
+        message = f"PersistentVolumeClaim {claim} cannot be mounted on a second node"
+        return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
+    last = deployment.last_failure
+    if last and last.reason in (FailureReason.NOT_READY, FailureReason.AUTOSCALER):
+        return replace(last, message=f"an earlier replacement failed: {last.message}")
+    return None
+
+
+def find_unready_sibling(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
+    """Return a problem if scaling down would delete an unready original pod by mistake."""
+    for pod in () if deployment.rollout else surge.pods_to_keep(deployment):
+        if not pod.is_ready and not surge.is_new_pod(pod):
+            message = f"pod {pod.name} is not ready, and scaling back down would delete it instead"
+            return ReplacementProblem(FailureReason.NOT_READY, message)
+    return None
+
+
+def find_failures(
+    surge: Surge,
+    deployment: Deployment,
+    turns: Sequence[PodToReplace],
+    now: datetime,
+    timeout: timedelta,
+) -> Failures:
+    """Return the running replacements that cannot succeed or have timed out."""
+    adding = surge.replacements_in_phases(ReplacementPhase.ADDING)
+    staying = surge.pods_to_keep(deployment)
+    missing = surge.replicas.users - len(staying)
+    if adding and (
+        cause := deployment.interference
+        or _failing_pods(adding, deployment)
+        or _spread_violation(surge, deployment)
+    ):
+        return Failures({each.pod: cause for each in adding}, deployment.interference)
+    if missing <= 0 and all(pod.is_ready for pod in staying):
+        return Failures({}, None)  # only minReadySeconds is left
+
+    unlimited = {turn.pod for turn in turns if turn.keeps_turn}
+    limited = [each for each in adding if each.pod not in unlimited]
+    ages = {each.pod: (each.held_since or now) - each.since for each in limited}
+    late = [uid for uid, age in ages.items() if age >= timeout]
+    causes = dict.fromkeys(late, _timeout_cause(staying, deployment, timeout))
+    costly = next(iter(causes.values()), None)
+
+    # Each new pod that cannot be placed or created ends one replacement, the latest first.
+    repeats = deployment.last_failure.reason if deployment.last_failure else None
+    failures = list(_unschedulable_pods(staying, is_repeat=repeats is FailureReason.UNSCHEDULABLE))
+    if limited and (trouble := deployment.trouble):
+        if deployment.is_trouble_final or repeats is FailureReason.NOT_CREATED:
+            failures += [trouble] * missing
+        elif min(ages.values()) >= _TERMINATION_TIME:
+            failures += [trouble] * missing
+            costly = costly or trouble
+    causes |= {each.pod: cause for each, cause in zip(reversed(limited), failures, strict=False)}
+    return Failures(causes, costly)
+
+
+def _has_conflict(pod: Replica) -> bool:
+    return any(words in pod.scheduling_error for words in _CONFLICTS)
+
+
+def _unschedulable_pods(
+    pods: Sequence[Replica], *, is_repeat: bool
+) -> Iterator[ReplacementProblem]:
+    """Yield the scheduling errors not worth waiting out: all of them, after a timeout."""
+    for pod in pods:
+        if _has_conflict(pod) or (is_repeat and pod.scheduling_error):
+            message = f"replacement {pod.name} cannot be scheduled: {pod.scheduling_error}"
+            yield ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
+
+
+def _failing_pods(
+    adding: Sequence[Replacement], deployment: Deployment
+) -> ReplacementProblem | None:
+    """Return a problem if kubelets keep rejecting new pods, which the ReplicaSet then recreates."""
+    start = min(each.since for each in adding).replace(microsecond=0)
+    failed = [pod for pod in deployment.failed_pods if pod.created >= start]
+    return failed[-1].trouble if len(failed) >= _MAX_FAILED_PODS else None
+
+
+def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
+    """Return a problem if a new pod would violate ``maxSkew`` once the replaced pods are gone.
+
+    The scheduler still counted the requested pods, so only their domains need another check.
+    """
+    marked = surge.marked_pods
+    staying = surge.pods_to_keep(deployment)
+    for spread in deployment.spreads:
+        if len(staying) < surge.replicas.users or spread.has_unscheduled_pods:
+            continue  # a later replacement may still restore the balance
+        domains = spread.domains
+        counts = Counter(domain for uid, domain in domains.items() if uid not in marked)
+        vacated = [domains[uid] for uid in surge.pod_uids(ReplacementPhase.ADDING) & domains.keys()]
+        for pod in filter(surge.is_new_pod, staying):
+            domain = domains.get(pod.uid, "")
+            if any(counts[domain] - counts[each] > spread.max_skew for each in vacated):
+                message = (
+                    f"replacement {pod.name} was scheduled to {spread.key}={domain}, which would "
+                    f"violate the topology spread constraint (maxSkew {spread.max_skew})"
+                )
+                return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
+    return None
+
+
+def _timeout_cause(
+    staying: Sequence[Replica], deployment: Deployment, timeout: timedelta
+) -> ReplacementProblem:
+    problems = [deployment.trouble] if deployment.trouble else []
+    problems += [
+        replace(pod.trouble, message=f"{pod.name}: {pod.trouble.message}")
+        for pod in staying
+        if pod.trouble
+    ]
+    details = "; ".join(each.message for each in problems) or "no pod was created"
+    reason = problems[0].reason if problems else FailureReason.NOT_READY
+    return ReplacementProblem(reason, f"timed out after {format_duration(timeout)}: {details}")

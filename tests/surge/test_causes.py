@@ -1,0 +1,262 @@
+"""The planner under refusing PDBs, wait holds, autoscalers and remembered failures."""
+
+import random
+from datetime import timedelta
+
+import pytest
+
+from controller.surge._pdbs import Pdb, without_surge
+from controller.surge.model import (
+    FIRST_TO_GO,
+    Autoscaler,
+    Deployment,
+    FailureReason,
+    ReplacementProblem,
+    Replica,
+    SetReplicas,
+)
+from rules.decode import decode_model
+from tests.surge.test_handover import break_pod, converge, surging
+from tests.surge.test_plan import PATIENCE, START, UNREADY, World
+
+MINUTE = timedelta(minutes=1)
+REFUSED = {"refusing_pdb": "web", "refused_since": START - MINUTE}
+HELD = {"hold": "a policy holds the pod"}
+NO_ROOM = ReplacementProblem(FailureReason.UNSCHEDULABLE, "Insufficient cpu")
+QUOTA = ReplacementProblem(FailureReason.NOT_CREATED, "exceeded quota")
+REVERTED = ReplacementProblem(FailureReason.AUTOSCALER, "gitops keeps reverting spec.replicas")
+ROLLOUT = "1 of 2 pods are new"
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "node(s) didn't match pod anti-affinity rules",
+        "node(s) didn't satisfy existing pods anti-affinity rules",
+        "node(s) didn't match pod affinity rules",
+        "node(s) didn't match pod topology spread constraints",
+        "node(s) didn't have free ports for the requested pod ports",
+        "node(s) had no available disk",
+        "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode",
+        "resourceclaim in use",
+        "resourceclaim not available on the node",
+    ],
+)
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_scheduling_conflict_hands_over_unless_the_pdb_refuses(words, is_refused):
+    world = surging(1, "web-1")
+    world.turn_facts["web-1"] = REFUSED if is_refused else {}
+    break_pod(world, "web-2", ReplacementProblem(FailureReason.UNSCHEDULABLE, words))
+    assert bool(converge(world).given_up) != is_refused
+    assert world.replicas == 1 + is_refused
+
+
+@pytest.mark.parametrize("count", [2, 3])
+def test_replacements_that_kubelets_keep_rejecting(count):
+    world = surging(1, "web-1")
+    old = Replica("old", "old", START - MINUTE, is_available=False, trouble=NO_ROOM)
+    world.facts["failed_pods"] = [old, *[old._replace(created=START)] * count]
+    assert bool(converge(world).given_up) == (count == 3)
+
+
+@pytest.mark.parametrize("max_surge", [1, 2])
+@pytest.mark.parametrize("problem", [NO_ROOM, UNREADY, QUOTA], ids=lambda each: each.reason)
+def test_a_deployment_waits_out_one_timeout(problem, max_surge):
+    world = World(4, max_surge)
+    world.trouble = problem if problem is QUOTA else None
+    originals = list(world.pods)
+    world.ask(*originals)
+    while len(world.settle().given_up) < 4:
+        assert world.now <= START + PATIENCE + MINUTE
+        world.now += timedelta(seconds=5)
+        world.fill()
+        for name in world.pods.keys() - originals:
+            break_pod(world, name, problem)
+    assert (list(world.pods), world.replicas) == (originals, 4)
+
+
+def test_capacity_that_has_returned_is_used_despite_a_remembered_timeout():
+    world = World(1, facts={"last_failure": NO_ROOM})
+    world.ask("web-1")
+    converge(world)
+    converge(world, ready=True)
+    assert set(world.pods) == {"web-2"}
+
+
+def test_final_rejection_hands_over_at_once():
+    world = World(1, facts={"is_trouble_final": True})
+    world.trouble = QUOTA
+    world.ask("web-1")
+    assert converge(world).given_up == {"web-1": QUOTA}
+
+
+def test_min_ready_seconds_may_exceed_the_timeout():
+    world = surging(1, "web-1")
+    break_pod(world, "web-2", None)
+    world.now += 2 * PATIENCE
+    assert not converge(world).given_up
+
+
+@pytest.mark.parametrize(("problem", "wait"), [("free ports", MINUTE), ("crashing", PATIENCE)])
+def test_rollout_without_a_progress_deadline_is_not_waited_for_forever(problem, wait):
+    world = surging(1)
+    world.pods["new"] = Replica("new", "new", START, is_available=False)
+    break_pod(world, "new", ReplacementProblem(FailureReason.UNSCHEDULABLE, problem))
+    world.rollout = ROLLOUT
+    world.ask("web-1")
+    world.now += wait - timedelta(seconds=1)
+    assert not world.settle().given_up
+    world.now += timedelta(seconds=1)
+    assert world.settle().given_up["web-1"].reason is FailureReason.ROLLOUT
+
+
+def test_remembered_stuck_rollout_ends_with_the_rollout():
+    world = World(1, facts={"last_failure": ReplacementProblem(FailureReason.ROLLOUT, "stuck")})
+    world.ask("web-1")
+    assert not converge(world, ready=True).given_up
+    assert set(world.pods) == {"web-2"}
+
+
+@pytest.mark.parametrize("rollout", ["", ROLLOUT])
+def test_pausing_ends_a_running_replacement_only_during_a_rollout(rollout):
+    world = surging(1, "web-1")
+    world.obstacle = ReplacementProblem(FailureReason.UNSUPPORTED, "it is paused")
+    world.rollout = rollout
+    assert bool(converge(world).given_up) == bool(rollout)
+
+
+@pytest.mark.parametrize(
+    "facts", [{"exclusive_claim": "data"}, {"last_failure": UNREADY}, {"last_failure": REVERTED}]
+)
+def test_unlikely_replacement_is_tried_once_the_pdb_has_refused_for_a_while(facts):
+    world = World(1, facts=dict(facts))
+    world.ask("web-1")
+    assert converge(world).given_up
+    world.turn_facts["web-1"] = REFUSED | {"refused_since": world.now}
+    assert not converge(world).given_up
+    assert world.made == 1
+    world.now += MINUTE
+    converge(world, ready=True)
+    assert set(world.pods) == {"web-2"}
+
+
+def test_failure_under_a_refusing_pdb_is_retried_with_backoff():
+    world = World(1, turn_facts={"web-1": REFUSED})
+    world.ask("web-1")
+    starts = []
+    for minute in range(40):
+        world.now = START + minute * MINUTE
+        planned = converge(world)
+        if world.replicas == 2:
+            starts.append(minute)
+            world.facts["interference"] = REVERTED
+            planned = converge(world)
+            del world.facts["interference"]
+        assert not planned.given_up
+        assert planned.progress["web-1"].endswith(f"will try again: {REVERTED.message}")
+    assert starts == [0, 1, 2, 4, 8, 16, 26, 36]
+
+
+@pytest.mark.parametrize("is_ready", [False, True])
+def test_pod_that_a_responder_took_out_of_service_gets_one_attempt(is_ready):
+    facts = REFUSED | {"refused_since": START, "is_out_of_service": True}
+    world = World(1, turn_facts={"web-1": facts})
+    break_pod(world, "web-1")
+    world.ask("web-1")
+    assert not converge(world).given_up
+    if is_ready:
+        world.pods["web-2"] = world.pods["web-2"]._replace(is_available=True, trouble=None)
+        world.turn_facts.clear()  # the PDB now allows the eviction
+    world.now += PATIENCE
+    assert bool(converge(world).given_up) != is_ready
+    assert set(world.pods) == {"web-2" if is_ready else "web-1"}
+
+
+def test_autoscaler_that_leaves_room_for_one_of_two_replacements():
+    world = World(2, 2, Autoscaler(1, 6))
+    world.ask("web-1", "web-2")
+    converge(world)
+    world.replicas = 5
+    assert not converge(world).given_up
+    assert (world.replicas, world.autoscaler) == (6, Autoscaler(6, 6))
+    converge(world, ready=True)
+    assert (world.turns, world.replicas, world.autoscaler) == ({}, 5, Autoscaler(1, 6))
+
+
+def test_hold_stops_the_timeout():
+    world = surging(1, "web-1")
+    world.now += PATIENCE - MINUTE
+    world.turn_facts["web-1"] = HELD
+    world.settle()
+    world.now += timedelta(hours=5)
+    assert converge(world).progress == {"web-1": HELD["hold"]}
+    world.turn_facts.clear()
+    assert not converge(world).given_up
+    world.now += MINUTE
+    assert converge(world).given_up
+
+
+def test_hold_that_begins_just_before_the_scale_down_keeps_the_pod():
+    world = surging(1, "web-1")
+    world.make_ready()
+    while world.look().write != SetReplicas(1):
+        world.step()
+    world.turn_facts["web-1"] = HELD
+    converge(world)
+    assert set(world.pods) == {"web-1", "web-2"}
+    assert world.pods["web-1"].cost != FIRST_TO_GO
+    world.turn_facts.clear()
+    converge(world)
+    assert (set(world.pods), world.surge) == ({"web-2"}, None)
+
+
+def test_held_pod_gives_its_replacement_to_a_waiting_pod():
+    world = surging(2, "web-1", "web-2")
+    world.make_ready()
+    world.turn_facts["web-1"] = HELD
+    converge(world)
+    assert (set(world.pods), world.surge) == ({"web-1", "web-3"}, None)
+    assert world.pods["web-1"].cost is None
+
+
+@pytest.mark.parametrize("seed", range(100))
+def test_held_pods_stay_and_the_counts_stay_valid(seed):
+    chance = random.Random(seed)
+    replicas = chance.randint(1, 4)
+    autoscaler = chance.choice([None, Autoscaler(1, replicas + chance.randint(1, 2))])
+    world = World(replicas, chance.randint(1, 3), autoscaler)
+    originals = list(world.pods)
+    world.ask(*originals)
+    for _ in range(60):
+        chance.choice([world.step, world.step, world.step, world.make_ready])()
+        world.fill()
+        assert {name for name, facts in world.turn_facts.items() if facts is HELD} <= {*world.pods}
+        if world.turns and chance.random() < 0.3:
+            world.turn_facts[chance.choice([*world.turns])] = chance.choice([HELD, REFUSED, {}])
+    world.turn_facts.clear()
+    converge(world, ready=True)
+    assert (world.turns, world.surge, world.autoscaler) == ({}, None, autoscaler)
+    assert world.replicas == world.least_available == replicas
+    assert not any(pod.cost for pod in world.pods.values())
+
+
+@pytest.mark.parametrize("expected", [3, 4], ids=["stale", "current"])
+@pytest.mark.parametrize("ready", [3, 4])
+@pytest.mark.parametrize(
+    ("spec", "allowed"),
+    [
+        ({"maxUnavailable": 1}, 1),
+        ({"maxUnavailable": "34%"}, 2),
+        ({"maxUnavailable": 0}, 0),
+        ({"minAvailable": 2}, 1),
+        ({"minAvailable": 3}, 0),
+        ({"minAvailable": "66%"}, 1),
+        ({"minAvailable": "100%"}, 0),
+    ],
+)
+def test_pdb_is_judged_without_the_added_replica(spec, allowed, ready, expected):
+    status = {"expectedPods": expected, "currentHealthy": ready}
+    pods = [Replica("", "", START, is_available=True)] * ready
+    pdbs = [decode_model(Pdb, {"spec": spec, "status": status})]
+    (pdb,) = without_surge(pdbs, Deployment(4, 1, pods), original=3)
+    assert pdb.status.disruptions_allowed == allowed

@@ -1,0 +1,421 @@
+"""When surge hands over and when it keeps its turn, with the real scheduler, HPA and PDBs.
+
+The scenarios run at the same time, each in its own namespace. Their timeout is longer than any
+wait, so none of them can end by it.
+"""
+
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+import pytest
+
+from controller.surge.deployments import DELETION_COST
+from controller.surge.registration import NAME
+from tests.controller.program import states
+from tests.controlplane import Mode
+from tests.e2e.api import MERGE_PATCH
+from tests.e2e.waiting import eventually
+from tests.gate.scene import controlled, gated
+from tests.gate.tools import KubectlDrain
+from tests.surge.autoscaling import autoscale, report_memory, serve_metrics
+from tests.surge.bed import VALUES
+from tests.surge.test_e2e_scheduler import NEVER_AVAILABLE, Zones
+from tools.controlplane.fake_kubelet import START_SECONDS
+
+pytestmark = pytest.mark.e2e
+
+GAVE_UP = "Gave up: "
+KEEPS_TURN = "PodDisruptionBudget web would refuse the eviction, so surge will try again"
+UNSCHEDULED = "to be scheduled"
+ADMISSION = "/apis/admissionregistration.k8s.io/v1"
+
+
+class Scene(Zones):
+    """Pods start on the node to drain. No other node has room until ``open`` is called."""
+
+    def __init__(self, cluster, folder):
+        super().__init__(cluster)
+        self.folder = folder
+        self.cordon(self.far)
+
+    def start(self, replicas=1, pod=(), **spec):
+        self.deploy(replicas=replicas, template=self.template(**dict(pod)), **spec)
+        self.before = self.version()
+
+    def start_stuck(self, replicas):
+        """Start a Deployment whose first pods are ready, and whose later pods never are."""
+        template = self.template()
+        template["metadata"]["annotations"][START_SECONDS] = "inf"
+        spec = {"replicas": replicas, "selector": {"matchLabels": {"app": "web"}}}
+        document = {"metadata": {"name": "web"}, "spec": spec | {"template": template}}
+        self.call("POST", self.path("deployments"), document)
+        eventually(lambda: len(self.on(self.name)) == replicas, "the pods are scheduled")
+        for pod in self.on(self.name):
+            self.set_ready(pod)
+
+    def fill_host_ports(self):
+        """Run a pod with a host port on each of two nodes."""
+        template = self.template()
+        template["spec"]["containers"][0]["ports"] = [{"containerPort": 80, "hostPort": 80}]
+        self.open()
+        self.deploy(replicas=2, template=template)
+
+    def set_ready(self, pod):
+        status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+        self.patch(self.path("pods", pod, "status"), {"status": status})
+
+    def ask_one(self, pod):
+        self.cordon(self.name)
+        self.request(self.get("pods", pod), f"drain-{pod}")
+        return f"pod-1-{pod}"
+
+    def drain(self):
+        """Start kubectl, and return it with the name of the first pod's Eviction."""
+        eviction = f"pod-1-{min(self.on(self.name))}"
+        drain = KubectlDrain(self, self.folder)
+        eventually(lambda: self.get("evictions", eviction), "the gate has queued the pod")
+        return drain, eviction
+
+    def set_pdb(self, **limits):
+        spec = {"minAvailable": None, "maxUnavailable": None} | limits
+        self.patch(self.path("poddisruptionbudgets", "web"), {"spec": spec})
+
+    def set_busy(self, pod, value):
+        self.patch(self.path("pods", pod), {"metadata": {"labels": {"busy": value}}})
+
+    def revert(self, resource, field, manager):
+        """Set the field back to 1 if it has changed, as a GitOps tool would."""
+        found = self.get(resource, "web")
+        if found["spec"][field] != 1:
+            path = f"{self.path(resource, 'web')}?fieldManager={manager}"
+            self.cluster.api("PATCH", path, {"spec": {field: 1}}, content_type=MERGE_PATCH)
+
+    def has_given_up(self, eviction):
+        return GAVE_UP in str(self.eviction(eviction).get("status"))
+
+    def expect_handover(self, eviction, words, replicas=1):
+        assert words in self.wait_for_message(eviction, GAVE_UP)
+        self.wait_until_drained([eviction])
+        eventually(lambda: self.nothing_is_left() and self.replicas() == replicas, "it is undone")
+
+    def expect_replacement(self, eviction, replicas=1):
+        self.wait_until_drained([eviction])
+        self.wait_until_settled(replicas)
+        assert not self.has_given_up(eviction)
+
+
+def self_heal(scene, *, reverts):
+    scene.start()
+    drain, eviction = scene.drain()
+    if reverts:
+
+        def has_ended():
+            scene.revert("deployments", "replicas", "gitops")
+            return drain.has_ended()
+
+        eventually(has_ended, "the drain ends")
+        cause = "field manager gitops keeps reverting spec.replicas"
+        scene.expect_handover(eviction, cause)
+        eventually(lambda: cause in str(scene.list("events")), "an Event names the manager")
+        assert scene.course(scene.before).made <= 3 + 1  # and the evicted pod's successor
+    else:
+        scene.wait_for_message(eviction, UNSCHEDULED)
+        scene.open()
+        scene.expect_replacement(eviction)
+        assert scene.course(scene.before) == (1, 1)
+    drain.wait()
+
+
+def reverted_min_replicas(scene):
+    scene.start()
+    autoscale(scene)
+    report_memory(scene, scene.pods()[0], "10Mi")
+    (eviction,) = scene.ask()
+
+    def has_given_up():
+        scene.revert("horizontalpodautoscalers", "minReplicas", "keda")
+        return scene.has_given_up(eviction)
+
+    scene.wait_for("evictions", eviction, bool)
+    eventually(has_given_up, "the HPA has removed the replacement three times")
+    scene.expect_handover(
+        eviction,
+        "field manager kube-controller-manager keeps reverting spec.replicas; "
+        "field manager keda keeps reverting the autoscaler's minReplicas",
+    )
+
+
+def autoscaler_scales_up(scene, *, maximum):
+    scene.start()
+    (pod,) = scene.pods()
+    autoscale(scene, maximum=maximum)
+    (eviction,) = scene.ask()
+    scene.wait_for_message(eviction, UNSCHEDULED)
+    report_memory(scene, pod, "290Mi")
+    if maximum == 3:
+        scene.expect_handover(eviction, "its autoscaler allows no more than 3 replicas", 3)
+    else:
+        eventually(lambda: scene.replicas() == 4, "surge adds its replica to the HPA's three")
+        scene.open()
+        scene.expect_replacement(eviction, 3)
+    assert scene.get("horizontalpodautoscalers", "web")["spec"]["minReplicas"] == 1
+    writes = (e for e in scene._events() if e["objectRef"]["resource"].startswith("horizontal"))
+    assert 422 not in {event["responseStatus"]["code"] for event in writes}
+
+
+def host_port(scene):
+    scene.fill_host_ports()
+    (eviction,) = scene.ask()
+    scene.expect_handover(eviction, "didn't have free ports", 2)
+
+
+def volume(scene, *, mode):
+    spec = {"accessModes": [mode], "storageClassName": ""}
+    source = {"capacity": {"storage": "1Gi"}, "nfs": {"server": "nfs.invalid", "path": "/"}}
+    document = {"metadata": {"name": scene.namespace}, "spec": spec | source}
+    scene.call("POST", "/api/v1/persistentvolumes", document)
+    metadata = {"name": "data", "annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    spec |= {"volumeName": scene.namespace, "resources": {"requests": {"storage": "1Gi"}}}
+    scene.call("POST", scene.path("persistentvolumeclaims"), {"metadata": metadata, "spec": spec})
+    scene.start(pod={"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]})
+    scene.open()
+    (eviction,) = scene.ask()
+    if mode == "ReadWriteMany":
+        scene.expect_replacement(eviction)
+    else:
+        scene.expect_handover(eviction, "PersistentVolumeClaim data cannot be mounted")
+
+
+def pod_security(scene):
+    scene.start()
+    labels = {"pod-security.kubernetes.io/enforce": "restricted"}
+    scene.patch(f"/api/v1/namespaces/{scene.namespace}", {"metadata": {"labels": labels}})
+    (eviction,) = scene.ask()
+    scene.expect_handover(eviction, 'violates PodSecurity "restricted:latest"')
+
+
+def scaling_denied(scene):
+    scene.start()
+    rule = {"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["UPDATE"]}
+    constraints = {
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": scene.namespace}},
+        "resourceRules": [rule | {"resources": ["deployments/scale"]}],
+    }
+    validations = [{"expression": "false", "message": "change replicas in Git"}]
+    for resource, spec in {
+        "policies": {"matchConstraints": constraints, "validations": validations},
+        "policybindings": {"policyName": scene.namespace, "validationActions": ["Deny"]},
+    }.items():
+        document = {"metadata": {"name": scene.namespace}, "spec": spec}
+        scene.call("POST", f"{ADMISSION}/validatingadmission{resource}", document)
+    path = scene.path("deployments", "web", "scale") + "?dryRun=All"
+    scale = partial(scene.cluster.api, "PATCH", path, {"spec": {}}, content_type=MERGE_PATCH)
+    eventually(lambda: not scale().ok, "the policy is in effect")
+    (eviction,) = scene.ask()
+    scene.expect_handover(eviction, "change replicas in Git")
+
+
+def unready_pod(scene, *, has_pdb):
+    scene.start()
+    if has_pdb:
+        scene.protect()
+    scene.set_unready(min(scene.on(scene.name)))
+    if has_pdb:
+        scene.wait_for("poddisruptionbudgets", "web", lambda it: not it["status"]["currentHealthy"])
+        scene.open()
+        scene.expect_replacement(*scene.ask())
+    else:
+        scene.expect_handover(*scene.ask(), "a replacement would protect nothing")
+
+
+def stuck_rollout(scene):
+    scene.start(2, progressDeadlineSeconds=2)
+    first, second = scene.on(scene.name)
+    scene.cordon(scene.name)
+    scene.open()
+    path, template = scene.path("deployments", "web"), {"annotations": {START_SECONDS: "inf"}}
+    scene.patch(path, {"spec": {"template": {"metadata": template}}})
+
+    def is_stuck():
+        return "ProgressDeadlineExceeded" in str(scene.get("deployments", "web")["status"])
+
+    eventually(is_stuck, "the rollout is stuck")
+    scene.patch(path, {"spec": {"progressDeadlineSeconds": 3600}})
+    scene.expect_handover(scene.ask_one(first), "stuck in a rollout", 2)
+    eventually(lambda: not is_stuck(), "the evicted pod's successor restarts the deadline")
+    scene.expect_handover(scene.ask_one(second), "stuck in a rollout", 2)
+
+
+def sibling_recovers(scene):
+    scene.deploy_one_on_first_node(2)
+    (sibling,) = scene.on(scene.far)
+    scene.protect(least=2)
+    scene.set_pdb(minAvailable="100%")
+    scene.set_unready(sibling)
+    drain, eviction = scene.drain()
+    assert f"pod {sibling} is not ready" in scene.wait_for_message(eviction, KEEPS_TURN)
+    scene.set_ready(sibling)
+    before = scene.version()
+    drain.wait()
+    scene.expect_replacement(eviction, 2)
+    assert scene.course(before).least_ready == 2
+
+
+def deployment_is_resumed(scene):
+    scene.start()
+    scene.protect()
+    scene.open()
+    scene.patch(scene.path("deployments", "web"), {"spec": {"paused": True}})
+    (eviction,) = scene.ask()
+    assert "is paused" in scene.wait_for_message(eviction, KEEPS_TURN)
+    scene.patch(scene.path("deployments", "web"), {"spec": {"paused": False}})
+    scene.expect_replacement(eviction)
+
+
+def pdb_is_loosened(scene):
+    """The added replica alone makes a PDB with maxUnavailable allow nothing."""
+    scene.fill_host_ports()
+    scene.protect(least=2)
+    (eviction,) = scene.ask()
+    assert "free ports" in scene.wait_for_message(eviction, UNSCHEDULED)
+    scene.set_pdb(maxUnavailable=1)
+    scene.expect_handover(eviction, "didn't have free ports", 2)
+
+
+def protect_while_busy(scene):
+    """Start a pod under a wait policy. Return its name and the policy's path."""
+    wait = {"while": {"matchLabels": {"busy": "true"}}, "atMost": "1h"}
+    policy = {
+        "apiVersion": "usher.dev/v1alpha1",
+        "kind": "ResponderPolicy",
+        "metadata": {"name": "runners"},
+        "spec": {"podSelector": {"matchLabels": {"app": "web"}}, "wait": wait},
+    }
+    policies = f"/apis/usher.dev/v1alpha1/namespaces/{scene.namespace}/responderpolicies"
+    scene.call("POST", policies, policy)
+    scene.start(minReadySeconds=NEVER_AVAILABLE)
+    (pod,) = scene.on(scene.name)
+    return pod, f"{policies}/runners"
+
+
+def busy_again_during_a_drain(scene):
+    pod, _ = protect_while_busy(scene)
+    drain, eviction = scene.drain()
+    scene.open()
+    scene.wait_for_message(eviction, "to become ready")
+    scene.set_busy(pod, "true")
+    scene.set_min_ready(0)
+    # The gate withdraws its request at kubectl's next retry, which undoes the surge.
+    scene.wait_for_reason("evictions", eviction, "CanceledDueToNoRequesters")
+    scene.wait_until_settled(1)
+    assert scene.on(scene.name) == {pod}
+    scene.set_busy(pod, "false")
+    drain.wait()
+    scene.wait_until_settled(1)
+    assert scene.course(scene.before).least_ready == 1
+
+
+def busy_again(scene, *, expires):
+    pod, policy = protect_while_busy(scene)
+    (eviction,) = scene.ask()
+    scene.open()
+    scene.wait_for_message(eviction, "to become ready")
+    scene.set_busy(pod, "true")
+    scene.set_min_ready(0)
+    scene.wait_for("deployments", "web", lambda it: it["status"].get("availableReplicas") == 2)
+    scene.wait_for_message(eviction, "holds the pod while its labels match busy=true")
+    # Another client's scale-down takes the replacement, and surge adds a new one.
+    scene.wait_for("pods", pod, lambda it: int(it["metadata"]["annotations"][DELETION_COST]) > 0)
+    replacements = scene.on(scene.other)
+    scene.scale(1)
+    eventually(lambda: scene.on(scene.other) - replacements and scene.ready() == 2, "a new one")
+    assert scene.on(scene.name) == {pod}
+    assert states(scene.eviction(eviction))[NAME] == "Active"
+    if expires:
+        scene.patch(policy, {"spec": {"wait": {"atMost": "1s"}}})
+        eventually(lambda: "EvictionWaitExpired" in scene.events("Pod"), "a warning")
+    else:
+        scene.set_busy(pod, "false")
+    scene.expect_replacement(eviction)
+    assert scene.course(scene.before).least_ready == 1
+
+
+SCENARIOS = {
+    "self-heal": partial(self_heal, reverts=True),
+    "self-heal-control": partial(self_heal, reverts=False),
+    "reverted-minReplicas": reverted_min_replicas,
+    "hpa-reaches-maximum": partial(autoscaler_scales_up, maximum=3),
+    "hpa-control": partial(autoscaler_scales_up, maximum=8),
+    "host-port": host_port,
+    "volume-ReadWriteOnce": partial(volume, mode="ReadWriteOnce"),
+    "volume-ReadWriteOncePod": partial(volume, mode="ReadWriteOncePod"),
+    "volume-control": partial(volume, mode="ReadWriteMany"),
+    "pod-security": pod_security,
+    "scaling-denied": scaling_denied,
+    "unready-pod": partial(unready_pod, has_pdb=False),
+    "unready-pod-under-pdb": partial(unready_pod, has_pdb=True),
+    "stuck-rollout": stuck_rollout,
+    "sibling-recovers": sibling_recovers,
+    "deployment-is-resumed": deployment_is_resumed,
+    "pdb-is-loosened": pdb_is_loosened,
+    "busy-again-kubectl": busy_again_during_a_drain,
+    "busy-again-request": partial(busy_again, expires=False),
+    "busy-until-the-limit": partial(busy_again, expires=True),
+}
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with gated(Mode.CRD_1_30, VALUES, workloads=True) as (cluster, _):
+        # The gate's probe pod would be scheduled onto a node that is drained.
+        cluster.plane.kubectl("delete", "pods", "--all", "-A", "--force", check=True)
+        cluster.plane.start_scheduler()
+        serve_metrics(cluster)
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def results(cluster, tmp_path_factory, request):
+    """Run the selected scenarios to their end, and return their futures."""
+    specs = (
+        getattr(item, "callspec", None)
+        for item in request.session.items
+        if item.module is request.module
+    )
+    new_folder = partial(tmp_path_factory.mktemp, "surge")
+    with (
+        controlled(cluster, new_folder(), "--surge", "--surge-timeout=15m"),
+        ThreadPoolExecutor(8) as pool,
+    ):
+        return {
+            spec.id: pool.submit(SCENARIOS[spec.id], Scene(cluster, new_folder()))
+            for spec in filter(None, specs)
+        }
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_scenario(results, name):
+    results[name].result()
+
+
+def test_each_deployment_waits_out_one_timeout(cluster, tmp_path):
+    full, stuck, guarded = (Scene(cluster, tmp_path) for _ in range(3))
+    full.start(3)
+    stuck.start_stuck(2)
+    first, second = stuck.on(stuck.name)
+    stuck.open()
+    guarded.start()
+    guarded.protect()
+    with controlled(cluster, tmp_path, "--surge", "--surge-timeout=10s"):
+        (waiting,) = guarded.ask()
+        guarded.wait_for_message(waiting, UNSCHEDULED)
+        evictions = full.ask()
+        stuck.expect_handover(stuck.ask_one(first), GAVE_UP + "timed out after 10s", 2)
+        messages = [full.wait_for_message(each, GAVE_UP) for each in evictions]
+        assert sum("timed out" in each for each in messages) == 1, messages
+        # Under a PDB that refuses, a replacement that started earlier is still waiting.
+        guarded.open()
+        guarded.expect_replacement(waiting)
+        assert guarded.course(guarded.before) == (1, 1)
+    with controlled(cluster, tmp_path, "--surge", "--surge-timeout=15m"):
+        stuck.expect_handover(stuck.ask_one(second), "an earlier replacement failed", 2)

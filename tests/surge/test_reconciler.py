@@ -1,0 +1,113 @@
+"""What the reconciler adds to a plan: heartbeats, remembered failures and passing rejections."""
+
+import asyncio
+import json
+import subprocess
+import sys
+from datetime import timedelta
+
+import msgspec
+import pytest
+
+from cluster.key import Key
+from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
+from controller.surge.model import FailureReason, ReplacementProblem
+from controller.surge.store import SurgeStore
+from rules.states import HEARTBEAT_DEADLINE
+from tests.surge.world import MEMORY, NAMESPACE, Leader, World
+
+PROBLEM = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")
+
+
+async def start_turn(leader, pod="web-rs-1"):
+    leader._wanted = (pod,)
+    await leader.reconciler.run_responder()
+    await leader.work()
+    await asyncio.sleep(0)
+    return leader.turns[pod]
+
+
+async def test_long_hold_sends_heartbeats():
+    async def find_hold(_pod, _uid):
+        return "busy"
+
+    leader = Leader(world := World(web=1))
+    leader.reconciler._find_hold = find_hold
+    turn = await start_turn(leader)
+    await leader.work()
+    assert leader.told["web-rs-1"] == ["busy"]
+    world.now += HEARTBEAT_DEADLINE / 2
+    await leader.work()
+    assert leader.told["web-rs-1"] == ["busy", "busy"]
+    assert (turn.done(), world.writes) == (False, 0)
+    turn.cancel()
+
+
+@pytest.mark.parametrize(
+    ("message", "has_deletions", "is_final"),
+    [
+        ("is forbidden: exceeded quota: pods", False, True),
+        ("is forbidden: exceeded quota: pods", True, False),
+        ('admission webhook "a" denied the request', True, True),
+        ('Internal error occurred: failed calling webhook "a"', False, False),
+    ],
+)
+async def test_rejection_is_waited_out_only_if_it_may_pass(message, has_deletions, is_final):
+    leader = Leader(world := World(web=1))
+    condition = {"type": "ReplicaFailure", "status": "True", "message": message}
+    world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["status"] = {"conditions": [condition]}
+    if has_deletions:
+        leader.reconciler._deletions[NAMESPACE] = True
+    turn = await start_turn(leader)
+    assert turn.done() == is_final
+    turn.cancel()
+
+
+async def loaded(world):
+    store = SurgeStore(world, MEMORY)
+    await store.load()
+    return store
+
+
+async def test_failure_lasts_for_an_hour_and_one_revision():
+    world = World()
+    await (await loaded(world)).save_failure("web", "1", PROBLEM)
+    store = await loaded(world)
+    assert (store.last_failure("web", "1"), store.last_failure("web", "2")) == (PROBLEM, None)
+    assert not list(store)
+    world.now += timedelta(hours=1)
+    assert store.last_failure("web", "1") is None
+    await store.save("db", Key(NAMESPACE, "db"), None)
+    assert "web" not in json.dumps(world.stored[CONFIG_MAPS, MEMORY])
+
+
+async def test_failures_fit_into_an_annotation():
+    store = await loaded(world := World())
+    for number in range(250):
+        await store.save_failure(
+            f"{number:036}", "1", ReplacementProblem(PROBLEM.reason, '"é' * 900)
+        )
+    annotations = world.stored[CONFIG_MAPS, MEMORY]["metadata"]["annotations"]
+    assert sum(len(each.encode()) for each in annotations.values()) < 256 * 1024
+    assert store.last_failure(f"{249:036}", "1")
+
+
+async def test_invalid_failures_do_not_hide_the_replica_counts():
+    world = World()
+    surge = {"replicas": {"users": 1, "previous": 1, "wanted": 2}}
+    entry = {"namespace": NAMESPACE, "name": "web", "surge": surge}
+    metadata = {"resourceVersion": "1", "annotations": {"usher.dev/surge-failures": "["}}
+    world.stored[CONFIG_MAPS, MEMORY] = {"metadata": metadata, "data": {"web": json.dumps(entry)}}
+    assert json.loads(msgspec.json.encode((await loaded(world)).get("web"))) == surge
+
+
+def test_no_reason_is_unknown_to_earlier_releases():
+    """After a rollback, an entry with another reason would be dropped with its replica count."""
+    assert set(FailureReason) == {
+        "Unsupported", "Rollout", "Autoscaler", "NotCreated", "Unschedulable", "NotReady",
+    }  # fmt: skip
+
+
+def test_surge_does_not_load_the_sdks_client():
+    code = "import sys, controller.surge.responder; sys.exit('kubernetes_asyncio' in sys.modules)"
+    subprocess.run([sys.executable, "-c", code], check=True)
