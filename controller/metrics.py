@@ -4,6 +4,7 @@ To bound the number of series, no label holds a user or object name other than a
 """
 
 from datetime import datetime
+from functools import cache
 from typing import Final
 
 from prometheus_client import CollectorRegistry, Counter, disable_created_metrics
@@ -106,6 +107,9 @@ class Metrics:
         )
         self.paused = new.gauge("paused", "1 on the leader while the controller is paused.")
         register_process_metrics(self.registry)
+        # Looking up a series costs more than updating it.
+        self._request_counter = cache(self.requests.labels)
+        self._request_timer = cache(self.request_seconds.labels)
         self._initialize_series()
 
     def _initialize_series(self) -> None:
@@ -119,8 +123,8 @@ class Metrics:
                 self.turn_seconds.labels(kind, state.lower())
 
     def observe_api_request(self, verb: str, resource: str, code: str, seconds: float) -> None:
-        self.requests.labels(verb, resource, code).inc()
-        self.request_seconds.labels(verb, resource).observe(seconds)
+        self._request_counter(verb, resource, code).inc()
+        self._request_timer(verb, resource).observe(seconds)
 
     def observe_status_update(self, before: Eviction, after: Eviction, now: datetime) -> None:
         """Update the metrics for the responder turns and the Eviction that a status write ended."""

@@ -45,12 +45,13 @@ def responder_lists_match(status: EvictionStatus) -> bool:
 def pair_responder_reports(new: EvictionStatus, old: EvictionStatus) -> Sequence[ResponderReport]:
     """Pair new and old ``status.responders`` entries; [] for missing, duplicate or extra names."""
     names = {report.name for report in new.responders}
-    are_unique = len(names) == len(new.responders)
-    if not (responder_lists_match(new) and are_unique and len(names) <= MAX_TARGET_RESPONDERS):
-        return []
     # A report lacks a target only if targetResponders has a duplicate name. unique-keys rejects
     # that; Kubernetes' validator panics on it.
     states = {responder.name: responder.state for responder in new.target_responders}
+    count = len(new.responders)
+    is_paired = count == len(names) == len(new.target_responders) and names.issuperset(states)
+    if not is_paired or count > MAX_TARGET_RESPONDERS:
+        return []
     stored = {report.name: report for report in old.responders}
     reports = []
     for index, report in enumerate(new.responders):

@@ -24,6 +24,9 @@ KIND: Final = "AdmissionReview"
 MAX_UID: Final = 1024
 """In bytes. API servers send 36 (``uuid.NewUUID``)."""
 
+_MAX_CACHED_USER: Final = 2048
+"""In bytes. A ServiceAccount's ``userInfo`` has about 700."""
+
 _REQUEST: Final = Path("request")
 _UID: Final = _REQUEST.child("uid")
 _OPERATIONS: Final = {operation.value: operation for operation in Operation}
@@ -173,12 +176,20 @@ def _check_uid(uid: str) -> None:
 
 
 def _decode_user(info: Raw) -> User:
-    """Decode ``userInfo``. If it is malformed, return an empty user, who has no permissions."""
+    """Decode ``userInfo``, from a cache if it is small: a few users send most requests."""
+    return (_read_cached_user if len(info) <= _MAX_CACHED_USER else _read_user)(bytes(info))
+
+
+def _read_user(info: bytes) -> User:
+    """If ``info`` is malformed, return an empty user, who has no permissions."""
     try:
         user = read(_UserInfo, info)
     except DecodeError:
         return User()
     return User(user.username, user.groups, user.uid, tuple(user.extra.items()))
+
+
+_read_cached_user: Final = lru_cache(maxsize=128)(_read_user)
 
 
 def _build_request(

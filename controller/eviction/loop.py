@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
+from functools import cache
 from time import monotonic
 from typing import Final, NamedTuple, TypeAlias
 
@@ -98,18 +99,20 @@ class WorkerLoop:
                     group.create_task(self._run_worker(pool))
 
     async def _run_worker(self, pool: str) -> None:
+        # Looking up a series costs more than updating it.
+        waits, works = cache(self._metrics.waits.labels), cache(self._metrics.works.labels)
         while True:
             # Handlers that do no I/O would otherwise starve the event loop.
             await asyncio.sleep(0)
             item, waited = await self._queue.get(pool)
-            self._metrics.waits.labels(item.work).observe(waited)
+            waits(item.work).observe(waited)
             self._started_at[item] = started_at = monotonic()
             try:
                 await self._process_item(item)
             finally:
                 del self._started_at[item]
                 self._queue.done(item)
-            self._metrics.works.labels(item.work).observe(monotonic() - started_at)
+            works(item.work).observe(monotonic() - started_at)
 
     async def _process_item(self, item: WorkItem) -> None:
         try:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import cache
 from typing import Any
 
 import structlog
@@ -42,6 +43,7 @@ class Writer:
         """Create a writer. ``may_write`` checks leadership; ``learn[resource]`` updates a cache."""
         self._cluster = cluster
         self._metrics = metrics
+        self._write_counter = cache(metrics.writes.labels)
         self._update_cache = learn
         self._may_write = may_write
 
@@ -129,9 +131,9 @@ class Writer:
         try:
             yield
         except ClusterFailure as failure:
-            self._metrics.writes.labels(resource, subresource, failure.metric_label).inc()
+            self._write_counter(resource, subresource, failure.metric_label).inc()
             raise
-        self._metrics.writes.labels(resource, subresource, "ok").inc()
+        self._write_counter(resource, subresource, "ok").inc()
 
     def _validate(self, write: Write, admission: Request | None) -> None:
         verdict = evaluate(admission) if admission else None

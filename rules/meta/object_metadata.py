@@ -17,6 +17,8 @@ from rules.rule import Context, Rule
 
 _Object: TypeAlias = Eviction | EvictionRequest | AnyPolicy
 _FIELD = Path("metadata")
+_NAME: Final = _FIELD.child("name")
+_GENERATE_NAME: Final = _FIELD.child("generateName")
 _MAX_ANNOTATIONS: Final = 256 * 1024
 """All keys and values together, in bytes (``TotalAnnotationSizeLimitB``)."""
 _ORPHAN: Final = "orphan"
@@ -31,10 +33,10 @@ _IMMUTABLE: Final = ("name", "namespace")
 def _check_create(new: _Object, *, old: None, context: Context) -> Iterator[FieldError]:
     meta = new.metadata
     if not meta.name and not meta.generate_name:
-        yield required(_FIELD.child("name"), "name or generateName is required")
+        yield required(_NAME, "name or generateName is required")
     if not formats.is_dns_subdomain(meta.name) and (meta.name or not meta.generate_name):
         yield invalid(_FIELD.child("name"), meta.name, formats.LONG_NAME_HELP)
-    yield from _validate_path_segment(_FIELD.child("generateName"), meta.generate_name)
+    yield from _validate_path_segment(_GENERATE_NAME, meta.generate_name)
     yield from _validate_non_name_fields(meta)
 
 
@@ -59,7 +61,7 @@ def _check_status_update(new: _Object, *, old: _Object, context: Context) -> Ite
 def _validate_identity_fields(meta: ObjectMeta, stored: ObjectMeta) -> Iterator[FieldError]:
     if not meta.name:
         yield required(_FIELD.child("name"), "name or generateName is required")
-    yield from _validate_path_segment(_FIELD.child("name"), meta.name)
+    yield from _validate_path_segment(_NAME, meta.name)
     yield from _validate_path_segment(_FIELD.child("generateName"), meta.generate_name)
     for attribute in _IMMUTABLE:
         value = getattr(meta, attribute)

@@ -57,6 +57,9 @@ def main() -> None:
     parser.add_argument(
         "--requests", type=int, default=1_000_000, help="for the memory figure; 0 leaves it out"
     )
+    parser.add_argument(
+        "--quick", action="store_true", help="only allowed and denied reviews, at 8 connections"
+    )
     options = parser.parse_args()
     console = Console()
     with tempfile.TemporaryDirectory() as name:
@@ -64,23 +67,27 @@ def main() -> None:
         issue_certificates(folder)
         figures: Figures = {"machine": _machine()}
         seconds, rounds = options.seconds, options.rounds
-        figures["throughput"] = throughput(folder, seconds, rounds, console)
+        counts = (8,) if options.quick else CONNECTIONS
+        figures["throughput"] = throughput(folder, seconds, rounds, console, counts)
         figures["denials"] = denials(folder, seconds, rounds, console)
-        figures["growth"] = growth(folder, seconds, console)
-        figures["patches"] = patches(folder, options.patches, options.rounds, console)
-        if options.requests:
+        if not options.quick:
+            figures["growth"] = growth(folder, seconds, console)
+            figures["patches"] = patches(folder, options.patches, options.rounds, console)
+        if options.requests and not options.quick:
             figures["memory"] = memory(folder, options.requests, console)
     OUTPUT.parent.mkdir(exist_ok=True)
     OUTPUT.write_text(json.dumps(figures, indent=2) + "\n")
     console.print(f"\nwritten to {OUTPUT}")
 
 
-def throughput(folder: Path, seconds: int, rounds: int, console: Console) -> Figures:
+def throughput(
+    folder: Path, seconds: int, rounds: int, console: Console, counts: Sequence[int]
+) -> Figures:
     """Requests a second and latencies of the webhooks, and Usher's ratio to the others by pairs."""
-    runs: dict[int, Rows] = {connections: [] for connections in CONNECTIONS}
+    runs: dict[int, Rows] = {connections: [] for connections in counts}
     ready: dict[str, list[float]] = {name: [] for name in LOADED}
     for number in range(rounds):
-        for connections in CONNECTIONS:
+        for connections in counts:
             loads = {}
             for name in LOADED:
                 _progress.print(f"round {number + 1}: {name}, {connections} connections")
