@@ -73,6 +73,18 @@ subjects:
     name: patroni-responder
     namespace: db
 ---
+# A drain must leave one replica running, to respond for the other pods of the node.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: patroni-responder
+  namespace: db
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app: patroni-responder}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -90,6 +102,12 @@ spec:
       serviceAccountName: patroni-responder
       # Leaves time for cancelled handlers to clean up.
       terminationGracePeriodSeconds: 30
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: patroni-responder}
       containers:
         - name: patroni-responder
           image: db-responder:1
@@ -98,11 +116,17 @@ spec:
             - {name: NAMESPACE, value: db}
             - {name: LEASE, value: switchover}
             - {name: HEALTH_PORT, value: "8080"}
+          # During a drain, many pods start at once. Allow five minutes before liveness applies.
+          startupProbe:
+            httpGet: {path: /livez, port: 8080}
+            periodSeconds: 2
+            failureThreshold: 150
           livenessProbe:
             httpGet: {path: /livez, port: 8080}
-            initialDelaySeconds: 30
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: 8080}
+            timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 96Mi}
           securityContext:

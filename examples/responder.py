@@ -20,6 +20,7 @@ from weakref import WeakKeyDictionary
 
 from kubernetes_asyncio import config
 from usher_responder import GiveUp, Turn, responder, run
+from usher_responder.evictions import ForbiddenError, MissingError
 
 MAX_WORDS: Final = 1000
 """How many bytes from the end of the command's output go into a message."""
@@ -54,6 +55,7 @@ async def drain(turn: Turn, settings: argparse.Namespace) -> None:
 async def run_command(turn: Turn, settings: argparse.Namespace) -> tuple[int, str]:
     """Run the command once, reporting its output. Return its exit status and last output."""
     pod = {"POD_NAMESPACE": turn.pod.namespace, "POD_NAME": turn.pod.name, "POD_UID": turn.pod.uid}
+    pod["POD_IP"] = await _pod_ip(turn)
     process = await asyncio.create_subprocess_exec(
         *settings.drain,
         env={**os.environ, **pod},
@@ -73,6 +75,14 @@ async def run_command(turn: Turn, settings: argparse.Namespace) -> tuple[int, st
     finally:
         if process.returncode is None:
             await stop(process)
+
+
+async def _pod_ip(turn: Turn) -> str:
+    """Return the pod's IP, or "" if it has none or this account may not get pods."""
+    try:
+        return (await turn.get_pod()).ip or ""
+    except (ForbiddenError, MissingError):
+        return ""
 
 
 async def stop(process: asyncio.subprocess.Process) -> None:
@@ -105,8 +115,9 @@ def _settings() -> argparse.Namespace:
         type=shlex.split,
         default="sleep 30",
         metavar="COMMAND",
-        help="command to run, with POD_NAME, POD_UID and POD_NAMESPACE set; its output is "
-        "reported as progress, and exit status 0 completes the turn (default: %(default)s)",
+        help="command to run, with POD_NAME, POD_NAMESPACE, POD_UID and POD_IP set (the IP needs "
+        "permission to get pods); its output is reported as progress, and exit status 0 completes "
+        "the turn (default: %(default)s)",
     )
     for flag, default, what in (
         ("--expect", "60", "that the command usually takes"),

@@ -22,7 +22,7 @@ rules:
     resources: [evictionresponders]
     resourceNames: [db.acme.io/failover]
     verbs: [respond]
-  # Optional: for turn.get_pod(), and to run undo hooks after an Eviction is deleted.
+  # Optional: for POD_IP and turn.get_pod(), and to run undo hooks after an Eviction is deleted.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get]
@@ -49,6 +49,18 @@ subjects:
     name: responder
     namespace: db
 ---
+# A drain must leave one replica running, to respond for the other pods of the node.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: responder
+  namespace: db
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app: responder}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -66,6 +78,12 @@ spec:
       serviceAccountName: responder
       # Leaves time for cancelled handlers to clean up.
       terminationGracePeriodSeconds: 30
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: responder}
       containers:
         - name: responder
           image: db-responder:1
@@ -77,11 +95,17 @@ spec:
             - --expect=120
             - --lease=failover
             - --health-port=8080
+          # During a drain, many pods start at once. Allow five minutes before liveness applies.
+          startupProbe:
+            httpGet: {path: /livez, port: 8080}
+            periodSeconds: 2
+            failureThreshold: 150
           livenessProbe:
             httpGet: {path: /livez, port: 8080}
-            initialDelaySeconds: 30
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: 8080}
+            timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 96Mi}
           securityContext:

@@ -8,9 +8,11 @@ import sys
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 from usher_responder import Responder
+from usher_responder.evictions import ForbiddenError
 from usher_responder.testing import FakeEviction, FakeEvictions
 
 from examples import responder
@@ -37,6 +39,20 @@ async def _taken(example: Responder) -> FakeEviction:
 async def test_the_commands_last_words_are_the_message() -> None:
     eviction = await _taken(_example("echo failed over"))
     assert (eviction.outcome, eviction.messages[-1]) == ("completed", "Drained: failed over")
+
+
+@pytest.mark.parametrize(("ip", "shown"), [("10.0.0.7", "at 10.0.0.7."), (None, "at .")])
+async def test_command_gets_the_pod_ip(ip, shown) -> None:
+    example, evictions = _example("sh -c 'echo at $POD_IP.'"), FakeEvictions()
+    eviction = evictions.add(example, ip=ip)
+    await evictions.take_turn(example, eviction)
+    assert eviction.messages[-1] == f"Drained: {shown}"
+
+
+async def test_command_runs_without_permission_to_get_pods(monkeypatch) -> None:
+    monkeypatch.setattr(FakeEvictions, "get_pod", AsyncMock(side_effect=ForbiddenError("pods")))
+    eviction = await _taken(_example("sh -c 'echo at $POD_IP.'"))
+    assert eviction.messages[-1] == "Drained: at ."
 
 
 @pytest.mark.parametrize(("hand_over", "outcome"), [(True, "given up"), (False, "failed")])
@@ -96,7 +112,7 @@ def test_help_has_an_example(
 
 
 def test_the_manifests_name_one_responder() -> None:
-    account, role, _, deployment = documents("responder.yaml")
+    account, role, *_, deployment = documents("responder.yaml")
     flags = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
     assert f"--name={NAME}" in flags
     assert f"--namespace={account['metadata']['namespace']}" in flags
