@@ -1,6 +1,7 @@
 """What the Dockerfile promises, read off its text."""
 
 import ast
+import json
 import re
 import sys
 import tomllib
@@ -32,14 +33,19 @@ def test_both_bases_have_the_same_python() -> None:
     assert f"/usr/bin/python{release}" in BUILD.all("RUN")[0].words
 
 
-def test_nothing_runs_in_the_final_image_and_nothing_else_gets_into_it() -> None:
-    assert FINAL.all("RUN") == []
+def test_final_stage_adds_only_usher_and_standard_library_bytecode() -> None:
+    assert json.loads(FINAL.one("RUN").value)[:4] == [
+        "/usr/bin/python3.13",
+        "-B",
+        "-m",
+        "compileall",
+    ]
     assert FINAL.all("ADD") == []
     assert FINAL.one("COPY").words == ["--from=build", "/opt/usher", "/opt/usher"]
 
 
 def test_the_user_is_a_number_and_not_root() -> None:
-    user, _, group = FINAL.one("USER").value.partition(":")
+    user, _, group = FINAL.all("USER")[-1].value.partition(":")
     assert int(user) > 0
     assert int(group) > 0
 
