@@ -14,6 +14,8 @@ from tests.patience import PATIENCE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
+_COMPLETE = "--for=condition=Complete --timeout=2m"
+
 
 def test_playground_drains_a_node_and_cleans_up() -> None:
     with subprocess.Popen(
@@ -30,7 +32,7 @@ def test_playground_drains_a_node_and_cleans_up() -> None:
             assert re.search(r"(?s)will retry.*db.acme.io/failover.*node/node-1 drained", output)
             suggested = output.partition("in another terminal:")[2]
             tried = subprocess.run(
-                ["bash", "-ec", suggested],
+                ["bash", "-ec", f"{suggested}usher --help; kubectl wait job/backup {_COMPLETE}"],
                 capture_output=True,
                 text=True,
                 timeout=2 * PATIENCE,
@@ -39,6 +41,8 @@ def test_playground_drains_a_node_and_cleans_up() -> None:
             print(tried.stdout)
             assert tried.returncode == 0, tried.stderr
             assert "db.acme.io/failover" in tried.stdout
+            assert re.search(r'pods/"backup-.*gate.usher.dev', tried.stderr)
+            assert "Usage: usher " in tried.stdout
             children = {pid for pid, parent in _parents().items() if parent == playground.pid}
         finally:
             playground.send_signal(signal.SIGINT)

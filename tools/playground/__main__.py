@@ -20,9 +20,16 @@ _POD: Final = "/api/v1/namespaces/default/pods/db-0"
 _INVALID: Final = "tools/playground/invalid-pod.yaml"
 _GET_PODS: Final = "kubectl get pods -o wide"
 _SUGGESTIONS: Final = {
-    "usher drain node-2 --dry-run=client": "preview a drain",
-    "usher drain node-2": "move db-0 back, with live progress",
-    "kubectl get events": "see what Usher reported",
+    "Preview a drain, move db-0 back with live progress, and read the Events": (
+        "usher drain node-2 --dry-run=client",
+        "usher drain node-2",
+        "kubectl get events",
+    ),
+    "Protect a 30-second Job with a policy. The drain waits for it": (
+        "kubectl apply -f tools/playground/job.yaml",
+        "kubectl wait job/backup --for=jsonpath=.status.ready=1",
+        "kubectl drain node-1 --pod-selector=job-name",
+    ),
 }
 _console = Console(highlight=False, markup=False, soft_wrap=True)
 
@@ -99,10 +106,14 @@ def _tour(plane: ControlPlane, commands: Path) -> None:
 def _suggest(plane: ControlPlane, commands: Path) -> None:
     _heading("3. Try it yourself, in another terminal:")
     _console.print(f"  export KUBECONFIG={shlex.quote(str(plane.kubeconfig()))}")
-    _console.print(f'  export PATH={shlex.quote(str(commands))}:"$PATH"\n')
-    for command, purpose in _SUGGESTIONS.items():
-        _console.print(f"  {command:<37}# {purpose}")
-    _console.print(f"\nLogs are in {plane.folder}. Ctrl-C stops and removes everything.")
+    _console.print(f'  export PATH={shlex.quote(str(commands))}:"$PATH"')
+    _console.print(f"  cd {shlex.quote(str(ROOT))}")
+    for purpose, lines in _SUGGESTIONS.items():
+        _console.print(f"\n  # {purpose}", style="dim")
+        for line in lines:
+            _console.print(f"  {line}")
+    _console.print(f"\n  # Logs are in {plane.folder}")
+    _console.print("\nCtrl-C stops and removes everything.")
 
 
 def _heading(text: str) -> None:

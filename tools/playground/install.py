@@ -23,6 +23,7 @@ _NAMESPACE: Final = "usher-system"
 _ACCOUNT: Final = "usher-controller"
 _USER: Final = f"system:serviceaccount:{_NAMESPACE}:{_ACCOUNT}"
 _PYTHONPATH: Final = f"{ROOT}:{ROOT / 'sdk'}"
+_USHER: Final = "from cli.main import main; main(prog_name='usher')"
 _KINDS: Final = (
     "CustomResourceDefinition",
     "ClusterRole",
@@ -44,7 +45,7 @@ def install(plane: ControlPlane, stack: ExitStack) -> None:
     keys = Credentials.in_folder(plane.folder)
     serve = [
         *("cli.main", "serve", f"--controllers={_USER}", f"--bind={HOST}", f"--port={port}"),
-        *(f"--health-bind={HOST}", f"--health-port={health_port}"),
+        *(f"--health-bind={HOST}", f"--health-port={health_port}", "--gate-mutating"),
         *(f"--tls-cert={keys.serving_certificate}", f"--tls-key={keys.serving_key}"),
     ]
     control = [
@@ -79,7 +80,7 @@ def write_commands(plane: ControlPlane) -> Path:
     folder.mkdir()
     commands = {
         "kubectl": ["env", f"KUBECACHEDIR={plane.folder / 'cache'}", str(plane.binary("kubectl"))],
-        "usher": ["env", f"PYTHONPATH={_PYTHONPATH}", sys.executable, "-P", "-m", "cli.main"],
+        "usher": ["env", f"PYTHONPATH={_PYTHONPATH}", sys.executable, "-P", "-c", _USHER],
     }
     for name, command in commands.items():
         (folder / name).write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
