@@ -14,9 +14,10 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: playground test-all test-core test-extended test-autoscalers binaries
+.PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
+	bench-footprint \
 	controlplane rule docs chart kustomize \
 	site image image-python krew sbom release lock clean
 
@@ -52,7 +53,7 @@ playground: $(VENV)/.runtime $(VENV)/.playground ## Watch a real drain on a loca
 
 test: check test-core ## Lint, types, unit tests and core end-to-end tests; needs no Go
 
-test-all: test test-extended ## Everything that CI runs; needs Go
+test-all: test test-extended test-nodes ## Everything that CI runs; needs Go and root
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
@@ -72,7 +73,7 @@ layers: setup
 # Coverage slows tests down two to five times, so it is measured only where it is enforced.
 # test_reads.py evaluates every rule thousands of times and runs without it.
 fast-tests: setup
-	$(BIN)/pytest -n auto -m "not e2e and not slow" --ignore tests/rules
+	$(BIN)/pytest -n auto -m "not e2e and not slow and not real_nodes" --ignore tests/rules
 	$(BIN)/pytest -m "not slow" tests/rules/test_reads.py
 	$(BIN)/pytest -n auto -m "not slow" tests/rules --ignore tests/rules/test_reads.py \
 		--cov=rules --cov-report=
@@ -89,8 +90,17 @@ CORE_FILES = $(shell grep -rl --include='test_*.py' pytest.mark.core tests sdk/t
 test-core: setup ## The core end-to-end tests, on a prebuilt Kubernetes 1.30
 	$(E2E) -m "$(CORE)" $(CORE_FILES)
 
-test-extended: setup image-python site fuzz binaries ## What test-all adds to test
+test-extended: setup image-python site fuzz binaries ## The other end-to-end tests, fuzzing and the site
 	$(E2E) -m "(e2e or slow) and not ($(CORE))" --durations=20
+
+# The local cluster needs cgroup v1, so machines with cgroup v2 use kind.
+CLUSTER ?= $(if $(wildcard /sys/fs/cgroup/cgroup.controllers),kind,local)
+ON_local := GOMAXPROCS=1 $(BIN)/python -m tools.nodes
+ON_kind := tools/nodes/kind.sh
+ON_NODES = $(or $(ON_$(CLUSTER)),$(error CLUSTER must be local or kind))
+
+test-nodes: setup ## Build the image and test it on real kubelets (CLUSTER=local|kind)
+	$(ON_NODES) $(BIN)/pytest --verbose --durations=10 tests/nodes
 
 e2e: binaries ## All end-to-end and slow tests (E2E_PROCESSES=2 uses less memory)
 	$(E2E) -m "e2e or slow"
@@ -144,6 +154,9 @@ bench-nodes: setup ## The planning of node health for large clusters (NODES=…,
 
 bench-cli: setup ## The run time of CLI commands
 	$(BIN)/python -m tools.bench.cli
+
+bench-footprint: setup ## Idle memory and CPU per pod on real kubelets; not part of bench
+	$(ON_NODES) $(BIN)/python -m tests.bench.footprint
 
 controlplane: setup ## Run a real API server (MODE=native|crd|crd-1.30)
 	$(BIN)/python -m tools.controlplane up --mode $(or $(MODE),native)

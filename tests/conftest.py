@@ -27,7 +27,9 @@ settings.load_profile("patient")
 _SEED = "USHER_TEST_SEED"
 
 _LONGEST_FIRST = (
+    "chart/test_e2e_held_pods.py",
     "chart/test_e2e_helm.py",
+    "gate/test_e2e_budgets.py",
     "gate/test_e2e_invariant.py",
     "chart/test_e2e_sources.py",
     "chart/test_e2e_service.py",
@@ -39,7 +41,8 @@ _LONGEST_FIRST = (
     "e2e/test_definitions.py",
     "controller/test_e2e_chaos.py",
     "chart/test_e2e_rights.py",
-    "docs/test_e2e_quick_start.py",
+    "chart/test_e2e_gate_secret.py",
+    "chart/test_e2e_backstop.py",
     "docs/test_e2e_rollout.py",
     "gate/test_e2e_kubectl.py",
     "gate/test_e2e_tools.py",

@@ -17,43 +17,41 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the upgrade tests run earlier releases
           persist-credentials: false
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with:
           # The image's version, then the oldest supported one, which becomes the default.
           python-version: |
             3.13
             3.11
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with:
           go-version-file: tools/binaries/drain-tools/go.mod
           cache: false
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ~/.cache/usher-tests
           key: binaries-${{ hashFiles('tools/binaries/**', 'tests/go.*', 'tests/**/*.go') }}
           restore-keys: binaries-
-      - name: Run all tests
+      - name: Run the tests that need no kubelet
         # The chart's tests need root to run pods in Linux namespaces.
-        run: sudo env "PATH=$PATH" "USHER_TEST_CACHE=$HOME/.cache/usher-tests" .ci/run
+        run: sudo env "PATH=$PATH" "USHER_TEST_CACHE=$HOME/.cache/usher-tests" .ci/run test test-extended
 
-  image:
+  nodes:
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    timeout-minutes: 40
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - name: Build the image
-        run: make image
-      - name: Start the webhook
-        run: |
-          docker run --detach --name usher --read-only --tmpfs /tmp --cap-drop ALL \
-            --publish 127.0.0.1:8080:8080 usher:dev serve --self-signed --offline
-          curl --fail --retry 30 --retry-delay 1 --retry-all-errors http://127.0.0.1:8080/readyz
-      - name: Show its log
-        if: failure()
-        run: docker logs usher
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - uses: helm/kind-action@v1
+        with:
+          install_only: true
+      - name: Build the image and test it on kind
+        run: .ci/run test-nodes CLUSTER=kind

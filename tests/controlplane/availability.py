@@ -40,3 +40,5 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         terminalreporter.write_line(f"end-to-end tests were skipped: {reason}", yellow=True)
     if passed := sum({"core", "e2e"} <= set(each.keywords) for each in stats.get("passed", ())):
         terminalreporter.write_line(f"{passed} core tests passed on a real Kubernetes API server")
+    if passed := sum("real_nodes" in each.keywords for each in stats.get("passed", ())):
+        terminalreporter.write_line(f"{passed} tests passed with Usher's image on real kubelets")

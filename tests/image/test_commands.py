@@ -1,31 +1,19 @@
-"""What the Dockerfile runs, run here: in a plain virtual environment instead of a container.
+"""The files that the Dockerfile's first stage builds, in a folder instead of a container.
 
-The paths of the image are moved below a folder; all else is what stands there. What comes of it is
-used as in a cluster: by another user than root, and without a place to write.
+Only the paths differ from the real build. ``tests/nodes`` builds and runs the image itself.
 """
 
 import hashlib
-import json
 import os
 import re
 import shutil
 import subprocess
 import sys
-import urllib.error
-import urllib.request
-from collections.abc import Iterator, Sequence
-from http import HTTPStatus
 from pathlib import Path
 from typing import Final
 
 import pytest
-import yaml
 
-from certs.issue import issue_authority, issue_serving
-from tests.controlplane.process import ChildProcess
-from tests.e2e.times import now
-from tests.e2e.usher import HOST
-from tests.e2e.waiting import eventually
 from tests.image.dockerfile import ROOT, Stage, read
 
 pytestmark = pytest.mark.slow
@@ -77,26 +65,6 @@ class Image:
             script = re.sub(rf"(?<![\w/]){re.escape(old)}", new, script)
         return script
 
-    def command(self, *arguments: str) -> list[str]:
-        """``usher`` as somebody who is not root."""
-        return [*_unprivileged(), str(self.tree / "bin" / "usher"), *arguments]
-
-    @property
-    def environment(self) -> dict[str, str]:
-        """What the final image sets, and nothing else."""
-        return {"PATH": f"{self.tree}/bin", "HOME": "/home/nonroot"}
-
-    def run(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
-        """Run ``usher`` to its end."""
-        return subprocess.run(
-            self.command(*arguments),
-            env=self.environment,
-            cwd="/",
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-
 
 def _copy(path: Path, target: Path) -> None:
     if path.is_dir():
@@ -104,13 +72,6 @@ def _copy(path: Path, target: Path) -> None:
     else:
         target.mkdir(parents=True, exist_ok=True)
         shutil.copy(path, target)
-
-
-def _unprivileged() -> Sequence[str]:
-    # In a user namespace of its own even root is nobody else than the owner of its files.
-    if os.geteuid():
-        return ()
-    return (shutil.which("unshare") or "", "--user", "--map-user=65532", "--map-group=65532")
 
 
 def _bytes(tree: Path) -> dict[str, str]:
@@ -137,78 +98,10 @@ def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def image(tmp_path_factory: pytest.TempPathFactory, sources: Path) -> Iterator[Image]:
+def image(tmp_path_factory: pytest.TempPathFactory, sources: Path) -> Image:
     image = Image(tmp_path_factory.mktemp("image"), sources)
     image.build()
-    for path in image.tree.rglob("*"):
-        if not path.is_symlink():
-            path.chmod(path.stat().st_mode & ~0o222)
-    image.tree.chmod(0o555)
-    yield image
-    for path in (image.tree, *image.tree.rglob("*")):
-        if path.is_dir() and not path.is_symlink():
-            path.chmod(0o755)
-
-
-def test_nobody_can_write_there(image: Image) -> None:
-    write = subprocess.run(
-        [*_unprivileged(), "touch", image.tree / "lib" / "x"], capture_output=True, check=False
-    )
-    assert write.returncode != 0
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [
-        ("--version",),
-        ("serve", "--help"),
-        ("controller", "--help"),
-        ("certs", "agent", "--help"),
-        ("explain", "heartbeat-times"),
-        ("nodes", "--help"),
-        ("plan", "--help"),
-    ],
-    ids=" ".join,
-)
-def test_commands_run(image: Image, arguments: tuple[str, ...]) -> None:
-    run = image.run(*arguments)
-    assert (run.returncode, run.stderr) == (0, "")
-    assert run.stdout
-
-
-def test_definitions_are_printed(image: Image) -> None:
-    documents = list(yaml.safe_load_all(image.run("crds").stdout))
-    assert {document["kind"] for document in documents} == {"CustomResourceDefinition"}
-
-
-def test_the_webhook_serves(image: Image, tmp_path: Path) -> None:
-    pair = issue_serving(issue_authority(now()), ("localhost", HOST), now())
-    (tmp_path / "tls.crt").write_bytes(pair.certificate)
-    (tmp_path / "tls.key").write_bytes(pair.key)
-    process = ChildProcess("usher", tmp_path / "log")
-    command = image.command(
-        *("serve", "--offline", "--log-format", "json"),
-        *("--tls-cert", str(tmp_path / "tls.crt"), "--tls-key", str(tmp_path / "tls.key")),
-        *("--bind", HOST, "--port", "0", "--health-bind", HOST, "--health-port", "0"),
-    )
-    process.start(command, image.environment)
-
-    def is_ready() -> bool:
-        process.ensure_alive()
-        lines = [json.loads(line) for line in process.log.read_text().splitlines()]
-        serving = [line for line in lines if line["event"] == "serving"]
-        if not serving:
-            return False
-        try:
-            with urllib.request.urlopen(f"http://{serving[0]['health'][0]}/readyz") as answer:
-                return bool(answer.status == HTTPStatus.OK)
-        except urllib.error.HTTPError:
-            return False
-
-    try:
-        eventually(is_ready, "the webhook is ready")
-    finally:
-        process.stop(patience=0)
+    return image
 
 
 def test_no_tools_are_left(image: Image) -> None:

@@ -24,6 +24,13 @@ _ACTIONLINT = Package(
     sha256="1fff5ee0d83045ef90104ca83f52b4c44feb4ab2036fc7903fe9733f50721209",
     megabytes=2,
 )
+_COREDNS = Package(
+    name="coredns",
+    version="1.8.4",
+    build="ha8f183a_0.tar.bz2",
+    sha256="c08a38880c25d4e5ac2be81f308530d3be55a25b7ee6cbeea67552a449273c7e",
+    megabytes=14,
+)
 _ETCD = Package(
     name="etcd",
     version="3.4.16",
@@ -52,6 +59,13 @@ _HELM_4 = Package(
     sha256="3ffe57d53a8e727ac8c896efad0c2cd334bda2aa9d79332a0b63beccbbff693b",
     megabytes=15,
 )
+_NODE = Package(
+    name="kubernetes-node",
+    version="1.30.3",
+    build="haa56f51_0.conda",
+    sha256="f68ae0e802d5db2bdbdb46b512a7b64fcf3eac339c10330ce77e48ec2581595e",
+    megabytes=45,
+)
 _SERVER = Package(
     name="kubernetes-server",
     version="1.30.3",
@@ -67,6 +81,9 @@ PREBUILT: Mapping[str, tuple[Package, str]] = {
     "kubectl-1.30": (_CLIENT, "kubectl"),
     # It only uses stable APIs, so it also schedules for 1.37.
     "kube-scheduler": (_SERVER, "kube-scheduler"),
+    "kubelet": (_NODE, "kubelet"),
+    "kube-proxy": (_NODE, "kube-proxy"),
+    "coredns": (_COREDNS, "coredns"),
     "helm": (_HELM_4, "helm"),
     "helm-3": (_HELM_3, "helm"),
     "actionlint": (_ACTIONLINT, "actionlint"),

@@ -13,6 +13,8 @@ from certs.issue import issue_authority, issue_serving
 _NAMES = (
     *("localhost", "127.0.0.1", "::1"),
     *("kubernetes", "kubernetes.default", "kubernetes.default.svc"),
+    # For real nodes: the "kubernetes" Service, and the control plane on their network.
+    *("10.0.0.1", "172.31.0.1"),
 )
 
 

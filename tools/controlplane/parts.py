@@ -29,13 +29,14 @@ class Part:
 
 
 def controller_manager(
-    program: Path, kubeconfig: Path, keys: Credentials, *, workloads: bool
+    program: Path, kubeconfig: Path, keys: Credentials, *flags: str, workloads: bool
 ) -> Part:
     return Part(
         "kube-controller-manager",
         lambda port: [
             str(program),
             *controller_manager_arguments(port, kubeconfig, keys, workloads=workloads),
+            *flags,
         ],
         partial(_is_healthy, keys),
     )

@@ -168,7 +168,7 @@ class ControlPlane:
         shutil.rmtree(self.folder / "home", ignore_errors=True)
         self.start_apiserver()
 
-    def start_controller_manager(self) -> None:
+    def start_controller_manager(self, *flags: str) -> None:
         """Start garbage collectors, disruption and namespace controller, until ``stop``.
 
         With ``workloads`` also those of Deployments, StatefulSets, Jobs and Services.
@@ -179,8 +179,9 @@ class ControlPlane:
         keys = Credentials.in_folder(self.folder)
         kubeconfig = self.kubeconfig("system:kube-controller-manager")
         program = self.binary("kube-controller-manager")
-        part = parts.controller_manager(program, kubeconfig, keys, workloads=self._workloads)
-        self._start_part(part)
+        self._start_part(
+            parts.controller_manager(program, kubeconfig, keys, *flags, workloads=self._workloads)
+        )
 
     def stop_controller_manager(self) -> None:
         """Stop the controller manager alone."""

@@ -1,0 +1,1 @@
+"""Tests on real kubelets. They need a kubeconfig, three schedulable nodes and loaded images."""

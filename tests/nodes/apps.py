@@ -1,0 +1,155 @@
+"""The programs that the tests run in pods: ``python apps.py CLASS [ARGUMENT ...]``.
+
+Each answers ``GET /METHOD/ARGUMENT`` on port 8080 with the method's result as JSON.
+"""
+
+import json
+import os
+import signal
+import socket
+import sys
+import threading
+import time
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from urllib.request import urlopen
+
+
+def get(service, path=""):
+    with urlopen(f"http://{service}:8080/{path}", timeout=30) as response:
+        return json.load(response)
+
+
+class Server:
+    """Only answers."""
+
+    def run(self):
+        """Work in the background."""
+
+    def stop(self):
+        """Prepare to exit on SIGTERM."""
+
+    def index(self):
+        return {}
+
+    def finish(self):
+        threading.Timer(1, os._exit, [0]).start()
+        return {}
+
+
+class Traffic(Server):
+    """Calls each Service ten times a second, over a new connection each time."""
+
+    def __init__(self, *services):
+        self._results = {service: {"served": 0, "errors": []} for service in services}
+
+    def run(self):
+        for service in self._results:
+            threading.Thread(target=self._call, args=[service]).start()
+
+    def _call(self, service):
+        result = self._results[service]
+        while True:
+            try:
+                get(service)
+                result["served"] += 1
+            except OSError as error:
+                if result["served"]:  # before that, the Service is still being set up
+                    result["errors"].append(f"{time.strftime('%X')} {error}")
+            time.sleep(0.1)
+
+    def results(self):
+        return self._results
+
+
+class Coordinator(Server):
+    """Tracks which members of a store are away or catching up, and the most at one time."""
+
+    def __init__(self):
+        self._missing = {f"store-{number}" for number in range(3)}
+        self._worst = 0
+        self._is_paused = False
+
+    def pause(self):
+        """Let no member finish catching up until ``resume``."""
+        self._is_paused = True
+
+    def resume(self):
+        self._is_paused = False
+
+    def leave(self, member):
+        self._missing.add(member)
+        self._worst = max(self._worst, len(self._missing))
+
+    def catch_up(self, member):
+        if not self._is_paused:
+            self._missing.discard(member)
+        return not self._is_paused
+
+    def state(self):
+        return {"missing": sorted(self._missing), "worst": self._worst}
+
+
+class Member(Server):
+    """A member of a replicated store. It is Ready at once, long before it has caught up."""
+
+    def run(self):
+        while True:
+            time.sleep(3)
+            with suppress(OSError):
+                if get("coordinator", f"catch-up/{socket.gethostname()}"):
+                    return
+
+    def stop(self):
+        get("coordinator", f"leave/{socket.gethostname()}")
+
+    def safe_to_evict(self):
+        if missing := get("coordinator", "state")["missing"]:
+            raise OSError(f"waiting for {missing}")
+
+
+class KubeletSwitch(Server):
+    """Stops and continues the kubelet of its node. Needs root and the node's PID namespace."""
+
+    def __init__(self):
+        (self._pid,) = self._kubelets()
+
+    def _kubelets(self):
+        for name in Path("/proc").glob("[0-9]*/comm"):
+            with suppress(OSError):
+                if name.read_text() == "kubelet\n":
+                    yield int(name.parent.name)
+
+    def off(self):
+        os.kill(self._pid, signal.SIGSTOP)
+
+    def on(self):
+        os.kill(self._pid, signal.SIGCONT)
+
+
+def main(app):
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            method, *arguments = self.path[1:].split("/")
+            try:
+                status, body = 200, getattr(app, method.replace("-", "_") or "index")(*arguments)
+            except OSError as error:
+                status, body = 503, str(error)
+            self.send_response_only(status)
+            self.end_headers()
+            self.wfile.write(json.dumps(body).encode())
+
+    def terminate(*_):
+        try:
+            app.stop()
+        finally:
+            os._exit(143)
+
+    signal.signal(signal.SIGTERM, terminate)
+    threading.Thread(target=app.run).start()
+    ThreadingHTTPServer(("", 8080), Handler).serve_forever()
+
+
+if __name__ == "__main__":
+    main(globals()[sys.argv[1]](*sys.argv[2:]))

@@ -1,0 +1,343 @@
+"""One release under Pod Security "restricted", through drains, upgrades and failures.
+
+The tests pass in any order. In this order, the topology changes only once.
+"""
+
+import base64
+import json
+import sys
+
+import pytest
+
+from tests.e2e.waiting import eventually, repeatedly
+from tests.nodes import objects
+from tests.nodes.cluster import SYSTEM, is_ready, restarts
+from tools import ROOT
+
+pytestmark = pytest.mark.real_nodes
+
+_VALUES = {
+    "surge.enabled": True,
+    "registration.pods.policies": True,
+    "controller.waitProbes": True,
+    # The nodes may share two cores with all their pods.
+    "registration.gate.timeoutSeconds": 20,
+    "registration.validating.timeoutSeconds": 20,
+    "registration.mutating.timeoutSeconds": 20,
+    # Notice started pods sooner. The quick start runs with the default probes.
+    "probes.startup": {"periodSeconds": 1, "failureThreshold": 300},
+    "certificates.own.wait": "10s",
+    # Request evictions 5 seconds after a node fails; the default toleration is 300.
+    "controller.nodeHealth": {"enabled": True, "lead": 295},
+}
+_STORE = {"matchLabels": {"app": "store"}}
+_SURGE = {"usher.dev/surge": "true"}
+_ABSENT_RESPONDER = "absent.example.com/responder"
+
+
+class Release:
+    def __init__(self, cluster):
+        self._cluster = cluster
+        self._values = None
+
+    def upgrade(self, values):
+        self._values = (self._values or _VALUES) | values
+        self._cluster.install(self._values)
+        eventually(lambda: not _validated_write(self._cluster), "the API server trusts the webhook")
+
+    def use(self, topology):
+        """Prepare for a test. A taint outlasts its cause briefly, and affects scheduling."""
+        cluster = self._cluster
+        eventually(lambda: cluster.untainted_nodes() == cluster.nodes, "all nodes accept pods")
+        if self._values is None or self._values["topology"] != topology:
+            self.upgrade({"topology": topology})
+
+
+@pytest.fixture(scope="module")
+def release(cluster):
+    labels = {"pod-security.kubernetes.io/enforce": "restricted"}
+    metadata = {"name": SYSTEM, "labels": labels}
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
+    cluster.kubectl("apply", "-f", "-", stdin=json.dumps(namespace))
+    yield Release(cluster)
+    cluster.helm("uninstall", "usher")
+
+
+def _validated_write(cluster):
+    """Return the error of a write that fails whenever the webhook cannot be called."""
+    policy = json.dumps(objects.policy("probe", objects.JOBS, atMost="1h"))
+    return cluster.attempt("create", "--dry-run=server", "--validate=false", "-f-", stdin=policy)
+
+
+def _finish_job(namespace, name):
+    (pod,) = namespace.pods(f"app={name}")
+    assert is_ready(pod)
+    namespace.call(pod["metadata"]["name"], "finish")
+
+
+def _succeeded(namespace, job):
+    return namespace.get("job", job)["status"].get("succeeded")
+
+
+def _check_helm_test(cluster):
+    assert "Succeeded" in cluster.helm("test", "usher")
+    cluster.kubectl("delete", "pod", "usher-test", "-n", SYSTEM)
+    assert restarts(cluster.pods(SYSTEM)) == 0
+
+
+def _check_ca_rotation(cluster):
+    def stored(key):
+        return base64.b64decode(cluster.get("secret", "usher-tls", "-n", SYSTEM)["data"][key])
+
+    def serves_stored_certificate(pod):
+        script = "import ssl; print(ssl.get_server_certificate(('127.0.0.1', 9443)), end='')"
+        name = pod["metadata"]["name"]
+        served = cluster.kubectl(
+            "exec", "-n", SYSTEM, name, "-cwebhook", "--", "python", "-c", script
+        )
+        return served.encode() == stored("tls.crt")
+
+    old = stored("ca.key"), stored("tls.crt")
+    with repeatedly(lambda: _validated_write(cluster), 0.5) as errors:
+        secret = f"--secret={SYSTEM}/usher-tls"
+        cluster.run(sys.executable, "-m", "cli.main", "certs", "rotate", secret, "--wait=10s")
+        assert stored("ca.key") != old[0]
+        assert stored("tls.crt") != old[1]
+        # A change to the pod makes the kubelet refresh mounted Secrets now, not within a minute.
+        cluster.kubectl(
+            "annotate", "pods", "--all", "-n", SYSTEM, "--overwrite", f"at={len(errors)}"
+        )
+        webhooks = [p for p in cluster.pods(SYSTEM) if "webhook" in _containers(p)]
+        assert len(webhooks) == 3
+        for pod in webhooks:
+            eventually(
+                lambda pod=pod: serves_stored_certificate(pod), "the new certificate is used"
+            )
+        count = len(errors)
+        eventually(lambda: len(errors) > count + 2, "more writes are made")
+    assert set(errors) == {None}
+
+
+def _containers(pod):
+    return {each["name"] for each in pod["spec"]["containers"]}
+
+
+def test_sidecar_topology_passes_helm_test_under_restricted(cluster, release):
+    release.use("sidecar")
+    control = cluster.attempt("run", "root", "--image=root", "-n", SYSTEM, "--dry-run=server")
+    assert 'violates PodSecurity "restricted' in control
+    _check_helm_test(cluster)
+
+
+def test_drain_of_the_node_that_runs_both_leaders_and_every_kind_of_workload(cluster, release):
+    release.use("sidecar")
+    usher = cluster.leader(SYSTEM, "usher-controller")
+    node = usher["spec"]["nodeName"]
+    others = [each for each in cluster.nodes if each != node]
+    # These serve until kube-proxy has removed their endpoints, and take longer than that to start.
+    web = {
+        "lifecycle": {"preStop": {"sleep": {"seconds": 8}}},
+        "readinessProbe": objects.PROBE | {"initialDelaySeconds": 12},
+    }
+    with cluster.namespace("db") as db:
+        with cluster.cordoned(*others):
+            db.kubectl("apply", "-f", ROOT / "examples/responder.yaml")
+            db.apply(
+                objects.policy("jobs", objects.JOBS, atMost="1h"),
+                objects.job("backup"),
+                objects.workload("StatefulSet", "db", "Server", responder="db.acme.io/failover"),
+                objects.workload("Deployment", "web", "Server", labels=_SURGE, container=web),
+                objects.workload("Deployment", "control", "Server", container=web),
+                objects.service("web"),
+                objects.service("control"),
+                objects.pod("traffic", "Traffic", "web", "control", nodeName=others[0]),
+            )
+            db.wait_until_ready(7)
+        responder = cluster.leader("db", "failover")
+        assert responder["spec"]["nodeName"] == node
+        database = db.get("pod", "db-0")
+        eventually(
+            lambda: all(each["served"] for each in db.call("traffic", "results").values()),
+            "both Services answer",
+        )
+
+        with (
+            repeatedly(lambda: sum(map(is_ready, db.pods("app=responder"))), 1) as responders,
+            cluster.draining(node, "--delete-emptydir-data") as drain,
+        ):
+            eventually(
+                lambda: {p["metadata"]["labels"]["app"] for p in _on(node, db)} == {"backup"},
+                "only the Job is left on the node",
+            )
+            drain.wait_for_refusals("db", "backup")
+            _finish_job(db, "backup")
+            drain.finish()
+
+        eventually(lambda: _succeeded(db, "backup"), "the Job is complete")
+        traffic = db.call("traffic", "results")
+        assert traffic["web"]["errors"] == []
+        assert traffic["control"]["errors"] != []
+        messages = [
+            entry.get("message")
+            for eviction in db.get("evictions")["items"]
+            for entry in eviction["status"]["responders"]
+        ]
+        assert f"Drained: preparing db/db-0 at {database['status']['podIP']}" in messages
+        assert min(responders) >= 1
+        db.wait_until_ready(2, "app=responder")
+        assert restarts(db.pods("app=responder")) == 0
+        assert cluster.leader("db", "failover")["spec"]["nodeName"] in others
+        assert cluster.leader(SYSTEM, "usher-controller")["spec"]["nodeName"] in others
+        assert db.get("deployment", "web")["spec"]["replicas"] == 1
+
+
+def _on(node, namespace, selector=""):
+    return [pod for pod in namespace.pods(selector) if pod["spec"].get("nodeName") == node]
+
+
+def _start_store(namespace):
+    spread = {
+        "maxSkew": 1,
+        "topologyKey": "kubernetes.io/hostname",
+        "whenUnsatisfiable": "DoNotSchedule",
+        "nodeTaintsPolicy": "Honor",
+        "labelSelector": _STORE,
+    }
+    namespace.apply(
+        objects.pod("coordinator", "Coordinator"),
+        objects.service("coordinator"),
+        objects.workload(
+            "StatefulSet", "store", "Member", replicas=3, topologySpreadConstraints=[spread]
+        ),
+    )
+
+
+def test_policy_alone_keeps_a_store_available_while_two_nodes_are_drained(cluster, release):
+    release.use("sidecar")
+    first, second, _ = cluster.nodes
+    with cluster.namespace("store") as store, cluster.namespace("store-control") as control:
+
+        def state(namespace):
+            return namespace.call("coordinator", "state")
+
+        probe = {"httpGet": {"port": "admin", "path": "/safe-to-evict"}}
+        store.apply(objects.policy("store", _STORE, atMost="30m", until=probe))
+        control.apply(objects.pdb("store"))
+        for each in (store, control):
+            _start_store(each)
+        for each in (store, control):
+            each.wait_until_ready(4)
+            assert {p["spec"]["nodeName"] for p in each.pods("app=store")} == set(cluster.nodes)
+            eventually(lambda each=each: not state(each)["missing"], "all members have caught up")
+            each.call("coordinator", "pause")
+        members = {p["spec"]["nodeName"]: p["metadata"]["name"] for p in store.pods("app=store")}
+
+        with (
+            cluster.cordoned(first, second),
+            cluster.draining(first, "--pod-selector=app=store") as one,
+            cluster.draining(second, "--pod-selector=app=store") as other,
+        ):
+            eventually(lambda: state(control)["worst"] == 2, "the PDB lets a second member leave")
+            (moved,) = eventually(lambda: state(store)["missing"], "one member is evicted")
+            store.wait_until_ready(4)
+            node, drain = (second, other) if moved == members[first] else (first, one)
+            drain.wait_for_refusals("store", members[node], count=2)
+            eventually(
+                lambda: "503" in drain.refusals("store", members[node])[-1],
+                "the drain shows the endpoint's answer",
+            )
+            for each in (store, control):
+                each.call("coordinator", "resume")
+            one.finish()
+            other.finish()
+        assert state(store)["worst"] == 1
+        assert not _on(first, store, "app=store") + _on(second, store, "app=store")
+
+
+def test_sidecar_topology_rotates_its_ca_without_a_failed_write(cluster, release):
+    release.use("sidecar")
+    _check_ca_rotation(cluster)
+
+
+def test_pods_stay_held_through_a_rolling_upgrade_and_a_change_of_topology(cluster, release):
+    release.use("sidecar")
+    node = cluster.nodes[0]
+    with cluster.namespace("upgrade") as app:
+        app.apply(
+            objects.job("backup", nodeName=node),
+            objects.pod("db", "Server", responder=_ABSENT_RESPONDER, nodeName=node),
+        )
+        app.wait_until_ready(2)
+        app.apply(objects.policy("jobs", objects.JOBS, atMost="1h"))
+        with cluster.draining(node, "--force", "--pod-selector=app in (backup, db)") as drain:
+
+            def check_held():
+                drain.wait_for_refusals("upgrade", "backup", "db")
+                assert sum(map(is_ready, app.pods())) == 2
+
+            def replace_all_pods(values):
+                old = {pod["metadata"]["uid"] for pod in cluster.pods(SYSTEM)}
+                release.upgrade(values)
+                assert not old & {pod["metadata"]["uid"] for pod in cluster.pods(SYSTEM)}
+
+            check_held()
+            with repeatedly(lambda: _validated_write(cluster), 0.5) as errors:
+                replace_all_pods({"podAnnotations.rolled": "once"})
+            assert set(errors) == {None}
+            check_held()
+            replace_all_pods({"topology": "separate"})
+            check_held()
+            _finish_job(app, "backup")
+            app.kubectl("delete", "pod", "db")
+            drain.finish()
+        eventually(lambda: _succeeded(app, "backup"), "the Job is complete")
+
+
+def test_separate_topology_passes_helm_test_under_restricted(cluster, release):
+    release.use("separate")
+    _check_helm_test(cluster)
+
+
+def test_separate_topology_rotates_its_ca_without_a_failed_write(cluster, release):
+    release.use("separate")
+    _check_ca_rotation(cluster)
+
+
+def test_stopped_kubelet_causes_an_eviction_request_until_it_continues(cluster, release):
+    release.use("separate")
+    leader = cluster.leader(SYSTEM, "usher-controller")["spec"]["nodeName"]
+    # Pods on a failed node leave their Services, so one webhook has to run elsewhere.
+    webhooks = {p["spec"]["nodeName"] for p in cluster.pods(SYSTEM) if "webhook" in _containers(p)}
+    node = next(each for each in cluster.nodes if each != leader and webhooks - {each})
+    root = {"securityContext": {"runAsUser": 0}}
+    with cluster.namespace("health") as app:
+        app.apply(
+            objects.pod("db", "Server", responder=_ABSENT_RESPONDER, nodeName=node),
+            objects.pod("control", "Server", responder=_ABSENT_RESPONDER, nodeName=leader),
+            objects.pod("switch", "KubeletSwitch", nodeName=node, hostPID=True, container=root),
+        )
+        app.wait_until_ready(3)
+
+        def requested():
+            specs = [each["spec"] for each in app.get("evictionrequests")["items"]]
+            return [each["target"]["pod"]["name"] for each in specs if each["intent"] == "Eviction"]
+
+        def responder_states():
+            return [
+                each["state"]
+                for eviction in app.get("evictions")["items"]
+                for each in eviction.get("status", {}).get("targetResponders", ())
+                if each["name"] == _ABSENT_RESPONDER
+            ]
+
+        app.call("switch", "off")
+        try:
+            eventually(lambda: not is_ready(app.get("pod", "db")), "the node is unreachable")
+            eventually(lambda: responder_states() == ["Active"], "the responder has its turn")
+            assert requested() == ["db"]
+        finally:
+            app.call("switch", "on")
+        eventually(lambda: not requested(), "the request is withdrawn")
+        eventually(lambda: responder_states() != ["Active"], "the responder's turn has ended")
+        app.wait_until_ready(3)
+        assert restarts(app.pods()) == 0

@@ -1,0 +1,1 @@
+"""A Kubernetes cluster with real kubelets and Usher's image, without a container engine."""
