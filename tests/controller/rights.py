@@ -42,11 +42,11 @@ PERMISSIONS: Final[list[Object]] = [
     },
     {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get"]},
     {"apiGroups": ["policy"], "resources": ["poddisruptionbudgets"], "verbs": ["list", "watch"]},
-    {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["list"]},
+    {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["list", "watch"]},
     {
         "apiGroups": ["usher.dev"],
         "resources": ["responderpolicies", "clusterresponderpolicies"],
-        "verbs": ["list"],
+        "verbs": ["list", "watch"],
     },
     {
         "apiGroups": ["usher.dev"],
