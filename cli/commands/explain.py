@@ -155,8 +155,10 @@ def _markdown_sections(entry: RuleDoc) -> Iterator[str]:
             yield f"- **{label}:** `{text}`"
         elif text:
             yield f"- **{label}:** {_escape_markdown(text)}"
+    if entry.fields:
+        yield "- **Fields:**"
     for kinds, fields in _group_by_kinds(entry.fields).items():
-        yield f"- **{kinds}:** {', '.join(f'`{field}`' for field in fields)}"
+        yield f"  - {kinds}: {', '.join(f'`{field}`' for field in fields)}"
 
 
 def _group_by_kinds(lines: Iterable[str]) -> dict[str, list[str]]:

@@ -167,7 +167,5 @@ def test_family_name_finds_its_rules_and_their_files(usher, family):
 
 def test_markdown_lists_a_field_once_for_the_kinds_that_share_it(usher):
     markdown = usher("explain", "unique-keys", "-o", "markdown").stdout
-    assert "- **ResponderPolicy, ClusterResponderPolicy:** `spec.responders (name)`\n" in markdown
-    assert (
-        "- **Eviction:** `status.requesters (name)`, `status.targetResponders (name)`" in markdown
-    )
+    assert "  - ResponderPolicy, ClusterResponderPolicy: `spec.responders (name)`\n" in markdown
+    assert "  - Eviction: `status.requesters (name)`, `status.targetResponders (name)`" in markdown
