@@ -1,9 +1,13 @@
 """``usher controller`` before it reaches any API server."""
 
+import errno
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from cli.commands import controller
+from cluster.listening import AddressError
 from tests.cli.conftest import Usher
 
 
@@ -43,3 +47,20 @@ def test_a_requester_must_be_one(usher: Usher, requester: str) -> None:
     run = usher("controller", "--node-health", "--node-health-requester", requester)
     assert run.exit_code == 2
     assert "'--node-health-requester': " in run.stderr
+
+
+@pytest.mark.parametrize(
+    ("error", "exit_code"),
+    [
+        (AddressError("127.0.0.1", 8081, OSError(errno.EADDRINUSE, "in use")), 2),
+        (AddressError("127.0.0.1", 80, OSError(errno.EACCES, "denied")), 2),
+        (OSError(errno.EMFILE, "Too many open files"), 3),
+    ],
+)
+def test_only_a_failed_bind_is_blamed_on_the_health_port(usher, monkeypatch, error, exit_code):
+    Path("config").write_text("{current-context: c, contexts: [{name: c, context: {}}]}")
+    monkeypatch.setattr(controller, "launch", Mock(side_effect=error))
+    run = usher("controller", "--kubeconfig", "config")
+    assert run.exit_code == exit_code
+    assert error.strerror in run.stderr
+    assert ("--health-port" in run.stderr) == (exit_code == 2)
