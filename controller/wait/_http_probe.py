@@ -51,7 +51,10 @@ def _declared_port(spec: Mapping[str, Any], wanted: int | str | None) -> int:
     for container in (*spec["containers"], *sidecars):
         for port in container.get("ports", ()):
             number: int = port["containerPort"]
-            if port.get("protocol", "TCP") == "TCP" and wanted in (number, port.get("name", "")):
+            if port.get("protocol", "TCP") == "TCP" and wanted in (
+                number,
+                port.get("name", number),
+            ):
                 return number
     raise UnreachableEndpointError("the pod declares no such TCP port")
 

@@ -1,0 +1,91 @@
+"""The conditions ``whileAnnotated`` and ``until.httpGet``, and how a limit is reported."""
+
+from datetime import timedelta
+
+import pytest
+
+from controller.wait.planning import next_responder_status
+from rules._wait import WaitingPod, decide_wait, longest_wait, needed_probes
+from rules._wait_annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from rules.api import ResponderStatus
+from rules.policies import WAIT_RESPONDER, HttpGet
+from tests.wait.test_planning import BUSY, CAP, MINUTE, START, policy
+
+ANNOTATED = {"whileAnnotated": True}
+UNTIL = {"until": {"httpGet": {"port": "admin", "path": "/safe"}}}
+
+
+def pod(*waits, annotations=None, **changes):
+    policies = [policy(wait) for wait in waits]
+    created = START - 60 * MINUTE
+    found = WaitingPod(created, {"busy": "true"}, policies, start_time=START - 10 * MINUTE)
+    return found._replace(annotations=annotations or {}, **changes)
+
+
+def decide(held, now=START):
+    return decide_wait(held, START, CAP, now)
+
+
+@pytest.mark.parametrize(
+    ("annotations", "minutes"),
+    [
+        ({DO_NOT_DISRUPT: "true"}, 240),
+        ({DO_NOT_DISRUPT: "30m"}, 20),
+        ({DO_NOT_DISRUPT: "1.5h"}, 80),
+        ({DO_NOT_DISRUPT: "2000000h"}, 240),
+        ({SAFE_TO_EVICT: "false"}, 240),
+        ({SAFE_TO_EVICT: "on-completion"}, 240),
+        ({SAFE_TO_EVICT: "true", DO_NOT_DISRUPT: "true"}, 240),
+        ({SAFE_TO_EVICT: "false", DO_NOT_DISRUPT: "30m"}, 240),
+    ],
+)
+def test_annotation_holds_the_pod_only_by_opt_in(annotations, minutes):
+    held, until = pod(ANNOTATED, annotations=annotations), START + minutes * MINUTE
+    assert decide(held).until == until
+    assert not decide(held, until).holds
+    assert not decide(pod({"minAge": "1m"}, annotations=annotations)).holds
+
+
+@pytest.mark.parametrize("annotation", [DO_NOT_DISRUPT, SAFE_TO_EVICT])
+@pytest.mark.parametrize(
+    "value", ["", "True", "False", "10m", "0s", "-5m", "30", "1d", "9" * 40 + "h"]
+)
+def test_invalid_or_expired_annotation_is_ignored(annotation, value):
+    assert not decide(pod(ANNOTATED, annotations={annotation: value})).holds
+
+
+def test_duration_holds_a_pod_without_a_start_time():
+    assert decide(pod(ANNOTATED, annotations={DO_NOT_DISRUPT: "1s"}, start_time=None)).is_limit
+
+
+def test_window_must_be_open_when_the_annotation_expires():
+    wait = ANNOTATED | {"windows": [{"from": "12:00", "for": "5m"}, {"from": "14:00", "for": "5m"}]}
+    assert decide(pod(wait, annotations={DO_NOT_DISRUPT: "30m"})).until == START + 120 * MINUTE
+
+
+def test_probe_holds_the_pod_until_it_passes_or_the_limit():
+    held = pod(UNTIL, probe_problem="it answered 503")
+    assert "until GET /safe on port admin answers 200 (it answered 503)" in decide(held).message
+    assert decide(held, START + 240 * MINUTE).is_expired
+    released = decide(pod(UNTIL, probe_problem=""))
+    assert (released.holds, released.is_expired) == (False, False)
+
+
+def test_pod_is_probed_only_when_nothing_else_holds_it():
+    assert needed_probes(pod(UNTIL, UNTIL), START, CAP, START) == (HttpGet("admin", "/safe"),)
+    assert needed_probes(pod(UNTIL, {"while": BUSY}), START, CAP, START) == ()
+    assert needed_probes(pod(UNTIL | {"minAge": "2h"}), START, CAP, START) == ()
+    assert needed_probes(pod(UNTIL), START, CAP, START + 240 * MINUTE) == ()
+
+
+@pytest.mark.parametrize(
+    ("waits", "hours"), [([], 0), ([{}, {"atMost": "1h"}], 4), ([{"atMost": "7d"}], 10)]
+)
+def test_longest_wait_is_capped(waits, hours):
+    assert longest_wait(map(policy, waits), CAP) == timedelta(hours=hours)
+
+
+@pytest.mark.parametrize(("wait", "expected"), [({}, None), ({"minAge": "2h"}, 60)])
+def test_limit_is_not_reported_as_an_expected_end(wait, expected):
+    report = next_responder_status(ResponderStatus(WAIT_RESPONDER, START), decide(pod(wait)), START)
+    assert report.expected_completion_time == (expected and START + expected * MINUTE)

@@ -1,0 +1,144 @@
+"""The controller probes held pods on a real API server. Their endpoints are local test servers.
+
+The controller runs in the test's process, so that every pod's address can be the loopback.
+"""
+
+import asyncio
+from contextlib import asynccontextmanager, suppress
+
+import pytest
+from aiohttp import web
+
+from cluster.client import Cluster
+from cluster.event import EventLevel
+from cluster.kubeconfig import Kubeconfig
+from controller.app import Controller
+from controller.metrics import Metrics
+from controller.settings import Settings
+from controller.wait import _http_probe, _prober
+from controller.wait.add_on import WaitSettings
+from rules._holds import PROBE_PROBLEM_ANNOTATION
+from tests.chart.registration import request_for
+from tests.controlplane import Mode
+from tests.e2e.waiting import eventually, eventually_reach
+from tests.gate.scene import Node, gated
+from tests.gate.tools import KubectlDrain
+from tests.wait.scene import apply, is_running, policy_for, request_metadata, wait_for_denial
+
+pytestmark = pytest.mark.e2e
+
+UNTIL = {"atMost": "30m", "until": {"httpGet": {"port": "admin", "path": "/safe-to-evict"}}}
+HANGING = 500
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with gated(Mode.CRD_1_30) as (cluster, webhook), webhook.replica("--wait-probes") as replica:
+        webhook.route_gate_to(replica)
+        yield cluster
+
+
+@pytest.fixture(autouse=True)
+def loopback(monkeypatch):
+    monkeypatch.setattr(_http_probe, "_pod_address", lambda _: "127.0.0.1")
+
+
+@asynccontextmanager
+async def probing_controller(cluster):
+    kubeconfig = Kubeconfig(cluster.plane.kubeconfig())
+    settings = Settings(
+        kubeconfig, "test", None, events=EventLevel.NONE, wait=WaitSettings(probes=True)
+    )
+    async with Cluster(kubeconfig, "usher-controller") as client:
+        task = asyncio.create_task(Controller(client, settings, Metrics()).watch_and_reconcile())
+        try:
+            yield
+        finally:
+            task.cancel()
+            with suppress(asyncio.CancelledError):
+                await task
+
+
+def create_member(node, name, port, owner=None):
+    containers = [{"name": "c", "image": "c", "ports": [{"name": "admin", "containerPort": port}]}]
+    metadata = {"name": name}
+    if owner:
+        reference = {"apiVersion": "v1", "kind": "ConfigMap", "controller": True}
+        metadata["ownerReferences"] = [reference | {key: owner[key] for key in ("name", "uid")}]
+    pod = {"metadata": metadata, "spec": {"nodeName": node.name, "containers": containers}}
+    return node.call("POST", node.path("pods"), pod).body
+
+
+def wait_until_all_run(node):
+    pending = f"{node.path('pods')}?limit=1&fieldSelector=status.phase!=Running"
+    eventually(lambda: not node.call("GET", pending).body["items"], "all pods run")
+
+
+async def test_drain_waits_for_a_yes_and_asks_the_next_pod_again(cluster, aiohttp_server, tmp_path):
+    node, pods, is_caught_up = Node(cluster), [], asyncio.Event()
+
+    async def answer(_):
+        running = await asyncio.to_thread(lambda: [is_running(node, pod) for pod in pods])
+        return web.Response(status=200 if is_caught_up.is_set() and all(running) else 503)
+
+    def problem(pod):
+        return request_metadata(node, pod)["annotations"].get(PROBE_PROBLEM_ANNOTATION)
+
+    def scenario(port):
+        owner = node.call("POST", node.path("configmaps"), {"metadata": {"name": "db"}}).body
+        pods.extend(create_member(node, f"db-{n}", port, owner["metadata"]) for n in range(2))
+        wait_until_all_run(node)
+        apply(node, policy_for(node, UNTIL))
+        eventually(lambda: "no recent" in node.evict("db-0").message, "the gate expects probes")
+        drain = KubectlDrain(node, tmp_path)
+        wait_for_denial(drain, "on port admin answers 200 (it answered 503)")
+        is_caught_up.set()
+        eventually(lambda: not all(is_running(node, pod) for pod in pods), "one pod is evicted")
+        (left,) = (pod for pod in pods if is_running(node, pod))
+        create_member(node, "db-2", port, owner["metadata"])
+        eventually(lambda: problem(left) == "it answered 503", "the other pod is asked again")
+        assert is_running(node, left)
+        pods[:] = [left]
+        drain.wait()
+
+    app = web.Application()
+    app.router.add_get("/safe-to-evict", answer)
+    server = await aiohttp_server(app)
+    async with probing_controller(cluster):
+        await asyncio.to_thread(scenario, server.port)
+
+
+async def test_hanging_endpoints_delay_no_other_eviction(cluster, monkeypatch):
+    monkeypatch.setattr(_http_probe, "TIMEOUT_SECONDS", 3600)
+    node, other, connections = Node(cluster), Node(cluster), []
+
+    def request(target, pod):
+        name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
+        assert cluster.api("POST", target.path("evictionrequests"), request_for(name, name, uid)).ok
+
+    def hold_pods(port):
+        apply(node, policy_for(node, UNTIL))
+        pods = [create_member(node, f"db-{n}", port) for n in range(HANGING)]
+        wait_until_all_run(node)
+        for pod in pods:
+            request(node, pod)
+
+    def evict_another_pod():
+        eventually_reach(HANGING, lambda: len(node.list("evictions")), "all pods are requested")
+        eventually_reach(_prober.MAX_CONCURRENT, lambda: len(connections), "the probes hang")
+        request(other, other.run_pod("web"))
+        other.wait_until_gone("pods", "web")
+        assert len(connections) == _prober.MAX_CONCURRENT
+        assert len(node.list("pods")) == HANGING
+
+    server = await asyncio.start_server(
+        lambda _, writer: connections.append(writer), "127.0.0.1", 0
+    )
+    try:
+        await asyncio.to_thread(hold_pods, server.sockets[0].getsockname()[1])
+        async with probing_controller(cluster):
+            await asyncio.to_thread(evict_another_pod)
+    finally:
+        server.close()
+        for writer in connections:
+            writer.close()
