@@ -223,8 +223,8 @@ def _gate(cluster: Cluster) -> Iterator[Usher]:
     ):
         probe = Users(cluster)
         _run_pod(probe, "db-0", "node-0", _RESPONDERS[0])
-        path = probe.path("pods", "db-0", "eviction")
-        body = {"metadata": {"name": "db-0"}, "deleteOptions": _DRY_RUN}
+        path = probe.path("pods", "db-0", "eviction") + "?dryRun=All"
+        body = {"metadata": {"name": "db-0"}}
         eventually(lambda: cluster.api("POST", path, body).code == 429, "the gate is in effect")
         yield usher
 

@@ -1,9 +1,11 @@
-"""``make bench-wait``: the controller's memory and writes while a policy holds many pods.
+"""``make bench-wait``: memory and writes while a policy holds many pods.
 
-The baseline is the same controller with the same pods, before their eviction is requested.
+Half of the pods are held by explicit requests, and half by the gate, unless ``--called`` says
+otherwise. The baseline is the same processes with the same pods, before any eviction.
 """
 
 import argparse
+import re
 import tempfile
 import time
 from collections.abc import Callable
@@ -11,28 +13,38 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
-from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
+from rules.policies import POLICY_API_VERSION
 from tests.bench.contenders import peak_megabytes, processor_seconds
-from tests.chart.registration import request_for
+from tests.chart.registration import registered, request_for
 from tests.controller.program import NODE, Users, running
+from tests.controller.rights import CONTROLLER
 from tests.controlplane import Mode
 from tests.e2e.api import Object
-from tests.e2e.cluster import running_cluster
+from tests.e2e.cluster import Cluster, running_cluster
+from tests.e2e.usher import running_usher
 
 _HEARTBEAT_CYCLE_SECONDS: Final = 630
-_WRITES: Final = "usher_controller_writes_total"
+_ROUNDS: Final = 6
+"""Of retries in that time. kubectl retries more often, which costs reads but no more writes."""
+_WRITE_COUNT: Final = re.compile(
+    r'^apiserver_request_total\{(?=.*,resource="eviction)'
+    r'(?=.*verb="(?:POST|PUT|PATCH|APPLY)").* (\S+)$',
+    re.MULTILINE,
+)
 _POLICY: Final = {
     "apiVersion": POLICY_API_VERSION,
     "kind": "ClusterResponderPolicy",
     "metadata": {"name": "all"},
-    "spec": {"podSelector": {}, "wait": {"atMost": "4h", "while": {}}},
+    "spec": {"podSelector": {}, "wait": {"atMost": "4h"}},
 }
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pods", type=int, nargs="?", default=5000)
-    count = parser.parse_args().pods
+    parser.add_argument("--called", type=float, default=0.5, help="the share that the gate holds")
+    options = parser.parse_args()
+    count = options.pods
     with (
         running_cluster(Mode.NATIVE) as cluster,
         tempfile.TemporaryDirectory() as folder,
@@ -41,22 +53,59 @@ def main() -> None:
         cluster.plane.start_kubelet(NODE)
         users = Users(cluster)
         users.call("POST", f"/apis/{POLICY_API_VERSION}/clusterresponderpolicies", _POLICY)
-        pods = list(pool.map(lambda n: users.create_pod(f"job-{n}", WAIT_RESPONDER), range(count)))
+        pods = list(pool.map(lambda n: users.create_pod(f"job-{n}"), range(count)))
+        split = round(count * options.called)
+        called, requested = pods[:split], pods[split:]
         pending = f"{users.path('pods')}?limit=1&fieldSelector=status.phase!=Running"
         _wait_until(lambda: not users.call("GET", pending).body["items"])
-        with running(cluster, Path(folder), "--no-leader-elect", "--log-level=info") as controller:
+        flags = ("--kubeconfig", str(cluster.plane.kubeconfig()), "--controllers", CONTROLLER)
+        with (
+            running(cluster, Path(folder), "--no-leader-elect", "--log-level=info") as controller,
+            running_usher(Path(folder), *flags) as webhook,
+        ):
             _wait_until(lambda: controller.ask("/readyz")[0] == 200)
-            baseline = peak_megabytes(controller.pid)
-            list(pool.map(lambda pod: _request(users, pod), pods))
-            _wait_until(lambda: controller.metric("usher_controller_waiting_pods") == count)
-            _wait_until(lambda: controller.metric("usher_controller_queue_depth") == 0)
-            writes, cpu = controller.metric(_WRITES), processor_seconds(controller.pid)
-            time.sleep(_HEARTBEAT_CYCLE_SECONDS)
-            rate = (controller.metric(_WRITES) - writes) / count / _HEARTBEAT_CYCLE_SECONDS
-            cores = (processor_seconds(controller.pid) - cpu) / _HEARTBEAT_CYCLE_SECONDS
-            added = peak_megabytes(controller.pid) - baseline
-    print(f"{count} waiting pods add {added:.0f} MiB to {baseline:.0f} MiB")
-    print(f"{rate * 300:.2f} writes per pod in five minutes; {cores:.3f} cores")
+            pids = {"controller": controller.pid, "webhook": webhook.pid}
+            baselines = {name: peak_megabytes(pid) for name, pid in pids.items()}
+            list(pool.map(lambda pod: _request(users, pod), requested))
+            with registered(cluster, webhook):
+                _wait_until(lambda: _evict(users, pods[0], "?dryRun=All") == 429)
+
+                def retry() -> None:
+                    assert set(pool.map(lambda pod: _evict(users, pod), called)) <= {429}
+
+                retry()
+                waiting = "usher_controller_waiting_pods"
+                _wait_until(lambda: controller.metric(waiting) == len(requested))
+                _wait_until(lambda: controller.metric("usher_controller_queue_depth") == 0)
+                retry()
+                assert webhook.metric("usher_webhook_gate_waiting_pods") == len(called)
+                rate, cores = _measure(cluster, controller.pid, retry)
+            for name, pid in pids.items():
+                added = peak_megabytes(pid) - baselines[name]
+                print(f"{count} pods add {added:.0f} MiB to the {name}'s {baselines[name]:.0f} MiB")
+    print(f"{rate * 300 / count:.2f} writes per pod in five minutes; controller: {cores:.3f} cores")
+
+
+def _measure(cluster: Cluster, pid: int, retry: Callable[[], None]) -> tuple[float, float]:
+    """Return the writes and the controller's CPU seconds, per second."""
+    writes, cpu, began = _writes(cluster), processor_seconds(pid), time.monotonic()
+    for number in range(1, _ROUNDS + 1):
+        due = began + number * _HEARTBEAT_CYCLE_SECONDS / _ROUNDS
+        time.sleep(max(0, due - time.monotonic()))
+        retry()
+    elapsed = time.monotonic() - began
+    return (_writes(cluster) - writes) / elapsed, (processor_seconds(pid) - cpu) / elapsed
+
+
+def _writes(cluster: Cluster) -> float:
+    """How often Evictions and EvictionRequests have been written."""
+    return sum(map(float, _WRITE_COUNT.findall(cluster.plane.request("GET", "/metrics")[1])))
+
+
+def _evict(users: Users, pod: Object, query: str = "") -> int:
+    name = pod["metadata"]["name"]
+    path = users.path("pods", name, "eviction") + query
+    return users.cluster.api("POST", path, {"metadata": {"name": name}}).code
 
 
 def _request(users: Users, pod: Object) -> None:

@@ -19,6 +19,16 @@ BLOCKS: Final[list[Any]] = [
 POLICIES: Final = [block for block in BLOCKS if block.get("kind", "").endswith("Policy")]
 
 
+RECIPES: Final = [block for block in BLOCKS if "kind" not in block]
+
+
+def test_recipes_are_valid_and_cause_no_warning() -> None:
+    assert RECIPES
+    for spec in RECIPES:
+        policy = POLICIES[0] | {"spec": spec}
+        assert evaluate(request(policy["kind"], read(policy))).violations == ()
+
+
 def test_there_is_a_policy_of_each_kind() -> None:
     kinds = [policy["kind"] for policy in POLICIES]
     assert kinds == [ResponderPolicy.__name__, ClusterResponderPolicy.__name__]

@@ -11,7 +11,7 @@ from aiohttp import web
 
 from cluster.client import Cluster
 from cluster.event import EventLevel
-from cluster.kubeconfig import Kubeconfig
+from cluster.kubeconfig import find_kubeconfig
 from controller.app import Controller
 from controller.metrics import Metrics
 from controller.settings import Settings
@@ -45,7 +45,7 @@ def loopback(monkeypatch):
 
 @asynccontextmanager
 async def probing_controller(cluster):
-    kubeconfig = Kubeconfig(cluster.plane.kubeconfig())
+    kubeconfig = find_kubeconfig(cluster.plane.kubeconfig(), "", {})
     settings = Settings(
         kubeconfig, "test", None, events=EventLevel.NONE, wait=WaitSettings(probes=True)
     )
