@@ -39,6 +39,8 @@ WAIT_RETRY_WINDOW: Final = timedelta(minutes=7)
 """The caller for a waiting pod counts as retrying for this long after a recorded call."""
 PROBE_LIFETIME: Final = timedelta(seconds=10)
 """How long an answer of 200 is valid. kubectl retries every 5 seconds."""
+CLOCK_ERROR: Final = timedelta(seconds=2)
+"""How far two processes' estimates of the API server's time may differ."""
 
 _HARMLESS_RESPONDERS: Final = frozenset({WAIT_RESPONDER, SURGE_RESPONDER, EVICTOR})
 

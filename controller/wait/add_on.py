@@ -17,6 +17,7 @@ from controller.eviction.routing import WorkItem, target_uid
 from controller.evictor.planning import responder_status_write, status_admission_request
 from controller.wait._prober import Prober
 from controller.wait.planning import next_responder_status
+from rules._holds import CLOCK_ERROR
 from rules._wait import DEFAULT_WAIT_LIMIT, WaitDecision
 from rules.api import Eviction, ResponderStatus
 from rules.current_eviction import has_ended
@@ -110,8 +111,9 @@ class WaitAddOn(AddOn):
         decision = await self._decide(Key(item.key.namespace, target.name), target.uid)
         # No status may predate its turn.
         now = max(stored.start_time, self._core.cluster.time.now().replace(microsecond=0))
-        if decision.until and decision.until <= now:
-            return timedelta(seconds=1)
+        end = decision.until or decision.limit
+        if end and end <= now < end + CLOCK_ERROR:
+            return CLOCK_ERROR  # the gate checks the evictor's call, and must see the end too
         if report := next_responder_status(stored, decision, now):
             snapshot = Snapshot(evictions=(eviction,))
             request = status_admission_request(item.key, report, snapshot, now)

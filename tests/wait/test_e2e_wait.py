@@ -241,8 +241,8 @@ def test_limit_survives_a_restart_and_a_leader_change_and_ends_with_a_warning(be
         text = drain.wait()
         requested.wait_until_gone("pods", "runner")
         for node in (called, requested):
-            (warning,) = eventually(lambda n=node: warnings(n, "EvictionWaitExpired"), "it expires")
-            assert "stopped waiting at the limit of 25s" in warning
+            found = eventually(lambda n=node: warnings(n, "EvictionWaitExpired"), "it expires")
+            assert ["stopped waiting at the limit of 25s" in each for each in found] == [True]
         assert webhook.usher.metric("usher_webhook_gate_waits_expired_total") == 1
     limit = first.rpartition("; ")[2]
     assert text.count("waiting until") == text.count(limit)

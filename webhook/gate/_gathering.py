@@ -4,7 +4,6 @@ The caches alone can hold a retry, and a cached pod can show that nothing protec
 pod is admitted, and its responders are started, only after an uncached read.
 """
 
-from datetime import timedelta
 from typing import Final
 
 from cluster._policy_cache import PolicyCache
@@ -12,7 +11,7 @@ from cluster._wait_reader import WaitReader
 from cluster.client import Cluster
 from cluster.facts import ClusterLookupError, ClusterStateFinder
 from cluster.failures import ClusterFailure, Forbidden
-from rules._holds import has_disruption_started
+from rules._holds import CLOCK_ERROR, has_disruption_started
 from rules._wait import PROBES_OFF, waiting_pod
 from rules.api import PodReference
 from rules.decode import DecodeError
@@ -47,8 +46,6 @@ from webhook.gate.requests import WriteError
 from webhook.limits import OverloadedError
 from webhook.settings import WebhookSettings
 
-_CLOCK_ERROR: Final = timedelta(seconds=2)
-"""Of the gate's estimate of the API server's time."""
 _ENDED_STATES: Final = (PodState.GONE, PodState.TERMINAL, PodState.TERMINATING, PodState.MIRROR)
 
 
@@ -159,7 +156,7 @@ class Gatherer:
             return True
         # On a node that is being drained, only the drain that removed the predecessor skips it.
         last_call = earlier.last_eviction_call_time(call.user.name) or ZERO
-        return target.node == earlier.node and drained_since - last_call <= _CLOCK_ERROR
+        return target.node == earlier.node and drained_since - last_call <= CLOCK_ERROR
 
     async def _assess(self, call: EvictionCall, target: PodToEvict | None) -> Findings:
         found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
