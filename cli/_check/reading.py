@@ -1,6 +1,7 @@
 """Read a cluster for ``usher check``, with a fixed number of lists and one dry run."""
 
 from collections.abc import Awaitable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final, TypeVar
 
@@ -78,7 +79,7 @@ class CheckClient(Cluster):
         is_served = await self.serves(EVICTIONS)
         evictions = is_native = None
         if is_served:
-            evictions = await if_permitted(self._list(EVICTIONS, Eviction, namespace))
+            evictions = await if_permitted(self._list_evictions(namespace))
             is_native = await if_permitted(self.is_built_in(EVICTIONS, namespace or "default"))
         leadership = await if_permitted(self._read_leadership(leases))
         budgets = await if_permitted(self._list(DISRUPTION_BUDGETS, DisruptionBudget, namespace))
@@ -108,6 +109,12 @@ class CheckClient(Cluster):
     ) -> tuple[_ModelT, ...]:
         pages = self.encoded_pages(resource, namespace)
         return tuple([decode(model, item) async for page in pages for item in page.items])
+
+    async def _list_evictions(self, namespace: str) -> tuple[Eviction, ...]:
+        """List all namespaces if permitted: a responder may have reported in any of them."""
+        with suppress(Forbidden):
+            return await self._list(EVICTIONS, Eviction)
+        return await self._list(EVICTIONS, Eviction, namespace)
 
     async def _list_webhooks(self) -> list[Webhook]:
         return [

@@ -1,0 +1,101 @@
+"""Time usher check for ten times the pods and PDBs: python -m tests.bench.check
+
+Each size is one namespace on a real API server, which is the worst case for matching selectors. The
+time covers reading, checking and rendering, but not Python's start.
+"""
+
+import argparse
+import asyncio
+import json
+import math
+import time
+from io import StringIO
+from pathlib import Path
+
+from rich.console import Console
+
+from cli._check.building import build_report
+from cli._check.reading import CheckClient
+from cli._check.text import render
+from cluster.client import PAGE_SIZE
+from cluster.key import Key
+from cluster.kubeconfig import find_kubeconfig
+from rules.api import RESPONDERS_ANNOTATION
+from tests.controlplane import Mode
+from tests.e2e.cluster import Cluster, running_cluster
+from tests.e2e.times import ago
+
+TARGET = 12
+PODS_PER_PDB = 5
+PODS_PER_NODE = 50
+_RESPONDERS = {RESPONDERS_ANNOTATION: json.dumps([{"name": "acme.io/drain", "priority": 5000}])}
+
+
+def fill(cluster: Cluster, pods: int) -> str:
+    """Store running pods in a new namespace. Every workload has a PDB and a responder."""
+    namespace = cluster.new_namespace()
+    for number in range(pods):
+        app = f"web-{number // PODS_PER_PDB}"
+        labels = {"team": "shop", "app": app}
+        common = {"namespace": namespace, "labels": labels, "creationTimestamp": ago(hours=1)}
+        owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": app, "controller": True}
+        own = {"name": f"pod-{number}", "annotations": _RESPONDERS, "ownerReferences": [owner]}
+        node = f"node-{number % (pods // PODS_PER_NODE)}"
+        pod = {
+            "metadata": common | own,
+            "spec": {"nodeName": node, "containers": [{"name": "c", "image": "c"}]},
+            "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
+        }
+        cluster.etcd.put("pods", {"apiVersion": "v1", "kind": "Pod", **pod})
+        if number % PODS_PER_PDB == 0:
+            allowed = number // PODS_PER_PDB % 2  # half of the PDBs block
+            counts = dict.fromkeys(("currentHealthy", "expectedPods"), PODS_PER_PDB)
+            counts |= {"desiredHealthy": PODS_PER_PDB - allowed, "disruptionsAllowed": allowed}
+            pdb = {
+                "metadata": {"name": app, **common},
+                "spec": {"selector": {"matchLabels": labels}, "maxUnavailable": allowed},
+                "status": counts,
+            }
+            kind = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget"}
+            cluster.etcd.put("poddisruptionbudgets", kind | pdb)
+    return namespace
+
+
+async def measure(kubeconfig: Path, namespace: str, pods: int) -> tuple[float, float, int]:
+    """Return the elapsed time, the CPU time and the number of API calls."""
+    calls: list[object] = []
+    start, cpu = time.monotonic(), time.process_time()
+    found = find_kubeconfig(kubeconfig, "", {})
+    async with CheckClient(found, "bench", observe=lambda *call: calls.append(call)) as client:
+        state = await client.read_state(namespace, [Key("kube-system", "usher-controller")])
+    report = build_report(state)
+    Console(file=StringIO(), width=80).print(render(report))
+    assert sum(workload.pods for workload in report.workloads) == pods
+    return time.monotonic() - start, time.process_time() - cpu, len(calls)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--pods", type=int, default=1000, help="of the smaller size")
+    parser.add_argument("--rounds", type=int, default=3, help="the fastest one counts")
+    options = parser.parse_args()
+    sizes = (options.pods, 10 * options.pods)
+    with running_cluster(Mode.CRD_1_30) as cluster:
+        namespaces = {pods: fill(cluster, pods) for pods in sizes}
+        kubeconfig = cluster.plane.kubeconfig()
+        rounds = [
+            {pods: asyncio.run(measure(kubeconfig, namespaces[pods], pods)) for pods in sizes}
+            for _ in range(options.rounds)
+        ]
+    best = {pods: [*map(min, zip(*(each[pods] for each in rounds), strict=True))] for pods in sizes}
+    print("  pods   PDBs  seconds  CPU seconds  API calls  without further pages")
+    for pods, (seconds, cpu, calls) in best.items():
+        pdbs = pods // PODS_PER_PDB
+        pages = sum(math.ceil(count / PAGE_SIZE) - 1 for count in (pods, pdbs))
+        print(f"{pods:6} {pdbs:6} {seconds:8.2f} {cpu:12.2f} {calls:10} {calls - pages:22}")
+    (seconds, cpu, _), (more_seconds, more_cpu, _) = best.values()
+    print(f"ratio {more_seconds / seconds:15.1f} {more_cpu / cpu:12.1f} (target: at most {TARGET})")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,168 @@
+"""A cluster with the chart's registration, and workloads that each have a node to themselves."""
+
+import base64
+import json
+from contextlib import contextmanager
+
+import pytest
+
+from rules.api import EVICTOR, RESPONDERS_ANNOTATION
+from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER
+from tests.chart.registration import grant
+from tests.chart.rendering import NAMESPACE, render
+from tests.controller.program import present, reasons, states
+from tests.controller.rights import CONTROLLER
+from tests.controlplane import Mode
+from tests.e2e.api import MERGE_PATCH
+from tests.e2e.cluster import running_cluster
+from tests.e2e.usher import Usher
+from tests.e2e.waiting import eventually
+from tests.gate.scene import Node, controlled, set_ready
+
+SECRET = "s3cret" * 6
+LABELS = {"app": "web"}
+REGISTRATION = "/apis/admissionregistration.k8s.io/v1"
+_KINDS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
+_VALUES = {
+    "registration": {"gate": {"secret": SECRET}, "pods": {"policies": True}},
+    "serviceAccount": {"name": CONTROLLER.rpartition(":")[2]},
+    "surge": {"enabled": True},
+}
+_NO_ROLE = {"metadata": {"labels": {"role": None}}}
+_WAIT_LIMIT = ("--wait-limit", "1h")
+
+
+class Bed:
+    def __init__(self, cluster, webhook):
+        self.cluster = cluster
+        self.webhook = webhook
+        rendered = render(_VALUES | {"webhook": {"url": f"https://localhost:{webhook.port}"}})
+        self.configurations = [each for kind in _KINDS for each in rendered.all(kind)]
+        bundle = base64.b64encode(webhook.authority.pem_key_pair.certificate).decode()
+        for configuration in self.configurations:
+            for hook in configuration["webhooks"]:
+                hook["clientConfig"]["caBundle"] = bundle
+            path = f"{REGISTRATION}/{configuration['kind'].lower()}s"
+            assert cluster.api("POST", path, configuration).ok
+
+    def register(self, change=lambda _kind, hook: hook):
+        """Replace each of the chart's webhooks by what ``change`` returns. None removes it."""
+        for each in self.configurations:
+            hooks = list(filter(None, (change(each["kind"], hook) for hook in each["webhooks"])))
+            path = f"{REGISTRATION}/{each['kind'].lower()}s/{each['metadata']['name']}"
+            answer = self.cluster.api("PATCH", path, {"webhooks": hooks}, content_type=MERGE_PATCH)
+            assert answer.ok, answer.message
+
+
+@contextmanager
+def installed(folder):
+    with running_cluster(Mode.CRD_1_30, workloads=True) as cluster:
+        cluster.plane.start_controller_manager()
+        cluster.plane.start_kubelet()
+        grant(cluster, _VALUES)
+        with serving(cluster, folder / "webhook", "--gate-mutating") as webhook:
+            bed = Bed(cluster, webhook)
+            with controlled(cluster, folder / "controller", "--surge", *_WAIT_LIMIT):
+                yield bed
+
+
+@contextmanager
+def serving(cluster, folder, *flags, authority=None):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("USHER_GATE_SECRET", SECRET)
+        webhook = Usher(
+            folder,
+            *("--kubeconfig", str(cluster.plane.kubeconfig(CONTROLLER))),
+            *("--controllers", CONTROLLER, "--lease", f"{NAMESPACE}/usher-controller"),
+            *(*_WAIT_LIMIT, *flags),
+            authority=authority,
+        )
+    try:
+        yield webhook
+    finally:
+        webhook.stop()
+
+
+def ranked(*names):
+    """Responders that take their turns in this order."""
+    return [{"name": name, "priority": 9000 - place} for place, name in enumerate(names)]
+
+
+class Workload(Node):
+    """The Deployment ``web``. Its template names the node, so no scheduler is needed."""
+
+    def deploy(self, *responders, replicas=1, annotations=None):
+        declared = {RESPONDERS_ANNOTATION: json.dumps(ranked(*responders))} if responders else {}
+        template = {
+            "metadata": {"labels": LABELS, "annotations": declared | (annotations or {})},
+            "spec": {"nodeName": self.name, "containers": [{"name": "c", "image": "c"}]},
+        }
+        spec = {"replicas": replicas, "selector": {"matchLabels": LABELS}, "template": template}
+        self.call("POST", self.path("deployments"), {"metadata": {"name": "web"}, "spec": spec})
+        self.wait_for("deployments", "web", lambda d: d["status"].get("readyReplicas") == replicas)
+        self.originals = {pod["metadata"]["name"] for pod in self.list("pods")}
+        return self
+
+    def budget(self, name="web", labels=LABELS, **spec):
+        body = {"metadata": {"name": name}, "spec": {"selector": {"matchLabels": labels}, **spec}}
+        self.call("POST", self.path("poddisruptionbudgets"), body)
+        self.wait_for("poddisruptionbudgets", name, lambda pdb: pdb["status"]["currentHealthy"])
+        return self
+
+    def policy(self, **spec):
+        document = {
+            "apiVersion": POLICY_API_VERSION,
+            "kind": "ResponderPolicy",
+            "metadata": {"name": "web"},
+            "spec": {"podSelector": {"matchLabels": LABELS}, **spec},
+        }
+        answer = self.cluster.create(self.namespace, document)
+        assert answer.ok, answer.message
+        if "responders" in spec:
+            eventually(self._gets_responders, "the policy applies to new pods")
+        return self
+
+    def _gets_responders(self):
+        spec = {"containers": [{"name": "c", "image": "c"}]}
+        pod = {"metadata": {"name": "dry-run", "labels": LABELS}, "spec": spec}
+        return (
+            "annotations"
+            in self.call("POST", f"{self.path('pods')}?dryRun=All", pod).body["metadata"]
+        )
+
+    def with_primary(self):
+        """Put one pod alone under a PDB. Its responder removes the label, as in a switchover."""
+        role = {"role": "primary"}
+        self.patch(self.path("pods", min(self.originals)), {"metadata": {"labels": role}})
+        return self.budget("primary", labels=role, minAvailable=1)
+
+    def remaining(self):
+        return self.originals & {pod["metadata"]["name"] for pod in self.list("pods")}
+
+    def respond(self):
+        """Let each active responder make its pod unready and complete. Undo that if it stays."""
+        pods = {pod["metadata"]["uid"]: pod for pod in self.list("pods")}
+        for eviction in self.list("evictions"):
+            name, target = eviction["metadata"]["name"], eviction["spec"]["target"]["pod"]
+            if reasons(eviction) and self._out_of_service.pop(name, None):
+                set_ready(self, target, is_ready=True)
+            active = {each for each, state in states(eviction).items() if state == "Active"}
+            for responder in active - {EVICTOR, SURGE_RESPONDER, WAIT_RESPONDER}:
+                if target["uid"] not in pods:
+                    continue
+                if "role" in pods[target["uid"]]["metadata"].get("labels", {}):
+                    self.patch(self.path("pods", target["name"]), _NO_ROLE)
+                self._out_of_service[name] = target
+                set_ready(self, target, is_ready=False)
+                eventually(self._is_pdb_current, "the PDB counts the unready pod")
+                reports = {each["name"]: each for each in eviction["status"]["responders"]}
+                reports[responder].setdefault("completionTime", present())
+                # After a conflict, the next call reports again.
+                self.cluster.api("PUT", self.path("evictions", name, "status"), eviction)
+
+    def _is_pdb_current(self):
+        """Whether the PDB of the whole workload, if it has one, counts no unready pod."""
+        pdb = self.get("poddisruptionbudgets", "web")
+        conditions = (c for pod in self.list("pods") for c in pod["status"].get("conditions", ()))
+        ready = sum((each["type"], each["status"]) == ("Ready", "True") for each in conditions)
+        return pdb is None or pdb["status"]["currentHealthy"] <= ready

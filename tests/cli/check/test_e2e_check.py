@@ -1,0 +1,384 @@
+"""``usher check`` on a real control plane, compared with what kubectl drain then does."""
+
+import json
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
+from typing import NamedTuple
+
+import pytest
+
+from rules.policies import SURGE_RESPONDER
+from tests.chart.rendering import render
+from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving
+from tests.controller.program import reasons
+from tests.controller.rights import STRANGER
+from tests.e2e import rbac
+from tests.e2e.waiting import eventually
+from tests.gate.scene import FIRST, SECOND
+from tests.gate.tools import KubectlDrain
+
+pytestmark = pytest.mark.e2e
+
+BUSY = {"matchLabels": {"busy": "true"}}
+ANNOTATED = {"karpenter.sh/do-not-disrupt": "true"}
+DENIED = "denied the request"
+RETRY = "will retry"
+FINAL_REFUSALS = ("would violate", "allows no disruption", "AlwaysAllow")
+
+
+def _closed_window():
+    return {"from": f"{datetime.now(UTC) + timedelta(hours=6):%H:%M}", "for": "1h"}
+
+
+def _in_kube_system(workload):
+    workload.namespace = "kube-system"
+    return workload
+
+
+class Case(NamedTuple):
+    build: object
+    outcome: str
+    problem: str = ""
+    remedy: str = ""
+
+
+HEALTHY = {
+    "unprotected": Case(lambda w: w.deploy(), "evicted"),
+    "PDB with room": Case(lambda w: w.deploy(replicas=2).budget(maxUnavailable=1), "evicted"),
+    "older than a wait": Case(lambda w: w.deploy().policy(wait={"atMost": "5s"}), "held"),
+    "idle": Case(lambda w: w.deploy().policy(wait={"atMost": "1h", "while": BUSY}), "evicted"),
+    "annotated": Case(
+        lambda w: w.deploy(annotations=ANNOTATED).policy(
+            wait={"atMost": "5s", "whileAnnotated": True}
+        ),
+        "held",
+    ),
+    "responder by policy": Case(lambda w: w.policy(responders=ranked(FIRST)).deploy(), "held"),
+    "surge": Case(lambda w: w.deploy(SURGE_RESPONDER).budget(minAvailable=1), "held"),
+    "primary": Case(lambda w: w.deploy(FIRST, replicas=2).with_primary(), "held"),
+    "AlwaysAllow": Case(
+        lambda w: w.deploy(FIRST).budget(
+            maxUnavailable=1, unhealthyPodEvictionPolicy="AlwaysAllow"
+        ),
+        "held",
+    ),
+}
+PLANTED = {
+    "older than responders": Case(
+        lambda w: w.deploy(replicas=2).policy(responders=ranked(FIRST)),
+        *("evicted", "missing-responders", "recreate the pods"),
+    ),
+    "kube-system": Case(
+        lambda w: _in_kube_system(w).deploy(FIRST),
+        *("evicted", "excluded-namespace", "move it to another namespace"),
+    ),
+    "annotated without a policy": Case(
+        lambda w: w.deploy(annotations=ANNOTATED),
+        *("evicted", "ignored-annotation", "wait.whileAnnotated"),
+    ),
+    "unheard": Case(lambda w: w.deploy(SECOND), "held", "unheard-responders", "names and logs"),
+    "closed PDB": Case(
+        lambda w: w.deploy(replicas=2).budget(minAvailable=2),
+        *("blocked", "spent-budget", "add a replica"),
+    ),
+    "closed PDB and a responder": Case(
+        lambda w: w.deploy(FIRST).budget(minAvailable=1),
+        *("blocked", "spent-budget", "usher.dev/responders-unblock=true"),
+    ),
+    "two PDBs": Case(
+        lambda w: w.deploy().budget("a", maxUnavailable=1).budget("b", maxUnavailable=1),
+        *("blocked", "several-budgets", "delete one"),
+    ),
+    "one replica": Case(
+        lambda w: w.deploy(FIRST).budget(maxUnavailable=1),
+        *("may-block", "stranding-budget", "unhealthyPodEvictionPolicy: AlwaysAllow"),
+    ),
+    "turns in sequence": Case(
+        lambda w: w.deploy(FIRST, replicas=4).budget(maxUnavailable=1),
+        *("held", "over-limit", "spread the pods"),
+    ),
+    "empty policy": Case(
+        lambda w: w.policy().deploy(), "evicted", "nothing-to-do", "set wait or responders"
+    ),
+    "misspelled": Case(
+        lambda w: w.policy(responders=ranked("surge.usher.dev/replase")).deploy(),
+        *("held", "unknown-responder", SURGE_RESPONDER),
+    ),
+    "surge first": Case(
+        lambda w: w.policy(responders=ranked(SURGE_RESPONDER, FIRST)).deploy(),
+        *("held", "surge-not-last", "lowest priority"),
+    ),
+    "above the cap": Case(
+        lambda w: w.policy(wait={"atMost": "2h", "while": BUSY}).deploy(),
+        *("evicted", "wait-above-limit", "controller.waitLimit"),
+    ),
+    "misses its window": Case(
+        lambda w: w.policy(wait={"atMost": "5s", "windows": [_closed_window()]}).deploy(),
+        *("held", "wait-shorter-than-gap", "add a window"),
+    ),
+    "probes off": Case(
+        lambda w: w.policy(wait={"atMost": "5s", "until": {"httpGet": {"port": 80}}}).deploy(),
+        *("held", "probes-off", "controller.waitProbes"),
+    ),
+}
+CASES = HEALTHY | PLANTED
+
+
+def run(cluster, *arguments, identity="admin"):
+    kubeconfig = str(cluster.plane.kubeconfig(identity))
+    command = [sys.executable, "-m", "cli.main", *arguments, "--kubeconfig", kubeconfig]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
+def build(cluster, cases):
+    workloads = {name: Workload(cluster) for name in cases}
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda name: cases[name].build(workloads[name]), cases))
+    return workloads
+
+
+@pytest.fixture(scope="module")
+def bed(tmp_path_factory):
+    with installed(tmp_path_factory.mktemp("check")) as bed:
+        eventually(lambda: run(bed.cluster, "check").returncode == 0, "the gate is in effect")
+        yield bed
+
+
+class Scene(NamedTuple):
+    workloads: dict
+    healthy: subprocess.CompletedProcess
+    planted: subprocess.CompletedProcess
+
+
+@pytest.fixture(scope="module")
+def scene(bed):
+    """Check the whole cluster before and after its problems are planted."""
+    cluster, earlier = bed.cluster, Workload(bed.cluster)
+    earlier.request(earlier.run_pod("db-0", FIRST), "drain")
+    eventually(lambda: earlier.respond() or not earlier.list("pods"), "the responder has reported")
+    workloads = build(cluster, HEALTHY)
+    healthy = run(cluster, "check", "--limit", "1h")
+    workloads |= build(cluster, PLANTED)
+    return Scene(workloads, healthy, run(cluster, "check", "--limit", "1h", "-o", "json"))
+
+
+@pytest.fixture
+def check(usher, bed, scene):
+    """Run the command for its JSON. Tests add workloads only after the scene is recorded."""
+
+    def checked(*arguments, identity="admin"):
+        kubeconfig = bed.cluster.plane.kubeconfig(identity)
+        result = usher("check", *arguments, "-o", "json", "--kubeconfig", kubeconfig)
+        assert SECRET not in result.stdout + result.stderr
+        report = json.loads(result.stdout)
+        assert result.exit_code == bool(report["problems"])
+        return report
+
+    return checked
+
+
+def problems(report):
+    return [each["name"] for each in report["problems"]]
+
+
+def test_healthy_cluster_exits_with_0(scene):
+    assert (scene.healthy.returncode, scene.healthy.stderr) == (0, ""), scene.healthy.stdout
+    lines = scene.healthy.stdout.splitlines()
+    assert lines[-1] == "Nothing to fix."
+    assert max(map(len, lines)) <= 80
+
+
+def test_each_planted_problem_is_reported_once_with_its_remedy(scene):
+    assert scene.planted.returncode == 1, scene.planted.stderr
+    found = json.loads(scene.planted.stdout)["problems"]
+    assert len(found) == len(PLANTED), found
+    for name, case in PLANTED.items():
+        workload = scene.workloads[name]
+        own = (f"{workload.namespace}/", f"Node/{workload.name}/")
+        (problem,) = (each for each in found if f"{each['subjects'][0]}/".startswith(own))
+        assert (problem["name"], len(problem["subjects"])) == (case.problem, 1)
+        assert case.remedy in problem["remedy"]
+
+
+def test_kubectl_drain_does_what_was_predicted(scene, tmp_path):
+    report = json.loads(scene.planted.stdout)
+    predicted = {each["namespace"]: each["outcome"] for each in report["workloads"]}
+    predicted = {name: predicted[each.namespace] for name, each in scene.workloads.items()}
+    assert predicted == {name: case.outcome for name, case in CASES.items()}
+    drains = {name: KubectlDrain(each, tmp_path) for name, each in scene.workloads.items()}
+    with ThreadPoolExecutor(len(drains)) as pool:
+        observed = pool.map(lambda name: _observe(scene.workloads[name], drains[name]), drains)
+        assert dict(zip(drains, observed, strict=True)) == predicted
+
+
+def _observe(workload, drain):
+    """Name the outcome of a drain. Responders act only after kubectl has been told to wait."""
+
+    def has_ended():
+        if drain.count(DENIED):
+            workload.respond()
+        return drain.has_ended()
+
+    def is_stuck():
+        """A PDB has refused every pod three times, and no Eviction is in progress."""
+        refusals = sum(map(drain.count, FINAL_REFUSALS))
+        return (
+            refusals >= 3 * len(workload.originals)
+            and workload.remaining() == workload.originals
+            and all(map(reasons, workload.list("evictions")))
+        )
+
+    eventually(lambda: has_ended() or is_stuck(), f"the drain of {workload.name} settles")
+    drain.kill()
+    if not workload.remaining():
+        return "held" if drain.count(DENIED) else "evicted"
+    return "may-block" if workload.list("evictions") else "blocked"
+
+
+def test_status_and_preflight_explain_a_stuck_drain(usher, bed, scene, tmp_path):
+    kubeconfig = ("--kubeconfig", bed.cluster.plane.kubeconfig())
+    blocked = Workload(bed.cluster).deploy().budget(minAvailable=1)
+    held = Workload(bed.cluster).deploy().policy(wait={"atMost": "4h"})
+    preflight = usher("drain", held.name, "--dry-run=client", "-o", "json", *kubeconfig)
+    assert json.loads(preflight.stdout)["pods"][0]["longestSeconds"] == 3600  # the cluster's cap
+    assert "No evictions in progress" in usher("status", blocked.name, *kubeconfig).stdout
+    for workload, words in (
+        (blocked, 'blocked: "The pod is held by the PodDisruptionBudget web'),
+        (held, 'held by a policy: "ResponderPolicy web holds the pod until it ends'),
+    ):
+        drain = KubectlDrain(workload, tmp_path)
+        eventually(lambda drain=drain: drain.count(RETRY), "kubectl retries")
+        assert words in usher("status", workload.name, *kubeconfig).stdout
+        drain.kill()
+    (pod,) = json.loads(usher("status", held.name, "-o", "json", *kubeconfig).stdout)["pods"]
+    limit, since = map(datetime.fromisoformat, (pod["wait"]["limit"], pod["since"]))
+    assert limit - since == timedelta(hours=1)
+    dump = bed.cluster.kubectl(held.namespace, "get", "pods,evictions,evictionrequests", "-oyaml")
+    assert "held by a policy" in usher("status", "-f", "-", stdin=dump.stdout).stdout
+
+
+def _for_gate(change):
+    return lambda kind, hook: change(kind, hook) if "gate" in hook["name"] else hook
+
+
+def _called_at(hook, old, new, **fields):
+    config = hook["clientConfig"]
+    return hook | fields | {"clientConfig": config | {"url": config["url"].replace(old, new)}}
+
+
+@pytest.mark.parametrize(
+    ("change", "expected", "outcome"),
+    [
+        (_for_gate(lambda *_: None), "gate-not-registered", "evicted"),
+        (
+            _for_gate(lambda _, hook: _called_at(hook, "/gate", "/none")),
+            *("gate-not-answering", "evicted"),
+        ),
+        (
+            _for_gate(
+                lambda _, hook: _called_at(hook, "localhost", "127.0.0.2", failurePolicy="Fail")
+            ),
+            *("gate-not-answering", "blocked"),
+        ),
+        (
+            _for_gate(lambda _, hook: _called_at(hook, SECRET, "x" * 32)),
+            *("gate-wrong-secret", "blocked"),
+        ),
+        (
+            lambda _, hook: None if hook["name"] == "pods.mutate.usher.dev" else hook,
+            *("pod-webhook-off", "held"),
+        ),
+    ],
+    ids=["deleted", "fails open", "fails closed", "wrong secret", "no pod webhook"],
+)
+def test_faulty_registration_is_reported(bed, check, change, expected, outcome):
+    workload = Workload(bed.cluster).policy(responders=ranked(FIRST)).deploy()
+    with _registered(bed, check, workload, change):
+        _wait_for_report(check, workload, [expected], outcome)
+
+
+def test_gate_may_be_a_validating_webhook(bed, check, tmp_path):
+    def as_in_older_charts(kind, hook):
+        url = f"https://localhost:{webhook.port}/gate/{SECRET}"
+        older = hook | {"clientConfig": hook["clientConfig"] | {"url": url}}
+        return older if kind == "ValidatingWebhookConfiguration" else None
+
+    def is_called():
+        workload.evict("none")
+        return webhook.metric("usher_webhook_gate_calls_total")
+
+    workload = Workload(bed.cluster).deploy(FIRST)
+    with (
+        _registered(bed, check, workload, _for_gate(lambda *_: None)),
+        serving(bed.cluster, tmp_path, authority=bed.webhook.authority) as webhook,
+    ):
+        bed.register(_for_gate(as_in_older_charts))
+        eventually(is_called, "the validating webhook is called")
+        _wait_for_report(check, workload, [], "held")
+
+
+@contextmanager
+def _registered(bed, check, workload, change):
+    bed.register(change)
+    try:
+        yield
+    finally:
+        bed.register()
+        _wait_for_report(check, workload, [], "held")
+
+
+def _wait_for_report(check, workload, names, outcome):
+    def is_reported():
+        report = check("-n", workload.namespace)
+        return (problems(report), report["workloads"][0]["outcome"]) == (names, outcome)
+
+    eventually(is_reported, f"the problems are {names}, and the outcome is {outcome}")
+
+
+def test_pause_and_missing_leader_are_reported(usher, bed, check):
+    kubeconfig = ("--kubeconfig", bed.cluster.plane.kubeconfig())
+    assert problems(check("-n", "default", "--lease", "default/none")) == ["no-leader"]
+    usher("pause", *kubeconfig)
+    try:
+        assert problems(check("-n", "default")) == ["paused"]
+    finally:
+        usher("resume", *kubeconfig)
+
+
+def test_nodes_are_selected_by_name_or_label(usher, bed, check):
+    workload = Workload(bed.cluster).deploy()
+    workload.patch(f"/api/v1/nodes/{workload.name}", {"metadata": {"labels": {"pool": "old"}}})
+    for arguments in ((workload.name,), ("-l", "pool=old")):
+        report = check(*arguments)
+        assert [each["name"] for each in report["nodes"]] == [workload.name]
+        assert [each["namespace"] for each in report["workloads"]] == [workload.namespace]
+    for arguments in (("none",), ("-l", "pool=none"), ("-n", "none"), ("a", "-l", "b")):
+        kubeconfig = ("--kubeconfig", bed.cluster.plane.kubeconfig())
+        assert usher("check", *arguments, *kubeconfig).exit_code == 2
+
+
+def test_chart_role_is_enough_and_missing_permissions_are_named(bed, check):
+    workload = Workload(bed.cluster).deploy().budget(minAvailable=1)
+    roles = {each["metadata"]["name"]: each for each in render({}).all("ClusterRole")}
+    rules = roles["usher-checker"]["rules"]
+
+    def missing():
+        report = check("-n", workload.namespace, identity=STRANGER)
+        found = (each for each in report["problems"] if each["name"] == "missing-permission")
+        return " ".join(each["message"] for each in found), report
+
+    text, _ = missing()
+    for resource in ("pods", "namespaces", "poddisruptionbudgets", "leases", "pods/eviction"):
+        assert f" {resource} of API group" in text
+    readable = ("pods", "poddisruptionbudgets")
+    rbac.grant_everywhere(
+        bed.cluster, STRANGER, *(r for r in rules if r["resources"][0] in readable)
+    )
+    text, report = missing()
+    assert "responderpolicies" in text
+    assert "spent-budget" in problems(report)
+    rbac.grant_everywhere(bed.cluster, STRANGER, *rules)
+    assert problems(missing()[1]) == ["spent-budget"]
