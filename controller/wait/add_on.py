@@ -112,7 +112,7 @@ class WaitAddOn(AddOn):
         # No status may predate its turn.
         now = max(stored.start_time, self._core.cluster.time.now().replace(microsecond=0))
         end = decision.until or decision.limit
-        if end and end <= now < end + CLOCK_ERROR:
+        if end and end <= now and (decision.holds or now - end < CLOCK_ERROR):
             return CLOCK_ERROR  # the gate checks the evictor's call, and must see the end too
         if report := next_responder_status(stored, decision, now):
             snapshot = Snapshot(evictions=(eviction,))
