@@ -10,9 +10,9 @@ import sys
 import pytest
 
 from tests.e2e.waiting import eventually, repeatedly
+from tests.examples.responding import documents
 from tests.nodes import objects
 from tests.nodes.cluster import SYSTEM, is_ready, restarts
-from tools import ROOT
 
 pytestmark = pytest.mark.real_nodes
 
@@ -129,6 +129,12 @@ def test_sidecar_topology_passes_helm_test_under_restricted(cluster, release):
     _check_helm_test(cluster)
 
 
+def _example_responder(command):
+    *others, deployment = documents("responder.yaml")
+    deployment["spec"]["template"]["spec"]["containers"][0]["args"].append(f"--drain={command}")
+    return [*others, deployment]
+
+
 def test_drain_of_the_node_that_runs_both_leaders_and_every_kind_of_workload(cluster, release):
     release.use("sidecar")
     usher = cluster.leader(SYSTEM, "usher-controller")
@@ -141,8 +147,8 @@ def test_drain_of_the_node_that_runs_both_leaders_and_every_kind_of_workload(clu
     }
     with cluster.namespace("db") as db:
         with cluster.cordoned(*others):
-            db.kubectl("apply", "-f", ROOT / "examples/responder.yaml")
             db.apply(
+                *_example_responder("sh -c '/failover.sh; echo at $POD_IP'"),
                 objects.policy("jobs", objects.JOBS, atMost="1h"),
                 objects.job("backup"),
                 objects.workload("StatefulSet", "db", "Server", responder="db.acme.io/failover"),
@@ -182,7 +188,7 @@ def test_drain_of_the_node_that_runs_both_leaders_and_every_kind_of_workload(clu
             for eviction in db.get("evictions")["items"]
             for entry in eviction["status"]["responders"]
         ]
-        assert f"Drained: preparing db/db-0 at {database['status']['podIP']}" in messages
+        assert f"Drained: preparing db/db-0\nat {database['status']['podIP']}" in messages
         assert min(responders) >= 1
         db.wait_until_ready(2, "app=responder")
         assert restarts(db.pods("app=responder")) == 0
