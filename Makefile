@@ -17,7 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
-	bench-footprint \
+	bench-check bench-footprint \
 	controlplane rule docs chart kustomize \
 	site image image-python krew sbom release lock clean
 
@@ -129,7 +129,7 @@ SCHEDULES ?= 10000
 soak: setup ## Simulate 10,000 random schedules of failures, takeovers and clock jumps (SCHEDULES=…)
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
 
-bench: bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli ## Run all benchmarks
+bench: bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli bench-check ## Run all benchmarks
 
 bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
 	$(BIN)/python -m tools.bench
@@ -154,6 +154,9 @@ bench-nodes: setup ## The planning of node health for large clusters (NODES=…,
 
 bench-cli: setup ## The run time of CLI commands
 	$(BIN)/python -m tools.bench.cli
+
+bench-check: setup ## The time and API calls of usher check for ten times the pods
+	$(BIN)/python -m tests.bench.check
 
 bench-footprint: setup ## Idle memory and CPU per pod on real kubelets; not part of bench
 	$(ON_NODES) $(BIN)/python -m tests.bench.footprint

@@ -43,6 +43,7 @@ _LONGEST_FIRST = (
     "chart/test_e2e_rights.py",
     "chart/test_e2e_gate_secret.py",
     "chart/test_e2e_backstop.py",
+    "cli/check/test_e2e_check.py",
     "docs/test_e2e_rollout.py",
     "gate/test_e2e_kubectl.py",
     "gate/test_e2e_tools.py",
