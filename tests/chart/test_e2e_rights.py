@@ -1,5 +1,7 @@
 """Least privilege: whatever the chart grants is needed, and nothing more is."""
 
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -8,6 +10,7 @@ import pytest
 
 from rules.policies import POLICY_API_VERSION
 from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running_cluster
+from tests.chart.holds import Pods
 from tests.chart.release import QUICK, Release
 from tests.chart.scene import DRAINER, ROLES, Scene
 from tests.controlplane import Mode
@@ -100,6 +103,12 @@ def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str
     retry = ("POST", f"{path}/eviction", {"metadata": {"name": "db-0"}})
     # The gate patches its request to record a second caller.
     assert cluster.plane.request(*retry, identity=DRAINER)[0] == 429
+    # While a responder works, the gate looks for PDBs that other pods share with its pod.
+    pods = Pods(cluster, "shop")
+    pods.create("plain-0")
+    eventually(lambda: pods.evict("plain-0") == 201, "a pod without responders is evicted")
+    cluster.call("DELETE", "/api/v1/nodes/shop")  # node health would count it as failed
+    _check_with_the_checker_role(cluster)
     scene.finish(turn)
     eventually(lambda: cluster.plane.request(*retry)[0] == 201, "the retry is admitted")
     eventually(lambda: not cluster.exists("/api/v1/namespaces/shop/pods/db-0"), "it is evicted")
@@ -128,6 +137,32 @@ def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str
         if event.get("responseStatus", {}).get("code") == 403
     }
     assert refused == set()
+
+
+def _check_with_the_checker_role(cluster: Cluster) -> None:
+    """``usher check`` reaches the gate, and is refused nothing."""
+    plane = cluster.plane
+    binding = ("clusterrolebinding", "checker", f"--clusterrole={RELEASE}-checker", "--user=viewer")
+    plane.kubectl("create", *binding, check=True)
+    eventually(lambda: plane.request("GET", "/api/v1/nodes", identity="viewer")[0] == 200, "bound")
+    before = len(plane.audit_events())
+    command = (
+        sys.executable,
+        "-m",
+        "cli.main",
+        "check",
+        f"--kubeconfig={plane.kubeconfig('viewer')}",
+    )
+    run = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert run.returncode in (0, 1), run.stderr
+
+    def calls() -> list[dict[str, Any]]:
+        events = plane.audit_events()[before:]
+        return [each for each in events if each["user"]["username"] == "viewer"]
+
+    eventually(lambda: any("/eviction?" in each["requestURI"] for each in calls()), "it probes")
+    refused = [e["requestURI"] for e in calls() if e.get("responseStatus", {}).get("code") == 403]
+    assert refused == []
 
 
 def _granted(cluster: Cluster, account: str) -> set[Right]:

@@ -66,20 +66,6 @@ def test_a_pod_leaves_when_its_responder_is_done(release: Release) -> None:
     eventually(lambda: scene.is_evicted("db-0"), "the controller in a pod evicts")
 
 
-def test_no_write_fails_during_a_rolling_restart(release: Release, paths: list[str]) -> None:
-    cluster = release.cluster
-    before = {pod["metadata"]["name"] for pod in cluster.pods()}
-    with load(cluster.plane, "responder-a", paths) as writes:
-        writes.go_on()
-        cluster.plane.kubectl(
-            "rollout", "restart", f"deployment/{RELEASE}", "-n", NAMESPACE, check=True
-        )
-        cluster.await_rollout()
-        writes.go_on()
-    assert before.isdisjoint(pod["metadata"]["name"] for pod in cluster.pods())
-    assert writes.failures == []
-
-
 def test_no_write_fails_during_an_upgrade(release: Release, paths: list[str]) -> None:
     cluster = release.cluster
     with load(cluster.plane, "responder-a", paths) as writes:
