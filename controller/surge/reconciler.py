@@ -345,13 +345,10 @@ class SurgeReconciler:
         waiters = {uid: self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()}
         turns = [await self._describe_turn(each, surge, observed) for each in waiters.values()]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
-        deployment = (
-            self._interference.setdefault(item, Interference())
-            .observe(observed)
-            ._replace(
-                last_failure=self._store.last_failure(item.target, observed.revision),
-                is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
-            )
+        interference = self._interference.setdefault(item, Interference())
+        deployment = interference.observe(observed)._replace(
+            last_failure=self._store.last_failure(item.target, observed.revision),
+            is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
         )
         now = self._cluster.time.now()
         planned = plan(surge, deployment, turns, now, self._settings.patience)
