@@ -89,15 +89,18 @@ def find_obstacles(
     full = _autoscaler_problem(surge, deployment)
     serves = any(pods[turn.pod].is_ready or surge.is_new_pod(pods[turn.pod]) for turn in turns)
     doubt = _likely_failure(deployment) if serves else _UNREADY
-    new_pods_start = any(p.is_ready and surge.is_new_pod(p) for p in surge.pods_to_keep(deployment))
+    new_pods = [pod for pod in surge.pods_to_keep(deployment) if surge.is_new_pod(pod)]
+    new_pods_start = any(pod.is_ready for pod in new_pods)
+    # At the autoscaler's maximum, a pod that is already starting still prevents an outage.
+    is_starting = not new_pods_start and any(not pod.scheduling_error for pod in new_pods)
     obstacles = {}
     for turn in turns:
         if turn.pod not in phases:
             cause = stuck_rollout or deployment.obstacle or full
             cause = cause or (None if _must_try(turn, now) else doubt)
         elif phases[turn.pod] is ReplacementPhase.ADDING:
+            cause = stuck_rollout or (None if is_starting else full)
             # Outside a rollout, a paused Deployment still scales, and so does any strategy.
-            cause = stuck_rollout or full
             cause = cause or (deployment.obstacle if deployment.is_rolling_out else None)
             cause = cause or (None if turn.refusing_pdb or new_pods_start else doubt)
         else:

@@ -160,8 +160,7 @@ def _start_replacements(
 ) -> tuple[Surge, dict[str, ReplacementProblem]]:
     """Run the replacements that have room and no obstacle. Also return all obstacles."""
     surge = _drop_replacements(surge, obstacles)
-    if autoscaler := deployment.autoscaler:
-        room = max(autoscaler.maximum - surge.replicas.users, 0)
+    if deployment.autoscaler and (room := deployment.autoscaler.maximum - surge.replicas.users) > 0:
         excess = surge.replacements_in_phases(ReplacementPhase.ADDING)[room:]
         surge = _drop_replacements(surge, [each.pod for each in excess])
     pods = {pod.uid: pod for pod in deployment.pods}
@@ -263,6 +262,8 @@ def _set_replica_counts(surge: Surge, deployment: Deployment, requested: Collect
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
     adding = len(surge.replacements_in_phases(ReplacementPhase.ADDING))
     needed = surge.replicas.users + adding
+    if deployment.autoscaler:
+        needed = max(min(needed, deployment.autoscaler.maximum), surge.replicas.users)
     wanted = max(needed, min(deployment.replicas, _min_safe_replicas(surge, deployment, requested)))
     minimum = surge.minimum
     if minimum and deployment.autoscaler:

@@ -183,6 +183,22 @@ def test_autoscaler_that_leaves_room_for_one_of_two_replacements():
     assert (world.turns, world.replicas, world.autoscaler) == ({}, 5, Autoscaler(1, 6))
 
 
+@pytest.mark.parametrize("has_room", [False, True])
+def test_autoscaler_at_its_maximum_ends_the_replacement_once_a_new_pod_is_ready(has_room):
+    world = World(1, 1, Autoscaler(1, 3))
+    world.ask("web-1")
+    converge(world)
+    world.replicas = 3
+    world.fill()
+    for name in () if has_room else ("web-2", "web-3"):
+        break_pod(world, name, NO_ROOM)
+    assert bool(converge(world).given_up) != has_room
+    assert world.replicas == 3
+    assert converge(world, ready=True).given_up["web-1"].reason is FailureReason.AUTOSCALER
+    assert (world.replicas, world.autoscaler, world.surge) == (3, Autoscaler(1, 3), None)
+    assert (world.made, world.pods["web-1"].cost) == (3, None)
+
+
 def test_hold_stops_the_timeout():
     world = surging(1, "web-1")
     world.now += PATIENCE - MINUTE
