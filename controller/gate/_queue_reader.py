@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from datetime import datetime
+from datetime import datetime, timedelta
 from time import monotonic
 from typing import Final
 
@@ -37,6 +37,8 @@ from rules.turns import ActiveResponder, find_active_responder
 
 _WAIT_CACHE_SECONDS: Final = 4.0
 _MAX_CACHED_WAITS: Final = 10_000
+_SHORTEST_WAIT: Final = timedelta(seconds=10)
+"""A shorter turn of the wait responder may be one that ends at once."""
 
 _log = structlog.get_logger()
 
@@ -66,7 +68,9 @@ class QueueReader:
         undecided = [
             each.pod.pod
             for each in held
-            if is_queued(each.request) or (each.finished_time and not each.pod.pod.is_ready)
+            if is_queued(each.request)
+            or each.waiting_since
+            or (each.finished_time and not each.pod.pod.is_ready)
         ]
         budgets = self._pdbs.pdbs_for_pods(namespace, undecided, now)
         held = self._with_ways_to_unblock(namespace, held, budgets or (), replicas)
@@ -135,7 +139,8 @@ class QueueReader:
         pod = pod._replace(was_refused=refusal_count(request) > 0)
         turn = self._active_turn(entry)
         finished = turn.start_time if turn is not None and turn.is_evictor else None
-        return GatedPod(request, pod, node, drain, finished)
+        waiting = None if is_gate or turn is None else _waiting_since(turn, now)
+        return GatedPod(request, pod, node, drain, finished, waiting_since=waiting)
 
     def _with_ways_to_unblock(
         self,
@@ -197,3 +202,9 @@ class QueueReader:
             if isinstance(entry.kept, Eviction):
                 return find_active_responder(entry.kept.status)
         return None
+
+
+def _waiting_since(turn: ActiveResponder, now: datetime) -> datetime | None:
+    """Return the start of the turn if it is the wait responder's, and that holds the pod."""
+    is_held = turn.responder == WAIT_RESPONDER and turn.heartbeat_time is not None
+    return turn.start_time if is_held and now - (turn.start_time or now) >= _SHORTEST_WAIT else None

@@ -79,12 +79,15 @@ class QueueAction(Enum):
     """Record who drains the node, which decides whether uncordoning withdraws the request."""
     REQUEUE = auto()
     """Withdraw and block it, so that its responders put the pod back in service."""
+    YIELD = auto()
+    """Withdraw and queue it: a policy holds the pod, and a waiting pod holds no slot."""
 
 
 _INTENTS: Final = {
     QueueAction.GRANT: Intent.EVICTION,
     QueueAction.PREEMPT: Intent.WITHDRAWN,
     QueueAction.REQUEUE: Intent.WITHDRAWN,
+    QueueAction.YIELD: Intent.WITHDRAWN,
 }
 
 
@@ -114,6 +117,8 @@ class GatedPod(NamedTuple):
     """When its last responder finished."""
     wait: WaitDecision = NOT_HELD
     """Whether a policy holds it. The gate checks that before it queues a request."""
+    waiting_since: datetime | None = None
+    """Since when the wait responder has held the pod of an active request of ``usher drain``."""
 
     @property
     def last_attempt_time(self) -> datetime:
@@ -159,6 +164,8 @@ def plan_queue_updates(
                 planned.append(GateRequestUpdate(QueueAction.DEQUEUE, held.request, _LEAVE_QUEUE))
             elif denial := _lasting_denial(held, state, now):
                 planned.append(_requeue_request(held.request, denial, now))
+            elif held.waiting_since and pdbs_for_pod(held.pod.pod, state.budgets or ()):
+                planned.append(_yield_slot(held.request, held.waiting_since, now))
         elif _is_request_abandoned(held, now, patience):
             planned.append(dequeue_request(held.request))
         else:
@@ -174,7 +181,13 @@ class _EvictionSlotAllocator:
     """Decides for each queued pod of a namespace, in order, whether its eviction may start."""
 
     def __init__(self, state: QueueSnapshot, now: datetime) -> None:
-        active = [each for each in state.held if wants_eviction(each.request)]
+        active = [
+            each
+            for each in state.held
+            if wants_eviction(each.request)
+            # Under a PDB, a waiting pod counts until it is back in the queue.
+            and (not each.waiting_since or pdbs_for_pod(each.pod.pod, state.budgets or ()))
+        ]
         self._pdbs = state.budgets
         self._now = now
         self._started = {**state.requested, **{each.pod.name: each.pod for each in active}}
@@ -306,6 +319,16 @@ def _requeue_request(
         REFUSAL_TIME_ANNOTATION: format_time(now),
     }
     return GateRequestUpdate(QueueAction.REQUEUE, request, changes)
+
+
+def _yield_slot(request: EvictionRequest, since: datetime, now: datetime) -> GateRequestUpdate:
+    start = time_from_annotation(request, WAIT_START_ANNOTATION) or since
+    changes = {
+        QUEUED_ANNOTATION: format_time(now),
+        BLOCKER_ANNOTATION: "a policy holds the pod",
+        WAIT_START_ANNOTATION: format_time(start),
+    }
+    return GateRequestUpdate(QueueAction.YIELD, request, changes)
 
 
 def _is_request_abandoned(held: GatedPod, now: datetime, idle_timeout: timedelta) -> bool:

@@ -3,8 +3,9 @@
 This is the verb ``request`` on ``evictionrequesters.lifecycle.k8s.io``, for the full name or
 ``<domain>/*``, in the request's namespace. It covers the intent, usher.dev annotations, owner
 references and finalizers. Controllers, the garbage collector and the namespace controller may
-delete requests and change their owners and finalizers. Once a request is being deleted, any user
-with update permission may remove its finalizers.
+delete requests and change their owners and finalizers. Controllers may also update a request
+annotated ``usher.dev/slots``. Once a request is being deleted, any user with update permission may
+remove its finalizers.
 
 Why: a namespace editor could otherwise impersonate a requester, or cancel a node drain by
 withdrawing its request, adding a missing owner or setting a past deadline.
@@ -35,6 +36,7 @@ Example:
 
 from collections.abc import Iterator
 
+from rules._slot_requests import SLOTS_ANNOTATION
 from rules.api import EvictionRequest
 from rules.facts import Lookup, requester_permission
 from rules.field import FieldError, Path, forbidden
@@ -76,9 +78,10 @@ def _check(
 
 def _needs_permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
     caller = context.caller
-    if caller.is_superuser:
-        return False
     is_update = context.operation == Operation.UPDATE
+    is_delegated = is_update and old is not None and SLOTS_ANNOTATION in old.metadata.annotations
+    if caller.is_superuser or (caller.is_controller and is_delegated):
+        return False
     if old is None or (is_update and _intent_and_annotations(new) != _intent_and_annotations(old)):
         return True
     if caller.is_collector or caller.is_controller:

@@ -93,6 +93,12 @@ def test_refused_pod_is_retried_with_backoff(refusals, seconds, action):
     assert plan(held("a", queued=0, refusals=refusals, refusal_time=ago(seconds))) == {"a": action}
 
 
+def test_waiting_pod_holds_no_slot():
+    pods = held("a")._replace(waiting_since=START), held("b", queued=0)
+    assert plan(*pods) == {"b": "GRANT"}
+    assert plan(*pods, budgets=[budget(5, 4)]) == {"a": "YIELD", "b": "BLOCK"}
+
+
 def test_old_call_starts_nothing():
     assert plan(held("a", 100, 100)) == {"a": "OFFER"}
     assert plan(held("a", 1200, 1200)) == {"a": "DEQUEUE"}

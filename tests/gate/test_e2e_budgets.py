@@ -158,8 +158,8 @@ def interrupted_usher_drain_starts_no_more_pods(db, folder):
     drain.wait_with(db.respond)
 
 
-def waiting_pod_of_usher_drain_holds_no_slot(db, folder):
-    db.deploy(2, maxUnavailable=1)
+def waiting_pod_of_usher_drain_holds_no_slot(pdb, db, folder):
+    db.deploy(2, **pdb)
     busy = {"matchLabels": {"busy": "true"}}
     policy = {
         "apiVersion": "usher.dev/v1alpha1",
@@ -171,6 +171,9 @@ def waiting_pod_of_usher_drain_holds_no_slot(db, folder):
     db.patch(db.path("pods", "db-0"), {"metadata": {"labels": {"busy": "true"}}})
     drain = UsherDrain(db, folder)
     db.respond_until(lambda: list(db.running().values()).count(db.spare) == 1)
+    if not pdb:
+        db.add_budget(2, maxUnavailable=1)
+        eventually(lambda: "queued-time" in str(db.list("evictionrequests")), "db-0 is queued")
     assert db.get("pods", "db-0")["spec"]["nodeName"] == db.name
     assert drain.count("while its labels match busy=true")
     assert "usher.dev/wait-start-time" in str(db.list("evictionrequests"))
@@ -256,6 +259,7 @@ SCENARIOS = {
         request="request",
     ),
     **_variants(missing_replica_starts_no_responder, **TOOLS),
+    **_variants(waiting_pod_of_usher_drain_holds_no_slot, pdb={"maxUnavailable": 1}, late_pdb={}),
     **{
         each.__name__: each
         for each in (
@@ -263,7 +267,6 @@ SCENARIOS = {
             closed_pdb_starts_a_responder_only_if_it_opts_in,
             two_usher_drains_share_one_slot,
             interrupted_usher_drain_starts_no_more_pods,
-            waiting_pod_of_usher_drain_holds_no_slot,
             finished_pod_does_not_block_surge,
             absent_responder_is_named,
             successor_on_the_same_node_is_left_alone,

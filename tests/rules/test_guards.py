@@ -5,13 +5,15 @@ from typing import Any
 
 import pytest
 
+from rules._slot_requests import SLOTS_ANNOTATION
 from rules.api import EvictionRequest
 from rules.callers import Caller
 from rules.decode import decode_model
 from rules.facts import USER_LOOKUP, Lookup
 from rules.field import Path
-from rules.guards import eviction_right
+from rules.guards import eviction_right, requester_identity
 from rules.guards.controller_fields import _lookups
+from rules.request import Operation
 from rules.request_metadata import DELETE_OPTIONS_ANNOTATION
 
 
@@ -45,3 +47,19 @@ def test_new_delete_options_need_permission(before, after, intent, is_checked):
     context = SimpleNamespace(caller=Caller(), namespace="db")
     new, old = request(after, intent), request(before, "Eviction")
     assert bool(list(eviction_right.RULE.asks(new, old=old, context=context))) == is_checked
+
+
+@pytest.mark.parametrize(
+    ("is_controller", "was_delegated", "is_checked"),
+    [(True, True, False), (True, False, True), (False, True, True)],
+)
+def test_controller_may_activate_a_request_for_a_slot(is_controller, was_delegated, is_checked):
+    def request(intent, is_delegated):
+        metadata = {"annotations": {SLOTS_ANNOTATION: "true"} if is_delegated else {}}
+        spec = {"intent": intent, "requester": "drain.usher.dev/node"}
+        return decode_model(EvictionRequest, {"metadata": metadata, "spec": spec})
+
+    caller = Caller(is_controller=is_controller)
+    context = SimpleNamespace(caller=caller, namespace="db", operation=Operation.UPDATE)
+    new, old = request("Eviction", is_delegated=True), request("Withdrawn", was_delegated)
+    assert bool(list(requester_identity.RULE.asks(new, old=old, context=context))) == is_checked

@@ -259,7 +259,8 @@ def test_responders_start_within_the_pdb_across_nodes(cluster):
     scene.users.request(elsewhere, "other")
     with draining(scene, "--pod-selector=db") as terminal:
         terminal.wait_for("PodDisruptionBudget web allows no further disruption")
-        assert scene.intents() == {"db-0": "Eviction"}
+        eventually(lambda: "Eviction" in scene.intents().values(), "one pod has the free slot")
+        assert sorted(scene.intents().values()) == ["Eviction", "Withdrawn"]
         # A responder that relabels a pod does not take it out of the drain.
         scene.users.patch(scene.users.path("pods", "db-1"), {"metadata": {"labels": {"db": None}}})
         scene.users.withdraw("other")
