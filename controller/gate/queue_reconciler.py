@@ -13,6 +13,7 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change
 from controller.add_on import AddOnContext
+from controller.eviction.pdbs import pdbs_in_namespace
 from controller.eviction.routing import WorkItem, target_uid
 from controller.gate._queue_reader import QueueReader
 from controller.gate.planning import WithdrawalCause
@@ -114,10 +115,9 @@ class GateQueueReconciler:
         failures = [failure for each in updates if (failure := await self._patch_request(each))]
         if failures:
             raise failures[0]
-        # Only a pod that its responders leave serving needs no pass without recent calls.
-        needs_pass = any(
-            each.pod.needs_slot or now - each.last_attempt_time < RETRY_WINDOW
-            for each in state.held
+        # An active request without recent calls can only be requeued, which takes a PDB.
+        needs_pass = bool(state.held and pdbs_in_namespace(caches, namespace)) or any(
+            now - each.last_attempt_time < RETRY_WINDOW for each in state.held
         )
         return _RESYNC if needs_pass or any(map(is_queued, requests)) else None
 
