@@ -17,6 +17,7 @@ from prometheus_client import CollectorRegistry
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
+from cluster.event import Event
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
 from cluster.recorder import Record
@@ -412,6 +413,13 @@ class SurgeReconciler:
                 self._interference.pop(item, None)
                 duration = self._cluster.time.now() - replacement.since
                 self._metrics.ready_seconds.observe(duration.total_seconds())
+        known = before.pod_uids(ReplacementPhase.SURPLUS) if before else set()
+        for each in after.replacements_in_phases(ReplacementPhase.SURPLUS) if after else ():
+            pod = Key(item.key.namespace, each.name)
+            if each.pod not in known and self._find_hold and await self._find_hold(pod, each.pod):
+                message = f"Undoing the surge deletes pod {each.name} despite its wait policy."
+                event = Event("ReplacementRemoved", message, is_warning=True)
+                self._record(event, [deployment, object_reference("v1", "Pod", pod, each.pod)])
 
 
 Respond: TypeAlias = Callable[[SurgeReconciler, Cluster], Coroutine[Any, Any, None]]
