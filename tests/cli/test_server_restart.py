@@ -67,7 +67,7 @@ print(*sorted({"click", "pydantic", "yaml", "kubernetes_asyncio"} & set(sys.modu
     [
         (*SERVE, "--enforce=response-budget=warn"),
         (*AGENT, "--secret=usher-system/usher-tls", "--validating=usher", "--dir=certs"),
-        ("controller", "--node-health"),
+        ("controller", "--node-health", "--surge"),
         ("supervise", "--health-port=1", "controller"),
     ],
     ids=lambda arguments: arguments[0],
