@@ -1,7 +1,7 @@
 """Run a command against a cluster with real kubelets, then remove the cluster.
 
-The command runs in the cluster's network, which has no link to the outside. KUBECONFIG is set, and
-the logs of all components are in /run/usher. Example: python -m tools.nodes bash
+The command runs in the cluster's network, which has no link to the outside. It finds kubectl, helm
+and KUBECONFIG there, and all logs in /run/usher. Example: python -m tools.nodes bash
 """
 
 import argparse

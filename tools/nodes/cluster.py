@@ -58,6 +58,8 @@ def main(images: Path, cgroup_prefix: str, command: list[str]) -> int:
     for count in range(1, len(NODES) + 1):
         wait_until(lambda count=count: _schedulable_nodes(plane) >= count, *processes)
     environment = {"KUBECONFIG": str(KUBECONFIG), "USHER_TEST_KUBECONFIG": str(KUBECONFIG)}
+    folders = (str(binary_path(name).parent) for name in ("kubectl-1.30", "helm"))
+    environment["PATH"] = ":".join((*folders, os.environ["PATH"]))
     status = subprocess.call(command, env=os.environ | environment)
     for process in processes:
         process.ensure_alive()
@@ -100,7 +102,7 @@ def _schedulable_nodes(plane: ControlPlane) -> int:
 if __name__ == "__main__":
     try:
         sys.exit(main(Path(sys.argv[1]), sys.argv[2], sys.argv[3:]))
-    except ProcessError as error:
+    except (ProcessError, FileNotFoundError) as error:
         sys.exit(f"error: {error}")
     except KeyboardInterrupt:
         sys.exit(130)

@@ -13,7 +13,7 @@ from tools.controlplane.process import ChildProcess, wait_until
 from tools.nodes import cgroups
 from tools.nodes.images import PAUSE
 from tools.nodes.layout import CONTROL_PLANE, KUBECONFIG, NODES, STATE, Node, kube_proxy_command
-from tools.nodes.shell import run
+from tools.nodes.shell import require_isolation, run
 
 _OWN: Final = Path("/var/lib/node")
 _KUBELET_SYSCTLS: Final = {
@@ -53,6 +53,7 @@ _KUBELET: Final = {
 
 
 def main(node: Node, images: Path, cgroup: str) -> None:
+    require_isolation()
     socket.sethostname(node.name)
     cgroups.enter(cgroup)
     _mount()

@@ -1,12 +1,20 @@
 """Running commands, some in namespaces of their own."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
 
 
+def require_isolation() -> None:
+    """Exit unless ``isolated`` started this process, which would otherwise change the machine."""
+    if os.getpid() != 1:
+        sys.exit("error: this module is internal. Run: python -m tools.nodes COMMAND")
+
+
 def run(*lines: str) -> None:
-    """Run commands whose arguments contain no spaces."""
+    """Run commands that change mounts or networks. Their arguments contain no spaces."""
+    require_isolation()
     for line in lines:
         subprocess.run(line.split(), check=True)
 
