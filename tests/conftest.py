@@ -31,6 +31,7 @@ _LONGEST_FIRST = (
     "chart/test_e2e_helm.py",
     "gate/test_e2e_budgets.py",
     "gate/test_e2e_invariant.py",
+    "surge/test_e2e_handover.py",
     "chart/test_e2e_sources.py",
     "chart/test_e2e_service.py",
     "chart/test_e2e_topology.py",
