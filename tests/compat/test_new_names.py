@@ -1,0 +1,58 @@
+"""New Python names are private unless the docs offer them, because a release promises them forever.
+
+If this fails, start the name, its module or its package with an underscore. New members of
+released classes need none.
+"""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.compat import RELEASED, RELEASES
+from tests.compat.names import public_modules, record
+
+ROOT = Path(__file__).parents[2]
+
+
+def top_level_names(words):
+    module, *rest = words
+    return {module} | {f"{module}:{word.partition('(')[0]}" for word in rest if word[0] != "."}
+
+
+def is_offered(name, docs):
+    module, _, member = name.partition(":")
+    if module.startswith("cli.commands.") and member in ("", "command"):
+        return True  # the subcommand's name is the module's
+    patterns = [rf"from {module} import [^\n]*\b{member}\b", rf"\b{module}\.{member}\b"]
+    if module == "usher_responder":
+        patterns.append(rf"`{member}\b")
+    return any(re.search(pattern, docs) for pattern in patterns)
+
+
+def test_new_names_are_private_or_documented():
+    released, current = set(), set()
+    for release in RELEASES:
+        for line in (RELEASED / release / "names.txt").read_text().splitlines():
+            released |= top_level_names(line.split())
+    for module, file in public_modules(ROOT):
+        current |= top_level_names(record(module, file))
+    pages = [*ROOT.glob("docs/*.md"), ROOT / "README.md", ROOT / "sdk/README.md"]
+    docs = "\n".join(page.read_text(encoding="utf-8") for page in pages)
+    assert sorted(name for name in current - released if not is_offered(name, docs)) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "offered"),
+    [
+        ("rules.api:Pod", True),
+        ("rules.api:Po", False),
+        ("rules.times:Pod", False),
+        ("usher_responder:Turn", True),
+        ("rules.api:Turn", False),
+        ("cli.commands.check:command", True),
+        ("cli.commands.check:CheckOptions", False),
+    ],
+)
+def test_docs_offer_a_name_by_importing_it_or_in_the_sdk_reference(name, offered):
+    assert is_offered(name, "from rules.api import Eviction, Pod\nA `Turn` has…") == offered
