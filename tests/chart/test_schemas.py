@@ -219,7 +219,7 @@ def test_the_agent_can_write_a_bundle_but_bring_no_configuration_back(
 ) -> None:
     """While Helm deletes, an agent may still run."""
     chart = rendered("defaults")
-    (configuration,) = chart.all("MutatingWebhookConfiguration")
+    configuration = chart.one("MutatingWebhookConfiguration", "usher")
     rights = [
         chart.one("ClusterRole", "usher"),
         chart.one("ClusterRoleBinding", "usher"),

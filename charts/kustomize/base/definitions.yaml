@@ -1370,6 +1370,7 @@ spec:
     apiVersion: lifecycle.k8s.io/v1alpha1
     kind: EvictionRequest
   matchConstraints:
+    matchPolicy: Equivalent
     namespaceSelector:
       matchExpressions:
       - key: kubernetes.io/metadata.name
@@ -1390,6 +1391,7 @@ spec:
       - CREATE
       resources:
       - pods/eviction
+      scope: Namespaced
   matchConditions:
   - name: request-holds-this-pod
     expression: params.spec.target.pod.name == request.name && params.spec.requester == "gate.usher.dev/eviction" && object.?deleteOptions.?preconditions.?uid.orValue(params.spec.target.pod.uid)
@@ -1417,6 +1419,8 @@ spec:
   validationActions:
   - Audit
   matchResources:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchLabels:
         usher.dev/admitted: never

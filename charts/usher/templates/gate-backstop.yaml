@@ -14,7 +14,9 @@ spec:
   # Without the CRD there are no holds, and evictions must pass.
   failurePolicy: Ignore
   paramKind: {apiVersion: lifecycle.k8s.io/v1alpha1, kind: EvictionRequest}
+  # Server-side apply compares this field whole, so its defaults are spelled out.
   matchConstraints:
+    matchPolicy: Equivalent
     namespaceSelector:
       {{- include "usher.podNamespaces" (list . .Values.registration.gate.namespaceSelector "Mutating" "-gate") | nindent 6 }}
     objectSelector:
@@ -24,6 +26,7 @@ spec:
         apiVersions: [v1]
         operations: [CREATE]
         resources: [pods/eviction]
+        scope: Namespaced
   matchConditions:
     - name: request-holds-this-pod
       expression: >-
@@ -62,6 +65,8 @@ spec:
   policyName: {{ $name }}
   validationActions: [Audit]
   matchResources:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchLabels: {usher.dev/admitted: never}
   paramRef: {name: none, parameterNotFoundAction: Allow}
