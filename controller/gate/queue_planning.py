@@ -335,7 +335,9 @@ def _is_request_abandoned(held: GatedPod, now: datetime, idle_timeout: timedelta
     is_uncordoned = (
         held.has_annotation(CORDONED_NODE_ANNOTATION) and held.drain is NodeDrainState.NONE
     )
-    has_timed_out = bool(idle_timeout) and now - held.last_attempt_time >= idle_timeout
+    # `usher drain` renews only queued requests, so it needs time to notice a requeue.
+    idle = now - max(held.last_attempt_time, held.queued_time)
+    has_timed_out = bool(idle_timeout) and idle >= idle_timeout
     return held.pod.pod.is_deleted or is_uncordoned or has_timed_out
 
 

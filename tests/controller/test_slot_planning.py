@@ -99,6 +99,10 @@ def test_waiting_pod_holds_no_slot():
     assert plan(*pods, budgets=[budget(5, 4)]) == {"a": "YIELD", "b": "BLOCK"}
 
 
+def test_request_that_was_active_for_long_survives_its_requeue():
+    assert plan(held("a", called=3600, queued=1)) == {"a": "OFFER"}
+
+
 def test_old_call_starts_nothing():
     assert plan(held("a", 100, 100)) == {"a": "OFFER"}
     assert plan(held("a", 1200, 1200)) == {"a": "DEQUEUE"}
