@@ -1,22 +1,41 @@
 """Read what the preflight needs besides the drained pods and their PDBs."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Iterable, Mapping
 from contextlib import suppress
+from typing import TypeVar
 
 from cli.preflight.pods import DrainedPod
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound
+from cluster.failures import Forbidden, NotFound, Unauthenticated
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, POLICIES, Resource
 from rules.decode import decode
 from rules.pdbs import DisruptionBudget
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 from rules.policy.reading import read_policies
 
+_T = TypeVar("_T")
 
-async def list_policies(cluster: Cluster, namespace: str) -> tuple[AnyPolicy, ...]:
+
+async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | None:
+    """Return the result of ``read``, or add its missing permission to ``denials``."""
+    try:
+        return await read
+    except Unauthenticated:
+        raise
+    except Forbidden as denied:
+        denials.append(denied)
+        return None
+
+
+async def list_policies(
+    cluster: Cluster, namespace: str, denials: list[Forbidden]
+) -> tuple[AnyPolicy, ...] | None:
     """List the valid policies of the cluster and of ``namespace``, or of all if it is empty."""
-    own = read_policies(ResponderPolicy, await _list(cluster, POLICIES, namespace))
-    return own + read_policies(ClusterResponderPolicy, await _list(cluster, CLUSTER_POLICIES, ""))
+    own = await if_permitted(_list(cluster, POLICIES, namespace), denials)
+    shared = await if_permitted(_list(cluster, CLUSTER_POLICIES, ""), denials)
+    if own is None or shared is None:
+        return None
+    return read_policies(ResponderPolicy, own) + read_policies(ClusterResponderPolicy, shared)
 
 
 async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]]:

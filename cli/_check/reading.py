@@ -13,7 +13,7 @@ from cli._check.state import (
     Webhook,
     read_gate_answer,
 )
-from cli._preflight_inputs import list_namespace_labels, list_policies
+from cli._preflight_inputs import if_permitted, list_namespace_labels, list_policies
 from cli.exits import InputError
 from cli.pausing import find_lease
 from cli.preflight._settings import ControllerSettings
@@ -28,7 +28,6 @@ from cluster.failures import (
     Rejected,
     ServerFailure,
     TooManyRequests,
-    Unauthenticated,
 )
 from cluster.key import Key
 from cluster.resources import (
@@ -62,46 +61,41 @@ class CheckClient(Cluster):
 
     async def read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
         """Read ``namespace``, or all if it is empty. Raises ClusterFailure or InputError."""
-        missing: list[str] = []
+        denials: list[Forbidden] = []
 
-        async def if_permitted(read: Awaitable[_T]) -> _T | None:
-            try:
-                return await read
-            except Unauthenticated:
-                raise
-            except Forbidden as denied:
-                missing.append(denied.permission)
-                return None
+        async def attempt(read: Awaitable[_T]) -> _T | None:
+            return await if_permitted(read, denials)
 
-        labels = await if_permitted(list_namespace_labels(self))
+        labels = await attempt(list_namespace_labels(self))
         if namespace and labels is not None and namespace not in labels:
             raise InputError(printable(f"there is no namespace '{namespace}'"))
         is_served = await self.serves(EVICTIONS)
         evictions = is_native = None
         if is_served:
-            evictions = await if_permitted(self._list_evictions(namespace))
-            is_native = await if_permitted(self.is_built_in(EVICTIONS, namespace or "default"))
-        leadership = await if_permitted(self._read_leadership(leases))
-        budgets = await if_permitted(self._list(DISRUPTION_BUDGETS, DisruptionBudget, namespace))
+            evictions = await attempt(self._list_evictions(namespace))
+            is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
+        leadership = await attempt(self._read_leadership(leases))
+        budgets = await attempt(self._list(DISRUPTION_BUDGETS, DisruptionBudget, namespace))
         context = PreflightContext(
             self.time.now(),
             budgets=budgets or (),
             mode={True: ApiMode.NATIVE, False: ApiMode.CRD, None: ApiMode.AUTO}[is_native],
             heard=None if evictions is None else responders_that_reported(evictions),
-            policies=await if_permitted(list_policies(self, namespace)),
+            policies=await list_policies(self, namespace, denials),
             namespace_labels=labels or {},
             settings=leadership.settings if leadership else ControllerSettings(),
         )
         state = ClusterState(
             context,
-            pods=await if_permitted(self._list(PODS, DrainedPod, namespace)) or (),
-            webhooks=await if_permitted(self._list_webhooks()),
+            pods=await attempt(self._list(PODS, DrainedPod, namespace)) or (),
+            webhooks=await attempt(self._list_webhooks()),
             leadership=leadership,
             is_api_served=is_served,
         )
         namespaces = filter(None, (namespace, "default", *context.namespace_labels))
         gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
-        answer = await if_permitted(self._probe_gate(gated)) if gated else None
+        answer = await attempt(self._probe_gate(gated)) if gated else None
+        missing = [denied.permission for denied in denials]
         return replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
 
     async def _list(

@@ -8,7 +8,12 @@ from typing import Final
 
 import click
 
-from cli._preflight_inputs import list_namespace_labels, list_policies, list_sibling_pods
+from cli._preflight_inputs import (
+    if_permitted,
+    list_namespace_labels,
+    list_policies,
+    list_sibling_pods,
+)
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
 from cli.drain.pdb_limits import list_pdbs
@@ -130,15 +135,12 @@ class DrainRun:
 
     async def _with_policies(self, cluster: Cluster, context: PreflightContext) -> PreflightContext:
         """Add the policies. They only inform the preflight, so a drain works without them."""
-        try:
-            policies = await list_policies(cluster, self.namespace)
-            has_selector = any(getattr(each.spec, "namespace_selector", None) for each in policies)
-            labels = await list_namespace_labels(cluster) if has_selector else {}
-        except Forbidden as denied:
-            if self._settings.dry_run is not DryRun.NONE:
-                click.echo(f"Unknown: the waits of policies: {denied.explanation}", err=True)
-            return context
-        return replace(context, policies=policies, namespace_labels=labels)
+        denials: list[Forbidden] = []
+        policies = await list_policies(cluster, self.namespace, denials)
+        labels = await if_permitted(list_namespace_labels(cluster), denials)
+        for denied in denials if self._settings.dry_run is not DryRun.NONE else ():
+            click.echo(f"Unknown: the waits of policies: {denied.explanation}", err=True)
+        return replace(context, policies=policies, namespace_labels=labels or {})
 
 
 def _field_selectors(nodes: tuple[str, ...]) -> list[str]:

@@ -378,7 +378,8 @@ def test_chart_role_is_enough_and_missing_permissions_are_named(bed, check):
         bed.cluster, STRANGER, *(r for r in rules if r["resources"][0] in readable)
     )
     text, report = missing()
-    assert "responderpolicies" in text
+    assert " responderpolicies" in text
+    assert " clusterresponderpolicies" in text
     assert "spent-budget" in problems(report)
     rbac.grant_everywhere(bed.cluster, STRANGER, *rules)
     assert problems(missing()[1]) == ["spent-budget"]
