@@ -81,11 +81,22 @@ class PodCacheEntry(NamedTuple):
     health: PodHealth = PodHealth()
 
 
+class _UidIndex(Index[PodCacheEntry]):
+    """Finds pods by ``(namespace, uid)``, without storing that pair for each of them."""
+
+    def __init__(self) -> None:
+        super().__init__(attrgetter("uid"))
+
+    def find(self, value: Any) -> Sequence[Entry[PodCacheEntry]]:
+        namespace, uid = value
+        return [entry for entry in super().find(uid) if entry.key.namespace == namespace]
+
+
 class InformerCaches:
     """The indexed caches of pods, PDBs, Evictions and EvictionRequests."""
 
     def __init__(self) -> None:
-        self.pods: Store[PodCacheEntry] = Store(uid=Index(attrgetter("uid")))
+        self.pods: Store[PodCacheEntry] = Store(uid=_UidIndex())
         self.evictions: Store[Eviction] = Store(
             target=Index(_target_pod_key),
             stem=Index(_pod_name_prefix),
@@ -126,8 +137,7 @@ class InformerCaches:
         related = (*self.evictions_of(namespace, pod.uid), *self.evictions.find("stem", stem))
         evictions = {entry.key: entry.value for entry in related}
         named = self.pods.get(Key(namespace, pod.name))
-        same_uid = self.pods.find("uid", pod.uid)
-        pods = {entry.key: entry for entry in same_uid if entry.key.namespace == namespace}
+        pods = {entry.key: entry for entry in self.pods.find("uid", (namespace, pod.uid))}
         pods |= {named.key: named} if named else {}
         return Snapshot(
             pods=tuple(unpack_pod(entry.value.kept) for entry in pods.values()),

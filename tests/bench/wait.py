@@ -8,6 +8,7 @@ import argparse
 import re
 import tempfile
 import time
+from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -22,6 +23,7 @@ from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import running_usher
+from tests.gate.scene import CONFIGURATIONS
 
 _HEARTBEAT_CYCLE_SECONDS: Final = 630
 _ROUNDS: Final = 6
@@ -68,10 +70,12 @@ def main() -> None:
             baselines = {name: peak_megabytes(pid) for name, pid in pids.items()}
             list(pool.map(lambda pod: _request(users, pod), requested))
             with registered(cluster, webhook):
+                _raise_gate_timeout(users)
                 _wait_until(lambda: _evict(users, pods[0], "?dryRun=All") == 429)
 
                 def retry() -> None:
-                    assert set(pool.map(lambda pod: _evict(users, pod), called)) <= {429}
+                    codes = Counter(pool.map(lambda pod: _evict(users, pod), called))
+                    assert set(codes) <= {429}, codes
 
                 retry()
                 waiting = "usher_controller_waiting_pods"
@@ -84,6 +88,13 @@ def main() -> None:
                 added = peak_megabytes(pid) - baselines[name]
                 print(f"{count} pods add {added:.0f} MiB to the {name}'s {baselines[name]:.0f} MiB")
     print(f"{rate * 300 / count:.2f} writes per pod in five minutes; controller: {cores:.3f} cores")
+
+
+def _raise_gate_timeout(users: Users) -> None:
+    """This registration lacks the chart's admission policy, so a timeout would evict a pod."""
+    patch = {"webhooks": [{"name": "gate.usher.dev", "timeoutSeconds": 30}]}
+    kind = "application/strategic-merge-patch+json"
+    users.call("PATCH", f"{CONFIGURATIONS}/usher-gate", patch, content_type=kind)
 
 
 def _measure(cluster: Cluster, pid: int, retry: Callable[[], None]) -> tuple[float, float]:
