@@ -29,7 +29,7 @@ def summary_line(progress: DrainProgress) -> str:
     """Summarize the pod counts and the estimated time left."""
     overview, state = progress
     count = state.gone + len(state.unfinished) + len(state.left)
-    parts = [f"{state.gone} of {count} pods have gone"]
+    parts = [f"{state.gone} of {count} pods are gone"]
     if state.left:
         parts.append(f"{len(state.left)} not evicted")
     if state.skipped:

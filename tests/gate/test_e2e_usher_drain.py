@@ -36,10 +36,10 @@ def _finish(node: Node, terminal: Terminal) -> None:
 def test_pods_go_after_their_responders(node: Node) -> None:
     node.fill(plain=20, guarded=10)
     with _draining(node) as terminal:
-        terminal.wait_for("20 of 30 pods have gone")
+        terminal.wait_for("20 of 30 pods are gone")
         terminal.wait_for(f"waiting for {FIRST} (1 of 2)")
         _finish(node, terminal)
-        assert terminal.text.strip().endswith("30 of 30 pods have gone")
+        assert terminal.text.strip().endswith("30 of 30 pods are gone")
     node.check_order()
 
 

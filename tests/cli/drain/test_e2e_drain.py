@@ -44,7 +44,7 @@ def test_a_drain_waits_for_the_responders(bed: Bed) -> None:
     assert drain.returncode == 0
     assert bed.is_cordoned
     assert bed.users.list("pods") == []
-    assert lines[-1] == f"{PLAIN + 2} of {PLAIN + 2} pods have gone"
+    assert lines[-1] == f"{PLAIN + 2} of {PLAIN + 2} pods are gone"
     assert [line for line in lines if "/db-0" in line][-1].endswith("/db-0: gone")
 
 
@@ -53,7 +53,7 @@ def test_the_live_view_and_how_it_goes_on(bed: Bed) -> None:
     bed.create_pod("web-0")
     with Terminal(bed.command("drain", bed.node, "--force")) as terminal:
         terminal.wait_for(f"waiting for {FAILOVER} (1 of 1)")
-        terminal.wait_for("1 of 2 pods have gone; responders time out in 19m")
+        terminal.wait_for("1 of 2 pods are gone; responders time out in 19m")
         terminal.interrupt()
         assert terminal.end() == 130
         *_, on, back = terminal.text.strip().splitlines()
@@ -64,7 +64,7 @@ def test_the_live_view_and_how_it_goes_on(bed: Bed) -> None:
         terminal.wait_for(f"waiting for {FAILOVER} (1 of 1)")
         bed.complete("db-0", FAILOVER)
         assert terminal.end() == 0
-        assert terminal.text.strip().endswith("1 of 1 pods have gone")
+        assert terminal.text.strip().endswith("1 of 1 pods are gone")
     requests = bed.users.list("evictionrequests")
     assert len(requests) == 2, "nobody is asked twice"
 

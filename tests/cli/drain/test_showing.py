@@ -57,7 +57,7 @@ def test_a_small_screen_has_the_slowest_and_how_many_more() -> None:
 
 def test_the_sum_and_the_estimate() -> None:
     assert progress_text.summary_line(progress(BARE)) == (
-        "30 of 38 pods have gone; 1 not evicted; responders expect to finish in 5m"
+        "30 of 38 pods are gone; 1 not evicted; responders expect to finish in 5m"
     )
 
 
