@@ -26,15 +26,15 @@ class Pods:
         for kind in ("namespaces", "nodes"):
             cluster.plane.request("POST", f"/api/v1/{kind}", {"metadata": {"name": namespace}})
 
-    def create(self, name: str, *, responder: bool = False, **labels: str) -> str:
-        """Create a running pod and return its UID."""
+    def create(self, name: str, *, responder: bool | str = False, **labels: str) -> str:
+        """Create a running pod and return its UID. ``responder`` may name its responder."""
         metadata: dict[str, Any] = {"name": name, "labels": labels}
         spec = {
             "nodeName": self.namespace,
             "terminationGracePeriodSeconds": 0,
             "containers": [{"name": "app", "image": "app"}],
         }
-        responders = [{"name": RESPONDER, "priority": 10_000}]
+        responders = [{"name": RESPONDER if responder is True else responder, "priority": 10_000}]
         if responder and self.cluster.plane.mode is Mode.NATIVE:
             spec["evictionResponders"] = responders
         elif responder:

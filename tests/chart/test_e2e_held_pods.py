@@ -6,12 +6,13 @@ import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from itertools import cycle
 from tempfile import TemporaryDirectory
 from urllib.request import ProxyHandler, build_opener
 
 import pytest
 
-from rules.policies import POLICY_API_VERSION
+from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
@@ -188,15 +189,19 @@ def test_upgrade_and_rollback_during_a_hold(cluster, release, values, released_s
     scene, pods = Scene(cluster, "upgraded"), Pods(cluster, "upgraded")
     for name in ("db-0", "db-1"):
         pods.create(name, responder=True)
+    _protect_busy_pods(pods)
+    pods.create("runner", responder=WAIT_RESPONDER, app="runner", busy="true")
     eventually(lambda: pods.try_evict("db-0") == 429, "the old gate is in effect")
+    eventually(lambda: pods.evict("runner") == 429 and "busy=true" in str(pods.answer), "it waits")
     assert [pods.evict("db-0"), pods.evict("db-1")] == [429, 429]
     turns = {name: scene.await_turn(name) for name in ("db-0", "db-1")}
     assert pods.held() == set(), "72d18a9 does not label its holds"
 
-    with repeatedly(lambda: pods.evict("db-1"), 0.2) as codes:
+    names = cycle(("db-1", "runner"))
+    with repeatedly(lambda: pods.evict(next(names)), 0.2) as codes:
         release.upgrade({"extraEnv": []})
         cluster.await_rollout()
-        _hold(pods, "db-0", "db-1")
+        _hold(pods, "db-0", "db-1", "runner")
         scene.finish(turns["db-0"])
         eventually(lambda: pods.evict("db-0") == 201, "the new gate admits the finished pod")
 
@@ -204,6 +209,8 @@ def test_upgrade_and_rollback_during_a_hold(cluster, release, values, released_s
         cluster.await_rollout()
     assert 429 in codes
     assert set(codes) <= {403, 429}
-    assert pods.held() == {"db-1"}, "the label outlives the rollback"
+    assert pods.held() == {"db-1", "runner"}, "the label outlives the rollback"
+    cluster.plane.kubectl("label", "pod", "-n", pods.namespace, "runner", "busy-", check=True)
+    eventually(lambda: pods.evict("runner") == 201, "the old gate admits the idle runner")
     scene.finish(turns["db-1"])
     eventually(lambda: pods.evict("db-1") == 201, "the old gate admits the finished pod")
