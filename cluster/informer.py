@@ -185,7 +185,7 @@ class Informer(Generic[ValueT]):
                 version = page.version
                 # Decode page by page, so that only one raw page is in memory.
                 entries += filter(None, map(self._reuse_or_decode_entry, page.items))
-        self._notify(self.store._replace(entries, parse_resource_version(version)))  # noqa: SLF001
+        self._notify(self.store._replace(entries, parse_resource_version(version)))
         self._version = version
         self._mark_healthy()
         self.synced.set()

@@ -78,3 +78,8 @@ def wait_start_time(
     """
     created = eviction.metadata.creation_timestamp if eviction else None
     return min(filter(None, (*stored, created, now)))
+
+
+def is_recent(span: timedelta, time: datetime | None, now: datetime) -> bool:
+    """Whether ``time`` is within ``span`` of ``now``. It may be ahead after a clock change."""
+    return time is not None and abs(now - time) < span

@@ -32,7 +32,7 @@ def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
         return verdict
     if isinstance(request.object, AnyPolicy):
         rule, warnings = EFFECTIVE_POLICY, policy_warnings(request.object, policy.installation)
-    elif isinstance(request.object, Pod) and request.root:  # nobody reads a controller's warnings
+    elif isinstance(request.object, Pod) and request.root:  # controllers ignore warnings
         rule, warnings = EFFECTIVE_RESPONDERS, _workload_warnings(review, request.object)
     else:
         return verdict

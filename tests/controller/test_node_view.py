@@ -8,7 +8,7 @@ from prometheus_client import CollectorRegistry, generate_latest
 
 from cluster.key import Key
 from cluster.store import Change, Entry
-from controller.eviction.caches import PodCacheEntry, unpack_pod, read_request
+from controller.eviction.caches import PodCacheEntry, read_request, unpack_pod
 from controller.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
 from controller.node_health.metrics import ZoneCollector
 from controller.node_health.planning.plan import REQUESTER, plan_node_health, request_name

@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from certs.issue import issue_authority, issue_serving
 from tests.controlplane.process import ending_with_parent
+
+from certs.issue import issue_authority, issue_serving
 from tests.patience import PATIENCE
 from tests.webhook.running import (
     HOST,

@@ -8,6 +8,7 @@ from rules._holds import (
     PROBE_LIFETIME,
     WAIT_RETRY_WINDOW,
     has_disruption_started,
+    is_recent,
     may_disrupt,
     wait_start_time,
 )
@@ -81,7 +82,7 @@ class Findings(NamedTuple):
 def hold_start(progress: GateProgress, now: datetime, *, has_controller: bool = True) -> datetime:
     """Return the time from which ``atMost`` counts. Only a controller withdraws a request."""
     own = progress.own
-    is_current = own and (has_controller or _is_recent(_IDLE_TIMEOUT, own.call_time, now))
+    is_current = own and (has_controller or is_recent(_IDLE_TIMEOUT, own.call_time, now))
     stored = own.wait_start if own and own.is_open and is_current else None
     return wait_start_time([stored], progress.eviction, now.replace(microsecond=0))
 
@@ -98,7 +99,7 @@ def probe_problem(own: GateEvictionRequest | None, now: datetime) -> str:
     """Return why the controller's last probe does not release the pod, or "" if it does."""
     if own is None or not own.is_open:
         return NOT_PROBED
-    if _is_recent(PROBE_LIFETIME, own.probe_passed, now):
+    if is_recent(PROBE_LIFETIME, own.probe_passed, now):
         return ""
     return own.probe_problem or NOT_PROBED
 
@@ -112,10 +113,10 @@ def predecessor(
     if call.precondition_uid or any(each.pod.uid == uid for each in called):
         return None
     # Retries for a waiting pod are recorded rarely, so the successor's age bounds the time.
-    is_new = target is None or _is_recent(RETRY_WINDOW, target.created, call.now)
+    is_new = target is None or is_recent(RETRY_WINDOW, target.created, call.now)
     for request in called:
         window = WAIT_RETRY_WINDOW if request.wait_reason and is_new else RETRY_WINDOW
-        if _is_recent(window, request.last_eviction_call_time(user), call.now):
+        if is_recent(window, request.last_eviction_call_time(user), call.now):
             return request
     return None
 
@@ -132,7 +133,3 @@ def needs_uncached_read(
         may_start = findings.progress.state in (EvictionState.UNASKED, EvictionState.REQUESTED)
         return findings.is_selected and may_start
     return findings.is_protected or bool(requests)
-
-
-def _is_recent(span: timedelta, time: datetime | None, now: datetime) -> bool:
-    return time is not None and abs(now - time) < span

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from rules._holds import is_recent
 from rules.request_metadata import RETRY_WINDOW
 from webhook.gate.calls import HeldEvictionCall
 from webhook.gate.progress import GateEvictionRequest
@@ -13,4 +14,4 @@ def retries_for_replaced_pod(
     """Whether this user recently tried to evict a pod with the same name but another UID."""
     others = (own for own in requests if own.pod.uid != current_uid)
     times = (own.last_eviction_call_time(call.user) for own in others)
-    return any(time is not None and abs(call.time - time) < RETRY_WINDOW for time in times)
+    return any(is_recent(RETRY_WINDOW, time, call.time) for time in times)

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
-from rules._holds import WAIT_RETRY_WINDOW
+from rules._holds import WAIT_RETRY_WINDOW, is_recent
 from rules.api import API_VERSION, Intent, PodReference
 from rules.delete_options import DeleteOptions, encode_options
 from rules.request_metadata import (
@@ -110,7 +110,7 @@ def _annotation_changes(
     changes: dict[str, str | None] = {
         name: None
         for name, called in (own.callers.items() if own else ())
-        if not _is_recent(window, called, call.time)
+        if not is_recent(window, called, call.time)
     }
     changes[call_time_annotation(call.user)] = time
     if own is None or not own.is_open:
@@ -132,7 +132,7 @@ def should_record_call(call: HeldEvictionCall, own: GateEvictionRequest) -> bool
     if own.has_offer or (call.background is not None and not own.is_background):
         return True
     if own.blocker and own.call_time == own.queued_time:
-        return not _is_recent(_FIRST_RETRY, own.last_eviction_call_time(call.user), call.time)
+        return not is_recent(_FIRST_RETRY, own.last_eviction_call_time(call.user), call.time)
     return not (has_recent_call(own, call.time) and has_recent_call(own, call.time, call.user))
 
 
@@ -140,13 +140,9 @@ def has_recent_call(own: GateEvictionRequest, now: datetime, user: str | None = 
     """Whether the EvictionRequest has a recent eviction call by ``user`` (None: by anyone)."""
     fraction = crc32(own.pod.uid.encode()) / 2**32
     interval = _RECORD_INTERVAL + fraction * _RECORD_JITTER
-    return _is_recent(interval, own.last_eviction_call_time(user), now)
+    return is_recent(interval, own.last_eviction_call_time(user), now)
 
 
 def can_skip_pod_lookup(own: GateEvictionRequest, now: datetime, user: str | None = None) -> bool:
     """Whether the last eviction call is recent enough to assume that the pod was not replaced."""
-    return _is_recent(_POD_CHECK_INTERVAL, own.last_eviction_call_time(user), now)
-
-
-def _is_recent(span: timedelta, time: datetime | None, now: datetime) -> bool:
-    return time is not None and abs(now - time) < span
+    return is_recent(_POD_CHECK_INTERVAL, own.last_eviction_call_time(user), now)
