@@ -21,8 +21,8 @@ from typing import Any, Final
 import uvloop
 from rich.console import Console
 from rich.progress import Progress
-from tests.controlplane.ports import free_port
 
+from tests.controlplane.ports import free_port
 from tests.webhook.mutation import Mutator
 from tests.webhook.running import HOST, JSON, head
 from tests.webhook.served import Served, served

@@ -10,9 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.controlplane.process import ending_with_parent
-
 from certs.issue import issue_authority, issue_serving
+from tests.controlplane.process import ending_with_parent
 from tests.patience import PATIENCE
 from tests.webhook.running import (
     HOST,
