@@ -7,7 +7,7 @@ import pytest
 
 from controller.wait._probe_turns import WorkloadState, WorkloadTurn
 from rules._holds import PROBE_LIFETIME
-from tests.wait.test_planning import START
+from tests.rules.test_wait_planning import START
 
 ALL = WorkloadState(frozenset("abc"), ready=3)
 

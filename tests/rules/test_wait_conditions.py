@@ -9,7 +9,7 @@ from rules._wait import WaitingPod, decide_wait, longest_wait, needed_probes
 from rules._wait_annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from rules.api import ResponderStatus
 from rules.policies import WAIT_RESPONDER, HttpGet
-from tests.wait.test_planning import BUSY, CAP, MINUTE, START, policy
+from tests.rules.test_wait_planning import BUSY, CAP, MINUTE, START, policy
 
 ANNOTATED = {"whileAnnotated": True}
 UNTIL = {"until": {"httpGet": {"port": "admin", "path": "/safe"}}}
