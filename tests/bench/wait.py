@@ -17,7 +17,7 @@ from typing import Final
 from rules.policies import POLICY_API_VERSION
 from tests.bench.contenders import peak_megabytes, processor_seconds
 from tests.chart.registration import registered, request_for
-from tests.controller.program import NODE, Users, running
+from tests.controller.program import Users, running
 from tests.controller.rights import CONTROLLER
 from tests.controlplane import Mode
 from tests.e2e.api import Object
@@ -26,6 +26,7 @@ from tests.e2e.usher import running_usher
 from tests.gate.scene import CONFIGURATIONS
 
 _HEARTBEAT_CYCLE_SECONDS: Final = 630
+_PODS_PER_NODE: Final = 100
 _ROUNDS: Final = 6
 """Of retries in that time. kubectl retries more often, which costs reads but no more writes."""
 _WRITE_COUNT: Final = re.compile(
@@ -52,10 +53,16 @@ def main() -> None:
         tempfile.TemporaryDirectory() as folder,
         ThreadPoolExecutor(4) as pool,
     ):
-        cluster.plane.start_kubelet(NODE)
+        nodes = [f"node-{number}" for number in range(count // _PODS_PER_NODE + 1)]
+        cluster.plane.start_kubelet(*nodes)
         users = Users(cluster)
         users.call("POST", f"/apis/{POLICY_API_VERSION}/clusterresponderpolicies", _POLICY)
-        pods = list(pool.map(lambda n: users.create_pod(f"job-{n}"), range(count)))
+        pods = list(
+            pool.map(
+                lambda n: users.create_pod(f"job-{n}", node=nodes[n // _PODS_PER_NODE]),
+                range(count),
+            )
+        )
         split = round(count * options.called)
         called, requested = pods[:split], pods[split:]
         pending = f"{users.path('pods')}?limit=1&fieldSelector=status.phase!=Running"
@@ -83,10 +90,10 @@ def main() -> None:
                 _wait_until(lambda: controller.metric("usher_controller_queue_depth") == 0)
                 retry()
                 assert webhook.metric("usher_webhook_gate_waiting_pods") == len(called)
+                for name, pid in pids.items():
+                    added = peak_megabytes(pid) - baselines[name]
+                    print(f"{count} pods add {added:.0f} MiB to the {name}'s {baselines[name]:.0f}")
                 rate, cores = _measure(cluster, controller.pid, retry)
-            for name, pid in pids.items():
-                added = peak_megabytes(pid) - baselines[name]
-                print(f"{count} pods add {added:.0f} MiB to the {name}'s {baselines[name]:.0f} MiB")
     print(f"{rate * 300 / count:.2f} writes per pod in five minutes; controller: {cores:.3f} cores")
 
 
