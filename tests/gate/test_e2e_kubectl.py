@@ -82,10 +82,10 @@ def test_dry_runs_write_nothing(node: Node, tmp_path: Path) -> None:
     node.fill(plain=1, guarded=1)
     for pod, code in (("web-0", 201), ("db-0", 429)):
         assert node.evict(pod, "?dryRun=All").code == code
-        assert node.evict(pod, dryRun=["All"]).code == code
-    drain = KubectlDrain(node, tmp_path, "--dry-run=server", "--timeout=1s")
-    eventually(drain.has_ended, "it gives up")
-    assert "waiting for the pod's responders, which are being called" in drain.text
+        assert node.evict(pod, dryRun=["All"]).code == 201
+    text = KubectlDrain(node, tmp_path, "--dry-run=server").wait()
+    assert text.count("would be held") == 1
+    assert f"pod db-0 would be held: it has the responders {FIRST}" in text
     assert node.written(CONTROLLER) == []
     assert len(node.list("pods")) == 2
 

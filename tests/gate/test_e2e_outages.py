@@ -35,7 +35,7 @@ def test_without_the_webhook_drains_go_as_ever(
 def test_without_the_controller_pods_wait(node: Node, tmp_path: Path) -> None:
     node.fill(plain=2, guarded=2)
     drain = KubectlDrain(node, tmp_path)
-    eventually(lambda: drain.count("which are being called") >= 2, "both pods wait")
+    eventually(lambda: drain.count("responders to start") >= 2, "both pods wait")
     with controlled(node.cluster, tmp_path / "first"):
         for pod in ("db-0", "db-1"):
             node.wait_for_turn(pod)
@@ -56,7 +56,7 @@ def test_while_the_controller_is_paused_pods_wait(node: Node, tmp_path: Path) ->
         usher(node, "pause", "--reason", "storage incident")
         eventually(lambda: controller.metric("usher_controller_paused") == 1, "it has heard of it")
         drain = KubectlDrain(node, tmp_path)
-        eventually(lambda: drain.count("which are being called") >= 2, "the pod waits")
+        eventually(lambda: drain.count("responders to start") >= 2, "the pod waits")
         assert node.list("evictions") == []
         usher(node, "resume")
         drain.wait_with(node.respond)
