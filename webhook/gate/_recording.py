@@ -14,6 +14,7 @@ from rules._holds import (
 )
 from rules.api import Intent
 from rules.request_metadata import QUEUE_ANNOTATIONS
+from rules.states import CANCELED
 from rules.texts import truncate
 from rules.times import ZERO, format_time
 from webhook.gate._findings import EvictionCall, Findings
@@ -25,6 +26,7 @@ from webhook.gate.calls import (
     should_record_call,
 )
 from webhook.gate.decision import CallerKind
+from webhook.gate.progress import GateEvictionRequest
 
 _MAX_REASON: Final = 1024
 
@@ -47,7 +49,12 @@ def plan_record(call: EvictionCall, findings: Findings) -> Record | None:
         return Record.WAIT if _is_wait_outdated(call, findings) else None
     held_call = HeldEvictionCall(call.user.name, call.now)
     if findings.awaits_responders and call.caller is not CallerKind.EVICTOR:
-        if own is None or not (own.is_active_or_queued and own.is_held) or ends_at_limit(findings):
+        if (
+            own is None
+            or not own.is_active_or_queued
+            or _lacks_label(own)
+            or ends_at_limit(findings)
+        ):
             return Record.REQUEST
         return Record.REQUEST if should_record_call(_held_call(call, findings), own) else None
     if own is None or not own.is_open:
@@ -85,6 +92,11 @@ def build_write(
     if record is Record.WAIT:
         patch["spec"] = {"intent": str(Intent.WITHDRAWN)}
     return document, patch
+
+
+def _lacks_label(own: GateEvictionRequest) -> bool:
+    """The controller removes the label after a final failure, which the gate may not trust yet."""
+    return not own.is_held and own.failure in ("", CANCELED)
 
 
 def _is_wait_outdated(call: EvictionCall, findings: Findings) -> bool:

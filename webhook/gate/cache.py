@@ -39,6 +39,9 @@ class GateCache:
     def __init__(self, cluster: Cluster, failures: Counter, changed: Changed) -> None:
         """Create the informers, counting their errors in ``failures`` by resource and kind."""
         self._on_change = changed
+        self._outcome_versions: dict[str, int] = {}
+        """By request UID, the version since which it has had its outcome. Later writes to its
+        metadata must not make the gate wait for the Eviction watch again."""
         self._evictions: Informer[Eviction | None] = Informer(
             cluster,
             EVICTIONS,
@@ -115,7 +118,9 @@ class GateCache:
         return gate_progress(
             self._find_eviction(namespace, pod.uid),
             entry.value if entry is not None else None,
-            is_complete=entry is None or entry.version <= self._evictions.store.synced_version,
+            is_complete=entry is None
+            or self._outcome_versions.get(entry.uid, entry.version)
+            <= self._evictions.store.synced_version,
         )
 
     def _find_eviction(self, namespace: str, uid: str) -> Eviction | None:
@@ -130,8 +135,17 @@ class GateCache:
                 return
 
     def _request_changed(self, change: Change[GateEvictionRequest]) -> None:
-        if entry := change.new or change.old:
+        old, new = change
+        if old and not new:
+            self._outcome_versions.pop(old.uid, None)
+        elif new and not (old and _outcome(old.value) == _outcome(new.value)):
+            self._outcome_versions[new.uid] = new.version
+        if entry := new or old:
             self._on_change(entry.key.namespace, entry.value.pod)
+
+
+def _outcome(request: GateEvictionRequest) -> tuple[bool, bool, str]:
+    return request.stands, request.is_successful, request.failure
 
 
 def _last_call_timestamp(request: GateEvictionRequest) -> float:

@@ -1,0 +1,38 @@
+"""When the gate trusts the failure in its request."""
+
+import json
+
+from prometheus_client import Counter
+
+from rules._holds import HELD_LABEL
+from rules.api import PodReference
+from rules.request import User
+from tests.webhook.gate.world import World, ended
+from tests.webhook.reviews import NOW, POD_UID
+from webhook.gate._findings import EvictionCall, Findings
+from webhook.gate._recording import plan_record
+from webhook.gate.cache import GateCache
+from webhook.gate.calls import request_document
+from webhook.gate.decision import CallerKind, ClassifiedPod, EvictionState, PodState
+
+POD = PodReference(name="web-0", uid=POD_UID)
+
+
+def store_failed_request(cache, version, **labels):
+    document = request_document("default", POD, "jane", NOW)
+    document["metadata"] |= {"uid": "request", "generation": 1, "resourceVersion": str(version)}
+    document["metadata"]["labels"] |= labels
+    document["status"] = {"observedGeneration": 1, "conditions": ended()["status"]["conditions"]}
+    cache.cache_response(json.dumps(document).encode())
+
+
+def test_removing_the_held_label_does_not_delay_a_pod_past_its_deadline():
+    cache = GateCache(World(), Counter("failures", "", registry=None), lambda *_: None)
+    store_failed_request(cache, 10, **{HELD_LABEL: "true"})
+    store_failed_request(cache, 11)
+    progress = cache.progress("default", POD)
+    assert progress.state is EvictionState.REQUESTED
+    call = EvictionCall("default", POD.name, User("jane"), CallerKind.ANYBODY, NOW)
+    assert plan_record(call, Findings(ClassifiedPod(PodState.GUARDED), progress)) is None
+    cache._evictions.store.advance_version(10)
+    assert cache.progress("default", POD).state is EvictionState.FAILED
