@@ -148,6 +148,8 @@ class Shop(Node):
         spec: Object = {"selector": {"matchLabels": labels}}
         if kind == "Job":
             plain["restartPolicy"], spec = "Never", spec | {"manualSelector": True}
+            # With the Job controller's finalizer, the pod might end as Failed instead of deleted.
+            spec["managedBy"] = "example.com/none"
         if kind == "StatefulSet":
             spec["updateStrategy"] = {"type": "OnDelete"}
         spec["template"] = {"metadata": {"labels": labels}, "spec": plain}
