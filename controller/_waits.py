@@ -67,6 +67,20 @@ class WaitChecker:
         except (ClusterFailure, DecodeError) as error:
             return self.hold_after_error(key, uid, error)
 
+    async def check_since(self, key: Key, uid: str, since: datetime) -> WaitDecision:
+        """Decide for a pod that nobody asked to evict, and store nothing.
+
+        ``atMost`` counts from ``since``, unless the pod has a clock of its own.
+        """
+        decision = await self.check(key, uid)
+        has_clock = any(is_open(each.value) for each in self._view.requests_of(key.namespace, uid))
+        if has_clock or not (decision.holds and decision.start and decision.limit):
+            return decision
+        limit = since + (decision.limit - decision.start)
+        if self._cluster.time.now() < limit:
+            return decision
+        return WaitDecision("stopped waiting at the policy's limit", None, since, limit)
+
     async def read_pod(self, key: Key, uid: str) -> PodToEvict | None:
         """Read the pod uncached; None if it is gone. May raise ClusterFailure or DecodeError."""
         lookup = PodToEvictLookup(*key)
