@@ -4,13 +4,16 @@ export.jsonl and objects.jsonl come from each release's controller and commands 
 server, with the Secret's private keys removed. The surge ConfigMap and the recording of 8649b1b
 come from its encoders, and the gate Secret of 72d18a9 from its chart. 364830d wrote no recordings;
 it replayed plain AdmissionReviews.
+
+holds.jsonl of 05c503a4 is one cordoned node with five held pods, their policies, requests and
+Eviction. The generated gate secret of that release is replaced by a value of the same format.
 """
 
 import base64
 import json
 import re
 from datetime import timedelta
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import jsonschema_rs
 import msgspec
@@ -19,7 +22,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from certs import holdings
+from certs import _gate_secret, holdings
+from certs.store import SecretStore
 from cli.status.leadership import leadership_of
 from cluster.controller_lease import BUDGETS, annotation
 from cluster.key import Key
@@ -66,7 +70,7 @@ def assert_nothing_lost(document, decoded):
 @every_release
 def test_custom_resources_match_the_crds_and_decode_in_full(release):
     versions = {crd["spec"]["names"]["kind"]: crd["spec"]["versions"] for crd in definitions()}
-    cluster_policies = ["ClusterResponderPolicy"] if release == "72d18a9" else []
+    cluster_policies = ["ClusterResponderPolicy"] if release in RELEASES[2:] else []
     for kind in ("EvictionRequest", "Eviction", "ResponderPolicy", *cluster_policies):
         for document in stored(release, kind):
             group, version = document["apiVersion"].split("/")
@@ -182,9 +186,11 @@ def test_lease_keeps_its_leader_pause_and_rate_limits(release):
     (lease,) = stored(release, "Lease")
     state = leadership_of(Key("", ""), lease, parse_time(lease["spec"]["renewTime"]))
     assert state.leader == lease["spec"]["holderIdentity"]
-    budgets = json.loads(annotation(lease, BUDGETS))
-    assert_nothing_lost(budgets, decode_model(StoredBudgets, budgets))
-    assert len(restored(decode_model(StoredBudgets, budgets))) == (2 if release == "72d18a9" else 1)
+    if release != "05c503a4":  # recorded without node health, whose format is that of 72d18a9
+        budgets = json.loads(annotation(lease, BUDGETS))
+        assert_nothing_lost(budgets, decode_model(StoredBudgets, budgets))
+        zones = restored(decode_model(StoredBudgets, budgets))
+        assert len(zones) == (2 if release == "72d18a9" else 1)
     if release == "364830d":
         assert state.pause is None
     else:
@@ -200,7 +206,7 @@ def test_secret_keeps_its_certificates(release):
     leaf = x509.load_pem_x509_certificate(files[holdings.CERTIFICATE])
     assert holdings.has_signed(decoded.newest, leaf)
     assert f"usher.{secret['metadata']['namespace']}.svc" in holdings.names_of(leaf)
-    assert holdings.encode(decoded).keys() == files.keys()
+    assert holdings.encode(decoded).keys() == files.keys() - {"gate-secret"}  # tested below
 
     # All releases wrote unencrypted PKCS #8 keys.
     key = ec.generate_private_key(decoded.newest.public_key().curve)
@@ -220,6 +226,37 @@ async def test_surge_config_map_keeps_the_replica_counts(release):
     assert_nothing_lost(json.loads(re.sub(r"\.\d+Z", "Z", config_map["data"][uid])), entry)
     if release == "72d18a9":
         assert entry.surge.baseline.pods == (entry.surge.replacements[0].pod,)
+
+
+async def test_surge_config_map_keeps_its_failures():
+    (config_map,) = stored("05c503a4", "ConfigMap")
+    failures = json.loads(config_map["metadata"]["annotations"]["usher.dev/surge-failures"])
+    ((uid, failure),) = failures.items()
+    clock = Mock(now=lambda: parse_time(failure["time"]) + timedelta(minutes=30))
+    cluster = AsyncMock(get=AsyncMock(return_value=config_map), time=clock)
+    memory = Memory(cluster, Key("two", "surge"))
+    await memory.load()
+    assert_nothing_lost(failure["problem"], memory.last_failure(uid, failure["revision"]))
+    assert memory.last_failure(uid, "another revision") is None
+
+
+async def test_agent_keeps_the_generated_gate_secret():
+    (secret,) = stored("05c503a4", "Secret")
+    store = SecretStore(AsyncMock(get=AsyncMock(return_value=secret)), Key("two", "usher-tls"))
+    files = (await store.read()).files
+    assert _gate_secret.stored(files) == base64.b64decode(secret["data"]["gate-secret"]).decode()
+
+
+def test_held_pods_objects_match_the_crds_and_decode_in_full():
+    crds = {crd["spec"]["names"]["kind"]: crd["spec"]["versions"] for crd in definitions()}
+    documents = [each for each in lines("05c503a4", "holds.jsonl") if each["kind"] in crds]
+    assert len(documents) == 9
+    for document in documents:
+        group, version = document["apiVersion"].split("/")
+        (served,) = (each for each in crds[document["kind"]] if each["name"] == version)
+        jsonschema_rs.validate(served["schema"]["openAPIV3Schema"], document)
+        decoded = decode_object(SHAPES[group, version, document["kind"]], document)
+        assert_nothing_lost(document, decoded)
 
 
 @pytest.mark.parametrize("release", RELEASES[1:])

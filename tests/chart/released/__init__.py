@@ -13,4 +13,5 @@ __all__ = ["FIRST", "RELEASED", "SECOND", "default_values"]
 
 SECOND: Final = Path(__file__).parent / "8649b1b.tgz"
 THIRD: Final = Path(__file__).parent / "72d18a9.tgz"
-RELEASED: Final = (FIRST, SECOND, THIRD)
+FOURTH: Final = Path(__file__).parent / "05c503a4.tgz"
+RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH)

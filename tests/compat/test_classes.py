@@ -1,0 +1,43 @@
+"""Released tuples still unpack, and users' replacements for released classes can still be called.
+
+If this fails, put the new data in a new private type, or the new argument in a new private method.
+Only the latest release is recorded: tuples and signatures grew between the earlier ones.
+"""
+
+from typing import NamedTuple
+
+import pytest
+
+from certs import injection, store
+from tests.compat import RELEASED, RELEASES
+from tests.compat.classes import problems
+
+LINES = (RELEASED / RELEASES[-1] / "classes.txt").read_text().splitlines()
+
+
+def broken():
+    return [problem for line in LINES for problem in problems(line)]
+
+
+def test_tuples_and_replaceable_classes_are_unchanged():
+    assert broken() == []
+
+
+def test_a_new_tuple_field_is_noticed(monkeypatch):
+    class Grown(NamedTuple):
+        resource: object
+        name: str
+        namespace: str = ""
+
+    monkeypatch.setattr(injection, "ConfigurationRef", Grown)
+    assert any(each.startswith("certs.injection:ConfigurationRef unpacked") for each in broken())
+
+
+@pytest.mark.parametrize(
+    ("method", "words"), [("write", "write takes ['force']"), ("delete", "delete is new")]
+)
+def test_a_new_argument_or_protocol_method_is_noticed(monkeypatch, method, words):
+    def grown(self, read, files, *, force=False): ...
+
+    monkeypatch.setattr(store.CertificateStore, method, grown, raising=False)
+    assert any(f"CertificateStore.{words}" in each for each in broken())
