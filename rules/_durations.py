@@ -20,6 +20,11 @@ def to_timedelta(text: str) -> timedelta | None:
     return timedelta(seconds=seconds)
 
 
+def has_no_unit(text: str) -> bool:
+    """Whether ``text`` is a bare number, which counts seconds."""
+    return _is_number(text) is not None
+
+
 def policy_duration(text: str) -> timedelta:
     """Parse a policy's duration to whole seconds. An unset or invalid one is zero."""
     span = to_timedelta(text)

@@ -4,14 +4,17 @@ A policy's responders have the same constraints as a pod's.
 Source of the selectors: apimachinery ``pkg/apis/meta/v1/types.go``, Kubernetes 1.37.2.
 """
 
+import re
 from collections.abc import Mapping
 from enum import StrEnum
 from typing import Annotated, Final, TypeAlias
 
 from msgspec import field
+from msgspec.structs import force_setattr
 
 from rules._policy_until import HttpGet as HttpGet  # noqa: PLC0414 - exported
 from rules._policy_until import WaitUntil as WaitUntil  # noqa: PLC0414 - exported
+from rules._unset import UNSET_FLAG, UNSET_ITEMS, UNSET_LABELS, UNSET_TEXT
 from rules.api import (
     MAX_PRIORITY,
     ApiType,
@@ -35,6 +38,8 @@ WAIT_RESPONDER: Final = "wait.usher.dev/policy"
 WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 """Day names in the order of ``date.weekday``."""
 MAX_WINDOWS: Final = 20
+_DAY_NAMES: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+_DAYS: Final = {word: name[:3].title() for name in _DAY_NAMES for word in (name, name[:3])}
 
 
 class Operator(StrEnum):
@@ -61,17 +66,24 @@ class LabelRequirement(ApiType):
 class LabelSelector(ApiType):
     """``metav1.LabelSelector``. An empty selector matches everything."""
 
-    match_labels: dict[str, str] = {}
-    match_expressions: tuple[LabelRequirement, ...] = ()
+    match_labels: dict[str, str] = UNSET_LABELS
+    match_expressions: tuple[LabelRequirement, ...] = UNSET_ITEMS
 
 
 class MaintenanceWindow(ApiType):
     """A recurring period in which pods may be evicted."""
 
-    days: Annotated[tuple[str, ...], MaxItems(len(WEEKDAYS))] = ()
+    days: Annotated[tuple[str, ...], MaxItems(len(WEEKDAYS))] = UNSET_ITEMS
     start: Annotated[str, Required()] = field(name="from", default="")
     duration: Annotated[str, Required()] = field(name="for", default="")
-    time_zone: str = ""
+    time_zone: str = UNSET_TEXT
+
+    def __post_init__(self) -> None:
+        """Read ``saturday`` as ``Sat``, and ``2:00`` as ``02:00``."""
+        if self.days:
+            force_setattr(self, "days", tuple(_DAYS.get(day.lower(), day) for day in self.days))
+        if re.fullmatch("[0-9]:[0-5][0-9]", self.start):
+            force_setattr(self, "start", f"0{self.start}")
 
 
 class WaitSpec(ApiType):
@@ -79,9 +91,9 @@ class WaitSpec(ApiType):
 
     at_most: Annotated[str, Required()] = ""
     while_: LabelSelector | None = field(name="while", default=None)
-    min_age: str = ""
-    windows: Annotated[tuple[MaintenanceWindow, ...], MaxItems(MAX_WINDOWS)] = ()
-    while_annotated: bool = False
+    min_age: str = UNSET_TEXT
+    windows: Annotated[tuple[MaintenanceWindow, ...], MaxItems(MAX_WINDOWS)] = UNSET_ITEMS
+    while_annotated: bool = UNSET_FLAG
     until: WaitUntil | None = None
 
 

@@ -10,7 +10,7 @@ from cli.validation.reporting import field_finding, field_warning
 from rules._workload_warnings import pod_warnings
 from rules.api import Pod
 from rules.field import Path
-from rules.policies import AnyPolicy
+from rules.policies import POLICY_GROUP, AnyPolicy
 from rules.policy._warnings import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
@@ -19,6 +19,7 @@ from rules.policy._warnings import (
 )
 from rules.request import ValidatedObject
 
+_NULL: Final = "has no value; API servers drop it"
 _SELECTOR: Final = "; put labels under matchLabels"
 _CONSEQUENCES: Final = {
     "spec.podSelector.": f"so the policy selects more pods than intended{_SELECTOR}",
@@ -26,7 +27,7 @@ _CONSEQUENCES: Final = {
     "spec.wait.while.": f"so pods are held for longer than intended{_SELECTOR}",
     "spec.wait.until.httpGet.": "and Usher calls the pod's own IP over plain HTTP, without headers",
 }
-"""Where in a policy an unknown field changes what the policy does, and how."""
+"""How dropping an unknown field changes what a policy does, by the field's parent."""
 
 
 def effect_findings(manifest: Manifest, decoded: ValidatedObject, root: Path) -> Iterator[Finding]:
@@ -44,11 +45,32 @@ def effect_findings(manifest: Manifest, decoded: ValidatedObject, root: Path) ->
             yield field_warning(manifest, EFFECTIVE_RESPONDERS, each.message, each.field)
 
 
+def null_findings(manifest: Manifest, value: Any, path: Path) -> Iterator[Finding]:
+    """Report the null fields in part of a policy. The parser keeps only their positions."""
+    if isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from null_findings(manifest, item, path.at(index))
+    elif isinstance(value, dict) and isinstance(
+        keys := manifest.field_position(path).members, dict
+    ):
+        for name in keys:
+            if name in value:
+                yield from null_findings(manifest, value[name], path.child(name))
+            elif path.endswith(".matchLabels"):
+                text, at = f"{_NULL}, so the selector matches more than intended", path.key(name)
+                yield field_finding(manifest, EFFECTIVE_POLICY, text, at, severity=Severity.ERROR)
+            else:
+                text = f"{_NULL}, so the policy acts as if it were absent; set it or remove it"
+                yield field_warning(manifest, EFFECTIVE_POLICY, text, path.child(name))
+
+
 def unknown_field_finding(manifest: Manifest, path: Path, *, strict: bool) -> Finding:
-    """Report an unknown field. It is always an error if dropping it changes a policy's meaning."""
+    """Report an unknown field. In a policy it is always an error: dropping it changes the rest."""
     message = "unknown field; API servers drop it"
-    severity = Severity.ERROR if strict else Severity.WARNING
+    is_policy = manifest.group_version[0] == POLICY_GROUP
+    is_error = strict or (is_policy and not path.startswith("status."))
+    severity = Severity.ERROR if is_error else Severity.WARNING
     for parent, consequence in _CONSEQUENCES.items():
         if path.startswith(parent) and not path.startswith(f"{parent}matchExpressions["):
-            message, severity = f"{message}, {consequence}", Severity.ERROR
+            message = f"{message}, {consequence}"
     return field_finding(manifest, checks.KNOWN_FIELDS, message, path, severity=severity)

@@ -1,5 +1,6 @@
 """Turn a manifest into an admission request, run the rules, and collect the findings."""
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -12,7 +13,7 @@ from cli.manifests.stored import NoSingleMatch, StoredObjects
 from cli.patching import PatchError, PatchType
 from cli.rbac.authorizer import Authorizer
 from cli.validation import checks
-from cli.validation._effects import effect_findings, unknown_field_finding
+from cli.validation._effects import effect_findings, null_findings, unknown_field_finding
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.kinds import check_kind
 from cli.validation.reporting import (
@@ -41,6 +42,7 @@ from rules.facts import NO_FACTS
 from rules.field import Path
 from rules.mutations import fill_target_uid
 from rules.pod.responder_lists import annotation_path
+from rules.policies import AnyPolicy
 from rules.request import Operation, Request, User, ValidatedObject
 from rules.rule import Enforcement
 
@@ -51,6 +53,7 @@ SEVERITIES: Final = {
 }
 _NOTHING_STORED: Final = StoredObjects(())
 _UID: Final = "spec.target.pod.uid"
+_is_policy_duration = re.compile(r"spec\.wait\.(atMost|minAge|windows\[\d+\]\.for)").fullmatch
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -146,6 +149,8 @@ def _validate_known_kind(
         findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
         if new is not None and not settings.subresource:
             findings += effect_findings(manifest, new, schema.root)
+        if isinstance(new, AnyPolicy) and settings.patch is None:  # a patch's null removes a field
+            findings += null_findings(manifest, manifest.value.get("spec"), Path("spec"))
     unanswered: tuple[str, ...] = ()
     if new is not None and (schema.model is not Pod or old is not None or _has_responders(new)):
         request = _admission_request(manifest, new, old, schema, settings)
@@ -225,6 +230,10 @@ def _type_error_finding(manifest: Manifest, error: DecodeError) -> Finding:
     hint = ""
     if RESPONDERS_ANNOTATION in error.path:
         hint = ' that holds the list as JSON: \'[{"name": …, "priority": …}]\''
+    elif _is_policy_duration(error.path):
+        hint = " with a unit, such as 90s, 30m or 4h"
+    elif error.path.startswith("spec.wait.windows[") and error.path.endswith("].from"):
+        hint = ' of the form HH:MM, such as "02:00"'
     elif "string" in error.detail:
         hint = "; put values such as numbers, yes and no in quotes"
     return field_input_error(manifest, checks.FIELD_TYPES, error.detail + hint, error.path)

@@ -70,8 +70,8 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         In pods, only responder lists are checked.
 
         Why: API servers drop unknown fields, so a misspelled one has no effect. With --strict this
-        is an error, as with fieldValidation=Strict. In a policy's selectors and httpGet it always
-        is: podSelector: {app: db} would select every pod.
+        is an error, as with fieldValidation=Strict. In a policy it always is:
+        podSelector: {app: db} would select every pod, and timezone would leave a window in UTC.
         Source: v1alpha1/types.go.
         Admitted: {requester: ops.acme.io/drain}
         Refused: {requestor: ops.acme.io/drain}
@@ -128,9 +128,10 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         """A policy should be able to do what it says.
 
         It should have wait or responders, spell built-in responders correctly, give surge the
-        lowest priority, and have an atMost that spans the longest gap between its windows. The
-        webhook also warns if a feature that the policy needs is off, its namespace is excluded,
-        or its atMost exceeds the cluster's limit.
+        lowest priority, and have an atMost that spans the longest gap between its windows. Its
+        durations should have units, and no false, empty or null field should change what it holds.
+        A null label is an error. The webhook cannot see nulls, but also warns if a feature that the
+        policy needs is off, its namespace is excluded, or its atMost exceeds the cluster's limit.
 
         Why: such a policy is valid, so its pods would look protected.
         Source: docs/policies.md (Usher's own).

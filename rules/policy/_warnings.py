@@ -20,6 +20,7 @@ from rules.policies import (
     WaitSpec,
 )
 from rules.policy._installation import Installation
+from rules.policy._slips import find_slips
 from rules.policy._window_gaps import longest_gap
 from rules.policy.wait import WAIT_FIELD, validate_wait
 from rules.states import sort_responders
@@ -62,6 +63,7 @@ def policy_warnings(
     if not spec.responders and spec.wait is None:
         yield _warning("NothingToDo", Path("spec"), "has no effect: set wait or responders")
         return
+    yield from (_warning(*slip) for slip in find_slips(spec))
     for namespace in _named_namespaces(policy):
         if namespace in installation.excluded_namespaces:
             yield excluded_namespace_warning(policy, namespace)

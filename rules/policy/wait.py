@@ -73,7 +73,7 @@ def _validate_window(path: Path, window: MaintenanceWindow) -> Iterator[FieldErr
         if day not in WEEKDAYS:
             yield not_supported(path.child("days").at(index), day, WEEKDAYS)
     if window.start and not _is_time_of_day(window.start):
-        yield invalid(path.child("from"), window.start, "must be a time from '00:00' to '23:59'")
+        yield invalid(path.child("from"), window.start, "must be HH:MM, from '00:00' to '23:59'")
     yield from _validate_duration(path.child("for"), window.duration, _MAX_WINDOW_HOURS)
     if window.time_zone and window.time_zone not in _time_zones():
         detail = "must be an IANA time zone such as 'Europe/Berlin'"

@@ -34,7 +34,7 @@
   set:
     spec.wait:
       atMost: 4h
-      windows: [{days: [Sat, Sunday], from: "24:00", for: 169h, timeZone: Europe}]
+      windows: [{days: [Sat, Sonntag], from: "24:00", for: 169h, timeZone: Europe}]
   wanted:
     - {type: NotSupported, field: "spec.wait.windows[0].days[1]"}
     - {type: Invalid, field: "spec.wait.windows[0].from"}

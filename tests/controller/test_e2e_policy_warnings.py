@@ -5,9 +5,12 @@ import re
 from contextlib import contextmanager
 
 import pytest
+import yaml
 
+from cluster.files.documents import read_document
 from tests.chart.registration import grant, registered, wait_until_in_effect
 from tests.chart.rendering import render
+from tests.cli.typed_policies import CASES
 from tests.controller.program import Users
 from tests.controller.rights import CONTROLLER
 from tests.controlplane import Mode, NoToolchainError
@@ -15,6 +18,7 @@ from tests.controlplane.availability import skip_or_fail
 from tests.e2e.cluster import running_cluster
 from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
+from tests.examples.test_policies import EXAMPLES
 from tests.gate.scene import controlled
 
 pytestmark = pytest.mark.e2e
@@ -195,3 +199,39 @@ def test_features_on_and_gate_only_warning(cluster, tmp_path):
         (warning,) = warnings_of(cluster, namespace, "db", {"responders": [FAILOVER, SURGE]})
         assert "give surge the lowest priority" in warning
         assert row(cluster, namespace, "db")["STATUS"] == "SurgeNotLast"
+
+
+def test_typed_policies_and_examples(cluster, tmp_path):
+    """The cluster agrees with ``usher validate``, unless the API server drops a field first."""
+    values = {
+        "registration": {"pods": {"policies": True}},
+        "controller": {"waitProbes": True, "waitLimit": "7d"},
+    }
+    path = "/apis/usher.dev/v1alpha1/clusterresponderpolicies?dryRun=All&fieldValidation=Ignore"
+    with installed(cluster, tmp_path, values):
+        outcomes = {}
+        for case in CASES:
+            document = read_document("typed.yaml", case.manifest.encode()).value
+            answer = cluster.api("POST", path, document)
+            outcomes[case.spec] = "warning" if answer.warnings else "accepted"
+            if answer.body["kind"] == "Status":
+                assert answer.body["code"] in (400, 422), answer.body
+                outcomes[case.spec] = "error"
+        assert outcomes == {case.spec: case.cluster or case.outcome for case in CASES}
+
+        namespace = Users(cluster).namespace
+        for name, spec in {
+            "false": {"wait": {**WAIT, "whileAnnotated": False}},
+            "null": {"wait": WAIT, "podSelector": {"matchLabels": {"app": None}}},
+        }.items():
+            (warning,) = warnings_of(cluster, namespace, name, spec)
+            assert "so every" in warning
+            assert row(cluster, namespace, name)["STATUS"] == "EmptyField"
+
+        assert EXAMPLES
+        for example in EXAMPLES:
+            applied = kubectl_apply(cluster, yaml.safe_load(example.read_text()), "-n", namespace)
+            assert (applied.returncode, applied.stderr) == (0, ""), example
+            if example.stem != "meshed":
+                assert row(cluster, namespace, example.stem)["STATUS"] == "Effective"
+        cluster.plane.kubectl("delete", "clusterresponderpolicy", "meshed", check=True)

@@ -1,9 +1,11 @@
 """Warnings about valid policies that will not do what they say, and policies' status."""
 
 import random
+from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from msgspec import to_builtins
 from msgspec.structs import replace
 
 from rules._durations import policy_duration
@@ -23,6 +25,7 @@ from rules.policy._installation import Installation
 from rules.policy._status import SelectedPods, plan_status
 from rules.policy._warnings import policy_warnings, surge_label_warnings
 from rules.policy._window_gaps import longest_gap
+from rules.policy.wait import validate_wait
 
 NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)
 FAILOVER = {"name": "db.acme.io/failover", "priority": 5000}
@@ -58,7 +61,7 @@ def reasons(subject, **installation):
         ({"wait": PROBE}, {"probes": False}, ["ProbesOff"]),
         ({"wait": PROBE}, {"excluded_namespaces": ("shop",)}, ["NamespaceExcluded"]),
         ({"wait": {"atMost": "1d"}}, {"wait_limit": timedelta(hours=24)}, []),
-        ({"wait": {"atMost": "86401"}}, {"wait_limit": timedelta(hours=24)}, ["WaitAboveLimit"]),
+        ({"wait": {"atMost": "86401s"}}, {"wait_limit": timedelta(hours=24)}, ["WaitAboveLimit"]),
         ({"wait": {"atMost": "1s"}}, {"wait_limit": timedelta()}, ["WaitAboveLimit"]),
         ({"wait": {"atMost": "165h", "windows": [SATURDAY]}}, {}, []),
         ({"wait": {"atMost": "164h59m", "windows": [SATURDAY]}}, {}, ["WaitShorterThanGap"]),
@@ -221,3 +224,46 @@ def test_transition_time_changes_only_with_the_condition_status():
     subject = replace(subject, status=plan_status(subject, old_pod, EXCLUDING, NOW))
     assert plan_status(subject, old_pod, EXCLUDING, later) == subject.status
     assert plan_status(subject, [], EXCLUDING, later).conditions[0].last_transition_time == later
+
+
+@pytest.mark.parametrize(
+    ("spec", "reason", "field"),
+    [
+        ({"wait": {"atMost": "4"}}, "MissingUnit", "spec.wait.atMost"),
+        *(
+            ({"wait": {"atMost": "7d", **fields}}, "EmptyField", f"spec.wait.{field}")
+            for fields, field in (
+                ({"whileAnnotated": False}, "whileAnnotated"),
+                ({"windows": []}, "windows"),
+                ({"minAge": ""}, "minAge"),
+                ({"while": {"matchLabels": {}}}, "while"),
+                ({"while": {}, "minAge": "1h"}, "while"),
+                ({"windows": [{**SATURDAY, "days": []}]}, "windows[0].days"),
+                ({"until": {"httpGet": {"port": 80, "path": ""}}}, "until.httpGet.path"),
+            )
+        ),
+    ],
+)
+def test_stored_policy_with_a_slip_stays_valid_and_gets_a_warning(spec, reason, field):
+    subject = policy(**spec)
+    assert not any(validate_wait(subject.spec.wait))
+    (condition,) = plan_status(subject, [], EXCLUDING, NOW).conditions
+    assert (condition.status, condition.reason) == ("False", reason)
+    assert condition.message.startswith(f"{field}: ")
+
+
+def test_empty_fields_mean_the_same_as_absent_ones():
+    typed = {"atMost": "1h", "whileAnnotated": False, "minAge": "", "windows": []}
+    empty = policy(podSelector={"matchLabels": {}, "matchExpressions": []}, wait=typed)
+    absent = policy(wait={"atMost": "1h"})
+    assert empty == absent
+    assert to_builtins(absent.spec) == {"podSelector": {}, "wait": {"atMost": "1h"}}
+    assert reasons(deepcopy(absent)) == []
+
+
+def test_ordinary_spellings_of_a_window():
+    typed = {"days": ["saturday", "SUN", "Tuesday"], "from": "2:00", "for": "3h"}
+    clean = MaintenanceWindow(("Sat", "Sun", "Tue"), "02:00", "3h")
+    window = decode_model(MaintenanceWindow, typed)
+    assert (window.days, window.start) == (("Sat", "Sun", "Tue"), "02:00")
+    assert window == clean

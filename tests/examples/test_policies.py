@@ -1,0 +1,14 @@
+"""examples/policies holds the manual's recipes."""
+
+import yaml
+
+from tests.examples.shell import ROOT, blocks, page
+
+EXAMPLES = sorted((ROOT / "examples/policies").glob("*.yaml"))
+
+
+def test_every_recipe_is_an_example():
+    recipes = [yaml.safe_load(block) for block in blocks(page("policies.md"), "yaml")]
+    specs = [yaml.safe_load(path.read_text())["spec"] for path in EXAMPLES]
+    assert recipes
+    assert [each for each in recipes if each.get("spec", each) not in specs] == []
