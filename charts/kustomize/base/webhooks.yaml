@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -51,7 +51,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -100,7 +100,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -147,7 +147,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -214,7 +214,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -255,7 +255,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -302,7 +302,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -387,7 +387,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -430,7 +430,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 spec:
   policyName: usher-only-bundles
   validationActions:
@@ -444,7 +444,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 spec:
   policyName: usher-gate
   validationActions:
