@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 from msgspec import field
 
 from rules._pdb_counts import describe_counts
-from rules.api import TERMINAL_PHASES, ApiType, Condition, ConditionStatus, Int64
+from rules.api import TERMINAL_PHASES, ApiType, Condition, Int64
 from rules.policies import LabelSelector, selector_matches
 from rules.states import condition_of
 
@@ -39,6 +39,7 @@ class BudgetSpec(ApiType):
     selector: LabelSelector | None = None
     unhealthy_pod_eviction_policy: str = ""
     min_available: int | str | None = None
+    max_unavailable: int | str | None = None
 
 
 class BudgetStatus(ApiType):
@@ -62,6 +63,20 @@ class DisruptionBudget(ApiType):
     def never_allows_disruption(self) -> bool:
         """Whether the PDB allows no disruption even when all its pods are healthy."""
         return self.status.desired_healthy >= self.status.expected_pods > 0
+
+    @property
+    def name_and_setting(self) -> str:
+        """As in ``web (minAvailable: 1)``."""
+        spec = self.spec
+        settings = {"minAvailable": spec.min_available, "maxUnavailable": spec.max_unavailable}
+        quoted = (f" ({key}: {value})" for key, value in settings.items() if value is not None)
+        return self.metadata.name + "".join(quoted)
+
+    @property
+    def sync_error(self) -> str:
+        """Why Kubernetes cannot compute the status, or "" if it can."""
+        allowed = condition_of(self.status.conditions, _DISRUPTION_ALLOWED)
+        return allowed.message if allowed and allowed.reason == _SYNC_FAILED else ""
 
     @property
     def always_evicts_unready_pods(self) -> bool:
@@ -124,15 +139,14 @@ def allows_unhealthy_eviction(budget: DisruptionBudget) -> bool:
 
 def _pdb_denial_reason(budget: DisruptionBudget) -> str | None:
     status = budget.status
+    if budget.sync_error and status.disruptions_allowed <= 0:  # it leaves observedGeneration behind
+        return f"its status cannot be computed: {budget.sync_error}"
     if status.observed_generation < budget.metadata.generation:
         return "its status is out of date"
     if len(status.disrupted_pods) > MOST_DISRUPTED:
         return "too many evictions are in progress"
     if status.disruptions_allowed > 0:
         return None
-    allowed = condition_of(status.conditions, _DISRUPTION_ALLOWED)
-    if allowed and allowed.status == ConditionStatus.FALSE and allowed.reason == _SYNC_FAILED:
-        return f"its status cannot be computed: {allowed.message}"
     if status.expected_pods == status.desired_healthy == 0 < status.current_healthy:
         return "it expects no pods, because its pods have no controller with a replica count"
     return describe_counts(status.desired_healthy, status.current_healthy)

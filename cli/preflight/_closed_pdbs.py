@@ -12,6 +12,7 @@ from cli.preflight.pods import DrainedPod
 from cluster.key import Key
 from rules._pdb_outlook import is_primary, recount
 from rules.pdbs import DisruptionBudget, pdb_selects_pod
+from rules.states import condition_of
 
 
 def with_sibling_pods(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:
@@ -35,6 +36,22 @@ def with_sibling_pods(context: PreflightContext, pods: Iterable[DrainedPod]) -> 
             if is_primary(budget, pod.workload, inputs):
                 primaries.add(pod.key)
     return replace(context, budgets=tuple(budgets), primaries=frozenset(primaries))
+
+
+def with_unscheduled_pods(
+    context: PreflightContext, pods: Iterable[DrainedPod]
+) -> PreflightContext:
+    """Add the scheduler's reasons for those of ``pods`` that a closed PDB waits for."""
+    closed = pdb_index(each for each in context.budgets if each.status.disruptions_allowed <= 0)
+    reasons = {
+        _key(budget): f"pod {pod.metadata.name} cannot be scheduled: {found.message.rstrip('. ')}"
+        for pod in pods
+        if (found := condition_of(pod.status.conditions, "PodScheduled"))
+        if found.reason == "Unschedulable"
+        for budget in closed.candidates(pod.metadata.namespace, pod.metadata.labels)
+        if pdb_selects_pod(budget, pod.pdb_check_input)
+    }
+    return replace(context, unschedulable=reasons)
 
 
 def _key(budget: DisruptionBudget) -> Key:

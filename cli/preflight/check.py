@@ -56,6 +56,10 @@ class PreflightContext:
     settings: ControllerSettings = field(default_factory=ControllerSettings)
     primaries: frozenset[Key] = frozenset()
     """The pods that are alone under a PDB, in a workload that has a pod to switch over to."""
+    unschedulable: Mapping[Key, str] = field(default_factory=dict)
+    """For each PDB that allows 0, the scheduler's reason for not placing one of its pods."""
+    surge_obstacles: Mapping[Key, str] = field(default_factory=dict)
+    """Why surge cannot replace a workload's pods, by namespace and ``Kind/name``, if known."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

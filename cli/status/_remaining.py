@@ -7,7 +7,8 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from cli.preflight._closed_pdbs import with_sibling_pods
+from cli.preflight._closed_pdbs import with_sibling_pods, with_unscheduled_pods
+from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
@@ -27,6 +28,8 @@ class PodOnCordonedNode(NamedTuple):
     state: str
     """blocked, terminating or remaining."""
     message: str
+    unschedulable: str = ""
+    """The scheduler's reason for not placing a pod that this pod's PDB waits for."""
 
 
 def remaining_pods(
@@ -34,14 +37,21 @@ def remaining_pods(
     budgets: tuple[DisruptionBudget, ...] | None,
     now: datetime,
     siblings: Iterable[DrainedPod] = (),
+    *,
+    unscheduled: Iterable[DrainedPod] = (),
+    settings: ControllerSettings = ControllerSettings(),  # noqa: B008 - immutable
 ) -> Iterator[PodOnCordonedNode]:
     """Describe each pod that a drain would evict. ``budgets`` is None if PDBs cannot be read."""
-    context = with_sibling_pods(PreflightContext(now, _ALL_RISKS, budgets or ()), siblings)
+    context = PreflightContext(now, _ALL_RISKS, budgets or (), settings=settings)
+    context = with_unscheduled_pods(with_sibling_pods(context, siblings), unscheduled)
     for pod in pods:
         result = check_pod(pod, context)
         if not result.is_skipped:
             state, message = _describe(result, are_pdbs_known=budgets is not None)
-            yield PodOnCordonedNode(pod.key, pod.metadata.uid, pod.spec.node_name, state, message)
+            pdbs = (Key(pod.metadata.namespace, each.metadata.name) for each in result.budgets)
+            reason = "".join(context.unschedulable.get(each, "") for each in pdbs)
+            uid, node = pod.metadata.uid, pod.spec.node_name
+            yield PodOnCordonedNode(pod.key, uid, node, state, message, reason)
 
 
 def _describe(result: PreflightResult, *, are_pdbs_known: bool) -> tuple[str, str]:

@@ -64,7 +64,7 @@ def status_message(eviction: PodEviction) -> str:
     if eviction.hold is not None:
         text = eviction.hold.reason
     elif eviction.refusal is not None:
-        text = clarify_counts(eviction.refusal.words)
+        text = "; ".join(filter(None, (clarify_counts(eviction.refusal.words), eviction.cause)))
     elif eviction.failure is not None:
         text = eviction.failure.message
     elif eviction.cause:

@@ -5,6 +5,7 @@ import json
 import pytest
 from msgspec import structs, to_builtins
 
+from cli.preflight._settings import ControllerSettings
 from cli.status._remaining import remaining_pods
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
@@ -17,7 +18,7 @@ from rules._holds import (
     WAIT_START_ANNOTATION,
 )
 from rules.api import API_VERSION, EVICTOR
-from rules.policies import WAIT_RESPONDER
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.progress import BLOCKED_MESSAGE, DEFERRED_MESSAGE
 from rules.request_metadata import GATE_REQUESTER
 from tests.cli.test_status import drawn
@@ -146,8 +147,10 @@ def test_pods_left_on_a_cordoned_node():
     assert list(overview_lines(status)) == [
         "3 pods left to drain",
         (
-            'shop/web-0 on node-1: blocked: "The pod is held by the PodDisruptionBudget web: it '
-            'needs 1 healthy pod and has 1; add a replica or change the PDB."'
+            'shop/web-0 on node-1: blocked: "The pod is held by the PodDisruptionBudget web '
+            "(minAvailable: 1): it needs 1 healthy pod and has 1; lower minAvailable to 0, or run "
+            "2 replicas, or use surge (chart value surge.enabled, pod label "
+            'usher.dev/surge=true)."'
         ),
         (
             'shop/cart-0 on node-1: remaining: "No PDB blocks its eviction. Check that the drain '
@@ -196,3 +199,11 @@ def test_names_in_a_dump_stay_text(usher, env):
     assert "\\x1b]0;title" in run.stdout
     assert "\x1b]" not in run.stdout
     assert "\n::error::" not in run.stdout
+
+
+def test_status_knows_whether_surge_is_on():
+    web = "shop/Deployment/web"
+    pods, pdbs = [check_scene.pod(web, 0, SURGE_RESPONDER)], (check_scene.pdb(web, 1, 1),)
+    for has_surge, state in ((True, "remaining"), (False, "blocked")):
+        (pod,) = remaining_pods(pods, pdbs, NOW, settings=ControllerSettings(has_surge=has_surge))
+        assert pod.state == state

@@ -163,3 +163,16 @@ def test_a_healthy_budget_keeps_no_pod_that_is_not_ready(
     one = budget(disruptionsAllowed=allowed, currentHealthy=current, desiredHealthy=desired)
     is_free = allowed > 0 or (not is_ready and current >= desired > 0)
     assert (reason(POD._replace(is_ready=is_ready), one) is None) == is_free
+
+
+@pytest.mark.parametrize(
+    ("spec", "text"),
+    [
+        ({}, "web"),
+        ({"maxUnavailable": 0}, "web (maxUnavailable: 0)"),
+        ({"minAvailable": "100%"}, "web (minAvailable: 100%)"),
+    ],
+)
+def test_pdb_is_named_with_its_setting(spec, text):
+    document = {"metadata": {"name": "web"}, "spec": spec}
+    assert decode_model(DisruptionBudget, document).name_and_setting == text

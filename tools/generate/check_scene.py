@@ -55,7 +55,7 @@ def pdb(workload: str, healthy: int, desired: int, **spec: Any) -> DisruptionBud
     counts = {"currentHealthy": healthy, "expectedPods": healthy, "desiredHealthy": desired}
     document = {
         "metadata": {"name": name, "namespace": namespace},
-        "spec": {"selector": {"matchLabels": {"app": name}}, **spec},
+        "spec": {"selector": {"matchLabels": {"app": name}}, **(spec or {"minAvailable": desired})},
         "status": {**counts, "disruptionsAllowed": healthy - desired},
     }
     return decode_model(DisruptionBudget, document)

@@ -28,7 +28,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return CheckFinding(
         DrainEffect.WARN,
         "will stay if its responders make it unready, because the PodDisruptionBudget "
-        f"{budgets[0].metadata.name} then refuses the eviction",
+        f"{budgets[0].name_and_setting} then refuses the eviction",
         ALWAYS_ALLOW_REMEDY,
     )
 

@@ -11,8 +11,12 @@ Admitted: {disruptionsAllowed: 1}
 Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
 """
 
+import math
+from collections.abc import Iterator
+
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
+from cluster.key import Key
 from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from rules.disruption_slots import EvictionCandidate, find_blocker
@@ -21,54 +25,65 @@ from rules.policies import SURGE_RESPONDER
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
-    pdb_input = pod.pdb_check_input
+    pdb_input, namespace = pod.pdb_check_input, pod.metadata.namespace
     budgets = pdbs_for_pod(pdb_input, context.budgets)
     if len(budgets) != 1 or (refusal := find_pdb_denial(pdb_input, budgets)) is None:
         return None
     (budget,) = budgets
     reason = refusal.reason.removesuffix(f"; {ALWAYS_ALLOW_REMEDY}")
-    problem = f"is held by the PodDisruptionBudget {budget.metadata.name}: {reason}"
-    can_surge = context.settings.has_surge and _surge_can_unblock_pdb(pod, budget)
-    candidate = EvictionCandidate(
-        pod.metadata.name,
-        pdb_input,
-        pod.responders,
-        is_primary=pod.key in context.primaries,
-        has_all_replicas=can_surge,
-    )
-    if can_surge:
+    problem = f"is held by the PodDisruptionBudget {budget.name_and_setting}: {reason}"
+    obstacle = context.surge_obstacles.get(Key(namespace, pod.workload))
+    would_surge = not obstacle and _surge_can_unblock_pdb(pod, budget)
+    has_surge = context.settings.has_surge and SURGE_RESPONDER in pod.responders
+    if has_surge and would_surge:
         return CheckFinding(
             DrainEffect.WARN, f"{problem}; surge will try to start a replacement first"
         )
+    is_primary = pod.key in context.primaries
+    candidate = EvictionCandidate(
+        pod.metadata.name, pdb_input, pod.responders, is_primary=is_primary
+    )
     if candidate.needs_slot and find_blocker(candidate, (), budgets) is None:
         return CheckFinding(DrainEffect.WARN, f"{problem}; its responders may unblock it")
-    return CheckFinding(DrainEffect.BLOCK, problem, _remedy(candidate, budget))
+    if has_surge and obstacle:
+        problem += f"; surge cannot help, because {obstacle}"
+    unschedulable = context.unschedulable.get(Key(namespace, budget.metadata.name))
+    if unschedulable and not budget.never_allows_disruption:
+        remedy = "add a node that fits that pod, or uncordon one"
+        return CheckFinding(DrainEffect.BLOCK, f"{problem}; {unschedulable}", remedy)
+    remedies = list(_pdb_remedies(candidate, budget))
+    if would_surge:
+        remedies.append("use surge (chart value surge.enabled, pod label usher.dev/surge=true)")
+    if pod.workload.startswith("Job/"):
+        remedies.append("replace the PDB with a policy that sets wait.atMost")
+    return CheckFinding(DrainEffect.BLOCK, problem, ", or ".join(remedies))
 
 
-def _remedy(candidate: EvictionCandidate, budget: DisruptionBudget) -> str:
-    if needs_always_allow(budget, candidate.pod):
-        return ALWAYS_ALLOW_REMEDY
-    if budget.status.expected_pods == 0 < budget.status.current_healthy:
-        return "change the PDB to an integer minAvailable"
-    if not budget.never_allows_disruption:
-        return "fix its unready pods, or wait for them"
-    if not candidate.needs_slot:
-        return "add a replica or change the PDB"
-    return (
-        f"add a replica, change the PDB, or annotate it with {UNBLOCK_ANNOTATION}=true if the "
-        "pod's responders can unblock it"
-    )
+def _pdb_remedies(candidate: EvictionCandidate, budget: DisruptionBudget) -> Iterator[str]:
+    status, minimum = budget.status, budget.spec.min_available
+    if budget.sync_error or status.expected_pods == 0 < status.current_healthy:
+        yield "change the PDB to an integer minAvailable below the number of its pods"
+    elif needs_always_allow(budget, candidate.pod):
+        yield ALWAYS_ALLOW_REMEDY
+    elif not budget.never_allows_disruption:
+        yield "fix its unready pods, or wait for them"
+    else:
+        if isinstance(minimum, int):
+            yield f"lower minAvailable to {status.expected_pods - 1}"
+            yield f"run {minimum + 1} replicas"
+        else:
+            yield "change the PDB to maxUnavailable: 1"
+            if minimum and (spare := 100 - int(minimum.removesuffix("%"))) > 0:
+                yield f"run {math.ceil(100 / spare)} replicas"
+        if candidate.needs_slot:
+            yield f"annotate the PDB with {UNBLOCK_ANNOTATION}=true if responders can unblock it"
 
 
 def _surge_can_unblock_pdb(pod: DrainedPod, budget: DisruptionBudget) -> bool:
     """Whether the surge responder can unblock the PDB by adding a replica to a healthy workload."""
-    owner, status = pod.controller, budget.status
-    return (
-        SURGE_RESPONDER in pod.responders
-        and owner is not None
-        and owner.kind == "ReplicaSet"
-        and status.current_healthy >= max(status.desired_healthy, status.expected_pods)
-    )
+    status = budget.status
+    is_healthy = status.current_healthy >= max(status.desired_healthy, status.expected_pods, 1)
+    return is_healthy and pod.workload.startswith("Deployment/")
 
 
 REASON = PreflightCheck("spent-budget", __doc__, (DrainEffect.WARN, DrainEffect.BLOCK), _check)

@@ -82,7 +82,7 @@ PLANTED = {
     "unheard": Case(lambda w: w.deploy(SECOND), "held", "unheard-responders", "names and logs"),
     "closed PDB": Case(
         lambda w: w.deploy(replicas=2).budget(minAvailable=2),
-        *("blocked", "spent-budget", "add a replica"),
+        *("blocked", "spent-budget", "run 3 replicas"),
     ),
     "closed PDB and a responder": Case(
         lambda w: w.deploy(FIRST).budget(minAvailable=1),

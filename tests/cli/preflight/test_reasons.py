@@ -136,7 +136,7 @@ def test_budgets() -> None:
         "unready pods, or wait for them"
     )
     (for_good,) = looked(budget(expectedPods=1)).remarks
-    assert for_good.text.endswith("add a replica or change the PDB")
+    assert for_good.text.endswith("change the PDB to maxUnavailable: 1")
     (several,) = looked(budget("b", allowed=1), budget("a", allowed=1)).remarks
     assert several.reason == "several-budgets"
     assert "has the PodDisruptionBudgets a and b:" in several.text
@@ -165,10 +165,19 @@ def test_built_in_responders_are_known() -> None:
 
 @pytest.mark.parametrize(
     ("kind", "desired", "effect"),
-    [("ReplicaSet", 1, "warn"), ("ReplicaSet", 2, "block"), ("StatefulSet", 1, "block")],
+    [
+        ("Deployment", 1, "warn"),
+        ("Deployment", 2, "block"),
+        ("ReplicaSet", 1, "block"),
+        ("Rollout", 1, "block"),
+        ("StatefulSet", 1, "block"),
+    ],
 )
 def test_surge_unblocks_a_pdb(kind: str, desired: int, effect: str) -> None:
-    one = pod(annotations=annotated(SURGE_RESPONDER), ownerReferences=[owner(kind)])
+    label = {"Deployment": "pod-template-hash", "Rollout": "rollouts-pod-template-hash"}.get(kind)
+    reference = owner("ReplicaSet" if label else kind) | {"name": "web-5f7c"}
+    labels = {"app": "web", label or "other": "5f7c"}
+    one = pod(annotations=annotated(SURGE_RESPONDER), ownerReferences=[reference], labels=labels)
     surroundings = replace(STRICT, budgets=(budget(expectedPods=1, desiredHealthy=desired),))
     assert remarks(check_pod(one, surroundings)) == [("spent-budget", effect)]
 
