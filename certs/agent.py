@@ -4,6 +4,7 @@ Any number of agents can run at once, without leader election.
 """
 
 import asyncio
+import inspect
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -102,6 +103,7 @@ class Agent:
         """
         self._store = store
         self._bundles = bundles
+        self._writes_gate_secret = _takes_gate_secret(bundles)
         self._settings = settings
         self._output = output
         self._wall_clock = wall
@@ -206,12 +208,19 @@ class Agent:
     async def _read_state(self) -> _ObservedState:
         # In this order: see certs.injection.
         configurations = await self._bundles.read()
-        return _ObservedState(configurations, await self._store.read())
+        state = _ObservedState(configurations, await self._store.read())
+        if not self._writes_gate_secret:
+            state.gate_secret = ""  # or the gate's path would stay stale and block every renewal
+        return state
 
     async def _ensure_gate_secret(self, state: _ObservedState) -> _ObservedState:
         """Generate the gate secret if a webhook configuration asks for it; return the new state."""
         is_wanted = any(_gate_secret.is_wanted(each.document) for each in state.configurations)
         if state.gate_secret or not is_wanted or not isinstance(self._store, SecretStore):
+            return state
+        if not self._writes_gate_secret:
+            name = f"{type(self._bundles).__name__}.write"
+            self._log_once("gate", f"cannot write the gate secret: {name} takes no gate_secret")
             return state
         # A TLS Secret must have its keys, even before there is a certificate.
         files = {**encode(StoreContents()), **state.stored.files, **_gate_secret.generate()}
@@ -240,8 +249,9 @@ class Agent:
 
     async def _write_bundles(self, state: _ObservedState) -> None:
         authorities = state.contents.authorities
+        secret = (state.gate_secret,) if self._writes_gate_secret else ()
         for each in state.stale_configurations:
-            await self._bundles.write(each, authorities, state.gate_secret)
+            await self._bundles.write(each, authorities, *secret)
             self.metrics.bundle_writes.inc()
             _log.info("caBundle written", configuration=str(each.target), cas=len(authorities))
 
@@ -347,6 +357,15 @@ def describe_failure(failure: ClusterFailure | OSError) -> str:
 def failure_label(failure: ClusterFailure | OSError) -> str:
     """Return a failure's ``kind`` metric label. All OSErrors share one value."""
     return failure.metric_label if isinstance(failure, ClusterFailure) else OSError.__name__
+
+
+def _takes_gate_secret(bundles: CaBundleClient) -> bool:
+    """Whether ``write`` has its third parameter, which a subclass written for 0.2 lacks."""
+    try:
+        inspect.signature(bundles.write).bind("read", "authorities", "gate_secret")
+    except TypeError:
+        return False
+    return True
 
 
 def _certificate_expiry(contents: StoreContents, step: RenewalStep) -> str:
