@@ -10,7 +10,7 @@ from typing import Any, Final
 import aiohttp
 from kubernetes_asyncio import client, config, watch
 
-from usher_responder.evictions import (
+from usher_responder._interface import (
     REQUEST_SECONDS,
     ClusterError,
     Event,
