@@ -16,6 +16,7 @@ nav:
       - Limits and support: limits-and-support.md
       - Comparison: comparison.md
   - Guides:
+      - Upgrade a node pool: node-pool-upgrade.md
       - Check before an upgrade: check.md
       - Drain nodes: draining.md
       - Drain tools: drain-tools.md

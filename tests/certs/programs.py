@@ -199,10 +199,8 @@ class Site:
 
 
 def _permissions() -> str:
-    """The RBAC of the page, and bindings for it."""
-    page = (ROOT / "docs" / "certificates.md").read_text(encoding="utf-8")
-    block = page.partition("```yaml\n")[2].partition("```")[0]
-    objects = list(yaml.safe_load_all(block))
+    """The example roles, and bindings for it."""
+    objects = list(yaml.safe_load_all((ROOT / "examples/rbac/certs.yaml").read_bytes()))
     subject = {"kind": "User", "apiGroup": "rbac.authorization.k8s.io", "name": IDENTITY}
     for role in list(objects):
         kind = role["kind"]

@@ -3,7 +3,7 @@
 import yaml
 
 from tests.chart.rendering import RELEASE, render
-from tests.examples.shell import blocks, page
+from tests.examples.shell import role_example
 
 
 def test_nothing_is_judged_by_itself_unless_somebody_wants_it() -> None:
@@ -19,7 +19,7 @@ def test_it_has_an_account_with_the_rights_of_the_page_and_no_others() -> None:
     bindings = [each for each in found.all("ClusterRoleBinding") if name in str(each["subjects"])]
     assert [each["roleRef"]["name"] for each in bindings] == [name]
     assert name not in str([each["subjects"] for each in found.all("RoleBinding")])
-    role = yaml.safe_load(blocks(page("validate-and-audit.md"), "yaml")[-1])
+    role = yaml.safe_load(role_example("audit"))
     assert found.one("ClusterRole", name)["rules"] == role["rules"]
 
 

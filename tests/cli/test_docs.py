@@ -101,7 +101,7 @@ def test_every_shell_block_runs(repository: Path, script: str) -> None:
     assert run.returncode == 0, run.stdout + run.stderr
 
 
-@pytest.mark.parametrize("script", _blocks("sh")[2:4])
+@pytest.mark.parametrize("script", _blocks("sh")[1:3])
 def test_the_old_and_new_blocks_find_a_forbidden_change(repository: Path, script: str) -> None:
     assert "--old" in script
     _shell("sed -i s/ops.acme.io/vpa.acme.io/ manifests/drain.yaml", repository)

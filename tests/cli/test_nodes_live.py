@@ -18,7 +18,7 @@ from tests.controlplane import ControlPlane, Mode
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
-from tests.examples.shell import blocks, page, run_shell
+from tests.examples.shell import blocks, page, role_example, run_shell
 
 pytestmark = pytest.mark.e2e
 
@@ -170,8 +170,7 @@ def test_many_pods_are_read_page_by_page(usher: Usher, bed: Bed) -> None:
 
 
 def grant_the_roles_of_the_page(cluster: Cluster) -> None:
-    (roles,) = (block for block in blocks(PAGE_OF_DOCS, "yaml") if "usher-nodes" in block)
-    for document in yaml.safe_load_all(roles):
+    for document in yaml.safe_load_all(role_example("nodes")):
         rules = document["rules"]
         namespace = document["metadata"].get("namespace")
         if namespace is None:

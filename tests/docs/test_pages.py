@@ -13,7 +13,7 @@ from cli.main import usher
 from cli.reference import rule_docs
 from rules.catalog import GUARDS, RULES
 from rules.rule import Enforcement
-from tests.examples.shell import ROOT, blocks, page
+from tests.examples.shell import ROOT, page
 
 PAGES: Final = [*sorted((ROOT / "docs").glob("*.md")), ROOT / "README.md"]
 VALUES: Final[dict[str, Any]] = yaml.safe_load((ROOT / "charts/usher/values.yaml").read_bytes())
@@ -129,13 +129,6 @@ def test_what_is_only_asked_for_is_warned_about() -> None:
     named = re.findall(r"\| `([a-z-]+)`", section.partition("\n## ")[0])
     assert len(named) == 4
     assert {RULES[name].enforcement for name in named} == {Enforcement.WARN}
-
-
-@pytest.mark.parametrize("block", blocks(page("quick-start.md"), "yaml"))
-def test_manifests_of_the_quick_start_are_kubernetes_objects(block: str) -> None:
-    manifest = yaml.safe_load(block)
-    assert {"apiVersion", "kind", "metadata", "spec"} <= set(manifest)
-    assert manifest["metadata"]["namespace"] == "default"
 
 
 def test_refusals_are_in_the_words_of_the_program() -> None:

@@ -16,6 +16,11 @@ def page(name: str) -> str:
     return (ROOT / "docs" / name).read_text(encoding="utf-8")
 
 
+def role_example(name: str) -> str:
+    """The text of a manifest in examples/rbac/."""
+    return (ROOT / "examples" / "rbac" / f"{name}.yaml").read_text(encoding="utf-8")
+
+
 def blocks(text: str, language: str) -> list[str]:
     """The blocks of a page in ``language``."""
     return re.findall(rf"^```{language}\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from tests.cli.conftest import Usher
-from tests.examples.responding import EXAMPLES, documents
+from tests.examples.responding import EXAMPLES
 from tests.examples.shell import blocks, page, run_shell
 
 pytestmark = pytest.mark.slow
@@ -122,11 +122,3 @@ def test_every_refusal_of_the_page_is_tried() -> None:
     rows = re.findall(r"^\| `(.+?)` \|", PAGE.partition("| Error |")[2], re.MULTILINE)
     told = [row for row in rows if "may not respond as" not in row]  # in test_e2e_responder.py
     assert len(told) == len(REFUSALS)
-
-
-def test_the_rights_are_those_of_the_manifest() -> None:
-    _, role, *_ = documents("responder.yaml")
-    assert (
-        yaml.safe_load(_yaml_block("resourceNames: [db.acme.io/failover]"))["rules"]
-        == role["rules"]
-    )

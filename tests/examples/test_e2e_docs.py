@@ -1,6 +1,5 @@
-"""The pages in a real cluster: the first steps of responders.md, the rights of controller.md."""
+"""The pages in a real cluster: a first request, the rights of controller.md."""
 
-import re
 from pathlib import Path
 
 import pytest
@@ -16,6 +15,19 @@ from tests.examples.test_docs_controller import rights
 pytestmark = pytest.mark.e2e
 
 ACCOUNT = "system:serviceaccount:usher-system:usher-controller"
+STEPS = (
+    """
+kubectl create namespace db
+kubectl apply -f examples/responder-pod-crd.yaml
+python examples/responder.py --kubeconfig ~/.kube/config --namespace db \\
+  --name db.acme.io/failover --drain 'sh -c "echo promoting a replica of $POD_NAME; sleep 5"' &
+"""
+    + blocks(page("requesters.md"), "sh")[0]
+    + """
+kubectl wait evictionrequest/drain-db-0 -n db --for condition=TargetEvicted --timeout 2m
+kubectl get evictions -n db -l db.acme.io/failover -o yaml
+"""
+)
 
 
 @pytest.fixture(scope="module")
@@ -42,10 +54,8 @@ def test_first_steps_with_a_controller_of_these_rights(
 
 
 def _take_first_steps(cluster: Cluster, folder: Path) -> None:
-    """Type what the page says, as admin; what else it shows has tests of its own."""
-    shown = blocks(page("responders.md"), "sh")
-    steps = [each for each in shown if not re.search("usher (validate|conformance)", each)]
-    script = "trap 'kill $(jobs -p)' EXIT\n" + "".join(steps)
+    """Evict a pod whose responder is examples/responder.py, as admin."""
+    script = "trap 'kill $(jobs -p)' EXIT\n" + STEPS
     if cluster.is_native:
         script = script.replace("responder-pod-crd", "responder-pod-native")
     home = folder / "home"

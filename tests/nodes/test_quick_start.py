@@ -1,57 +1,59 @@
-"""docs/quick-start.md, command by command."""
+"""docs/quick-start.md and the first example of docs/responders.md, command by command."""
 
 import re
-import uuid
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from tests.e2e.waiting import eventually
-from tests.examples.shell import ROOT, blocks, page, run_shell
-from tools.binaries import binary_path
-from tools.nodes.images import USHER
+from tests.examples.shell import blocks, page
+from tests.nodes.terminal import Terminal
+from tools.nodes.images import RESPONDER, USHER
 
 pytestmark = pytest.mark.real_nodes
 
 PAGE = page("quick-start.md")
+GUIDE = page("responders.md")
 
 
 def test_quick_start_from_install_to_uninstall(cluster, tmp_path):
-    build, install, register, drain, status, clean_up = blocks(PAGE, "sh")
-    assert build.startswith(f"make image IMAGE={USHER}")  # the nodes already have it
-    (tmp_path / "bin").mkdir()
-    (tmp_path / "bin/helm").symlink_to(binary_path("helm"))
-    (tmp_path / "bin/kubectl").symlink_to(binary_path("kubectl-1.30"))
-    (tmp_path / "charts").symlink_to(ROOT / "charts")
-    for name, language in (("db.yaml", "yaml"), ("failover.py", "python")):
-        (tmp_path / name).write_text(*blocks(PAGE, language))
+    check, install, protect, drain, clean_up = blocks(PAGE, "sh")
+    terminal = Terminal(cluster, tmp_path)
+    # The command and the images are there already.
+    assert "not installed" in terminal.run(check.partition("\n")[2])
+    build, _, install = install.split("\n", 2)
+    assert build == f"make image IMAGE={USHER}"
+    terminal.run(install)
+    terminal.run(protect.replace("--image=busybox", f"--image={RESPONDER}"))
 
-    def terminal(script):
-        own = {name: cluster.environment[name] for name in ("KUBECONFIG", "HOME")}
-        script = f"trap 'kill $(jobs -p) 2>/dev/null || true' EXIT; cd {tmp_path}\n{script}"
-        done = run_shell(script, tmp_path / uuid.uuid4().hex, tmp_path / "bin", **own)
-        assert done.returncode == 0, f"{script}\n{done.stdout}{done.stderr}"
-        return done.stdout + done.stderr
-
-    def evictions():
-        return len(cluster.get("evictions")["items"])
-
-    terminal(install)
-    earlier = evictions()
     with ThreadPoolExecutor() as threads:
-        first = threads.submit(terminal, register + drain + clean_up)
-        eventually(lambda: first.done() or evictions() > earlier, "the drain begins")
+        draining = threads.submit(terminal.run, f"{drain}echo $node > node")
         eventually(
-            lambda: first.done() or "db.example.com/failover" in terminal(status),
-            "usher status shows the responder",
+            lambda: draining.done() or "ResponderPolicy jobs" in terminal.run("usher status"),
+            "usher status shows the policy",
         )
-        was_running = not first.done()
-        printed = first.result()
+        was_running = not draining.done()
+        printed = draining.result()
     assert was_running, printed
     (expected,) = blocks(PAGE, "text")
     for line in expected.splitlines():
         assert re.search(".*".join(map(re.escape, line.split("…"))), printed), printed
-    assert evictions() == earlier + 1
-    assert cluster.get("statefulsets")["items"] == []
+    eventually(lambda: cluster.get("job", "report")["status"].get("succeeded"), "the Job succeeds")
+    assert not cluster.get("job", "report")["status"].get("failed")
+
+    _try_the_first_responder(cluster, terminal)
+
+    terminal.run(clean_up, node=(tmp_path / "node").read_text().strip())
+    assert cluster.get("jobs,responderpolicies")["items"] == []
     for kind in ("validating", "mutating"):
         assert cluster.get(f"{kind}webhookconfigurations")["items"] == []
+
+
+def _try_the_first_responder(cluster, terminal):
+    earlier = len(cluster.get("evictions")["items"])
+    (terminal.folder / "failover.py").write_text(*blocks(GUIDE, "python"))
+    printed = terminal.run(blocks(GUIDE, "sh")[0])
+    assert re.search(r"db.acme.io/failover \(1 of 1\).*: promoting a replica of db-0", printed)
+    assert "pod/db-0 evicted" in printed
+    assert len(cluster.get("evictions")["items"]) == earlier + 1
+    assert cluster.get("statefulsets")["items"] == []

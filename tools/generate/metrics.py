@@ -136,7 +136,8 @@ def _section(title: str, source: str, families: list[Family]) -> str:
 def _row(family: Family) -> str:
     labels = f"<br>`{{{','.join(family.labels)}}}`" if family.labels else ""
     bounds = ", ".join(f"{bound:g}" for bound in family.bounds)
-    text = f"{family.text} Bounds: {bounds}." if bounds else family.text
+    text = family.text.replace("; from the leader.", ".")  # the preface says so
+    text = f"{text} Bounds: {bounds}." if bounds else text
     return f"| `{family.name}`{labels} | {family.kind} | {text} |\n"
 
 

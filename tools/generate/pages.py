@@ -63,9 +63,9 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     pages |= {"decisions.md": _decisions(files), "commands.md": commands(), "api.md": api()}
     for name, content in pages.items():
         files.append(File.generated(config, name, content=content))
-    for path in sorted(_EXAMPLES.iterdir()):
+    for path in sorted([*_EXAMPLES.iterdir(), *_EXAMPLES.glob("*/*.yaml")]):
         if path.is_file() and path.name != "__init__.py":
-            uri = f"examples/{path.name}"
+            uri = path.relative_to(_ROOT).as_posix()
             files.append(File.generated(config, uri, abs_src_path=str(path)))
     return files
 

@@ -21,7 +21,7 @@ from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import Cluster, path_of, running_cluster
 from tests.e2e.objects import condition, eviction, initial_status, pod, request
 from tests.e2e.waiting import eventually
-from tests.examples.shell import blocks, page
+from tests.examples.shell import role_example
 
 pytestmark = pytest.mark.e2e
 
@@ -113,7 +113,7 @@ def test_untrue_claims_are_found(usher: Usher, cluster: Cluster, make: Any) -> N
 def test_the_rights_of_the_page_are_enough_and_all_needed(
     usher: Usher, cluster: Cluster, namespace: str, reports: str
 ) -> None:
-    role = yaml.safe_load(blocks(page("validate-and-audit.md"), "yaml")[-1])
+    role = yaml.safe_load(role_example("audit"))
     stranger = "controller" if "openreports" in reports else "viewer"  # who has no rights yet
     kept: list[Any] = []
     for rule in role["rules"]:

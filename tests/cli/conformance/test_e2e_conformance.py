@@ -17,7 +17,6 @@ import yaml
 
 from cli.conformance.requirements import Sentence
 from cli.conformance.scenario_run import NOTHING_TO_STOP
-from cli.conformance.simulated_controller import FIRST
 from tests.cli.conformance.wrong import WATCHING
 from tests.cli.conftest import Run
 from tests.controller.program import prepared, running
@@ -28,7 +27,7 @@ from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.examples.responding import NAME, Database, responding
-from tests.examples.shell import blocks, page
+from tests.examples.shell import blocks, page, role_example
 
 pytestmark = pytest.mark.e2e
 
@@ -51,7 +50,7 @@ def database(cluster: Cluster, tmp_path: Path) -> Iterator[Database]:
 
     Who tries the responder has the rights of the page, and is listed as a controller.
     """
-    (role,) = [block for block in blocks(_PAGE, "yaml") if FIRST in block]
+    role = role_example("conformance")
     rbac.grant_everywhere(cluster, STRANGER, *yaml.safe_load(role)["rules"])
     database = Database(cluster, tmp_path)
     for name in ("db-0", "db-1"):

@@ -1,0 +1,28 @@
+# The permissions of `usher audit`.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: usher-audit
+rules:
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictions, evictionrequests]
+    verbs: [get, list]
+  - apiGroups: [usher.dev]
+    resources: [responderpolicies, clusterresponderpolicies]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [pods, podtemplates, replicationcontrollers]
+    verbs: [list]
+  - apiGroups: [apps]
+    resources: [daemonsets, deployments, replicasets, statefulsets]
+    verbs: [list]
+  - apiGroups: [batch]
+    resources: [cronjobs, jobs]
+    verbs: [list]
+  # For --report.
+  - apiGroups: [openreports.io]
+    resources: [reports, clusterreports]
+    verbs: [list, create, patch, delete]
+  - apiGroups: [wgpolicyk8s.io]
+    resources: [policyreports, clusterpolicyreports]
+    verbs: [list, create, patch, delete]
