@@ -15,6 +15,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
+.PHONY: test-offline test-extended-e2e unit-tests rule-tests
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
 	bench-check bench-footprint \
@@ -53,7 +54,7 @@ playground: $(VENV)/.runtime $(VENV)/.playground ## Watch a real drain on a loca
 
 test: check test-core ## Lint, types, unit tests and core end-to-end tests; needs no Go
 
-test-all: test test-extended test-nodes ## Everything that CI runs; needs Go and root
+test-all: test test-extended test-nodes ## All tests, of which .ci/run skips some; needs Go and root
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
@@ -72,17 +73,22 @@ layers: setup
 
 # Coverage slows tests down two to five times, so it is measured only where it is enforced.
 # test_reads.py evaluates every rule thousands of times and runs without it.
-fast-tests: setup
+fast-tests: unit-tests rule-tests
+
+unit-tests: setup
 	$(BIN)/pytest -n auto -m "not e2e and not slow and not real_nodes" --ignore tests/rules
+
+rule-tests: setup
 	$(BIN)/pytest -m "not slow" tests/rules/test_reads.py
 	$(BIN)/pytest -n auto -m "not slow" tests/rules --ignore tests/rules/test_reads.py \
 		--cov=rules --cov-report=
 	$(BIN)/coverage report --include='rules/*' --fail-under=100 --skip-covered
 
 # These tests mostly wait, so there are more processes than cores. On two cores, eight were slower
-# than five. GOMAXPROCS=1 halves the CPU time of an idle API server.
+# than five. GOMAXPROCS=1 halves the CPU time of an idle API server, and GOGC=800 shortens each
+# run of Helm and kubectl.
 E2E_PROCESSES ?= 5
-E2E = GOMAXPROCS=1 $(BIN)/pytest -n $(E2E_PROCESSES) --dist loadfile --no-loadscope-reorder
+E2E = GOMAXPROCS=1 GOGC=800 $(BIN)/pytest -n $(E2E_PROCESSES) --dist loadfile --no-loadscope-reorder
 CORE := core and not needs_go
 # Naming the files saves each process from importing all the other tests.
 CORE_FILES = $(shell grep -rl --include='test_*.py' pytest.mark.core tests sdk/tests)
@@ -90,7 +96,11 @@ CORE_FILES = $(shell grep -rl --include='test_*.py' pytest.mark.core tests sdk/t
 test-core: setup ## The core end-to-end tests, on a prebuilt Kubernetes 1.30
 	$(E2E) -m "$(CORE)" $(CORE_FILES)
 
-test-extended: setup image-python site fuzz binaries ## The other end-to-end tests, fuzzing and the site
+test-extended: test-offline binaries test-extended-e2e ## The other end-to-end tests, fuzzing and the site
+
+test-offline: image-python site fuzz
+
+test-extended-e2e: setup
 	$(E2E) -m "(e2e or slow) and not ($(CORE))" --durations=20
 
 # The local cluster needs cgroup v1, so machines with cgroup v2 use kind.

@@ -13,6 +13,9 @@ import pytest
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadScopeScheduling
 
+from tests.fewer import CI_MODE, IS_FEWER
+from tests.reporting import Reporting
+
 # A failed assertion of a helper says as much as one of a test.
 pytest.register_assert_rewrite(
     *(f"tests.{folder.name}" for folder in Path(__file__).parent.iterdir() if folder.is_dir())
@@ -79,6 +82,8 @@ def pytest_configure(config: pytest.Config) -> None:
     """Choose one seed for all random cases; the processes that share it inherit it."""
     os.environ.setdefault(_SEED, str(secrets.randbits(32)))
     config.pluginmanager.import_plugin("tests.controlplane.availability")
+    if os.environ.get("CI", "").lower() == "true" and not hasattr(config, "workerinput"):
+        config.pluginmanager.register(Reporting(config))
     # No test may reach a cluster that somebody happens to work with.
     os.environ["KUBECONFIG"] = os.devnull
     # Whoever is started in the background ignores Ctrl-C, and so would all that tests start.
@@ -104,7 +109,8 @@ def _mode_of(item: pytest.Item) -> str | None:
 
 def _without_repetitions(items: list[pytest.Item]) -> list[pytest.Item]:
     """Apply ``_ONE_MODE``. A test that has no case in the chosen mode keeps its other cases."""
-    chosen = {Path(__file__).parent / name: mode for name, mode in _ONE_MODE.items()}
+    modes = _ONE_MODE | CI_MODE if IS_FEWER else _ONE_MODE
+    chosen = {Path(__file__).parent / name: mode for name, mode in modes.items()}
     listed = [item for item in items if item.path in chosen]
     kept = {item for item in listed if _mode_of(item) == chosen[item.path]}
     covered = {item.function for item in kept}
@@ -116,6 +122,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Begin with the files that take longest; the order within a file stays."""
     places = {Path(__file__).parent / name: place for place, name in enumerate(_LONGEST_FIRST)}
     assert all(path.exists() for path in places)
+    if IS_FEWER:
+        items[:] = [item for item in items if not item.get_closest_marker("exhaustive")]
     items[:] = _without_repetitions(items)
     items.sort(key=lambda item: places.get(item.path, len(places)))
 

@@ -14,8 +14,12 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [test, offline, extended]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:
@@ -28,17 +32,18 @@ jobs:
             3.13
             3.11
       - uses: actions/setup-go@v6
+        if: matrix.stage == 'extended'
         with:
           go-version-file: tools/binaries/drain-tools/go.mod
           cache: false
       - uses: actions/cache@v5
         with:
           path: ~/.cache/usher-tests
-          key: binaries-${{ hashFiles('tools/binaries/**', 'tests/go.*', 'tests/**/*.go') }}
-          restore-keys: binaries-
-      - name: Run the tests that need no kubelet
+          key: binaries-${{ matrix.stage }}-${{ hashFiles('tools/binaries/**', 'tests/go.*', 'tests/**/*.go') }}
+          restore-keys: binaries-${{ matrix.stage }}-
+      - name: Run the stage
         # The chart's tests need root to run pods in Linux namespaces.
-        run: sudo env "PATH=$PATH" "USHER_TEST_CACHE=$HOME/.cache/usher-tests" .ci/run test test-extended
+        run: sudo env "PATH=$PATH" "USHER_TEST_CACHE=$HOME/.cache/usher-tests" .ci/run ${{ matrix.stage }}
 
   nodes:
     runs-on: ubuntu-24.04
@@ -54,4 +59,4 @@ jobs:
         with:
           install_only: true
       - name: Build the image and test it on kind
-        run: .ci/run test-nodes CLUSTER=kind
+        run: CLUSTER=kind .ci/run nodes

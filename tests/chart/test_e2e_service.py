@@ -144,6 +144,7 @@ def _is_sound(release: Release) -> bool:
     )
 
 
+@pytest.mark.exhaustive
 def test_two_rotations_fail_no_write(cluster: Cluster) -> None:
     """Leaf and CA, twice in a row, by their own lives."""
     release = Release(cluster)

@@ -18,10 +18,11 @@ from tests.chart.parameters import LISTS, PARAMETERS, parsed
 from tests.chart.rendering import HELM_SECONDS, Loader, Object, containers, helm_path
 from tests.chart.sandbox import expand
 from tests.chart.values import CHART, DEFAULTS, Values
+from tests.fewer import count
 
 pytestmark = pytest.mark.e2e
 
-_SETS: Final = int(os.environ.get("USHER_VALUE_SETS", "300"))
+_SETS: Final = int(os.environ.get("USHER_VALUE_SETS", count(300, in_ci=60)))
 _BATCH: Final = 30
 """Sets for one run of helm, each for a copy of the chart that is a part of another."""
 _ENVIRONMENT: Final = {"HOME": "/", "KUBERNETES_PORT": "tcp://192.0.2.1:443"}

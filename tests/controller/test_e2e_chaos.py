@@ -12,7 +12,7 @@ from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually, eventually_reach
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
+pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.exhaustive]
 
 PODS, BYSTANDERS = 500, 20
 KILLS = 10

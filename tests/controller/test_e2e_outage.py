@@ -59,6 +59,7 @@ def started(folder: Path, bed: Bed, *flags: str) -> AbstractContextManager[Progr
     return running(bed.cluster, folder, *FLAGS, *flags, identity=CONTROLLER)
 
 
+@pytest.mark.exhaustive
 def test_one_node(bed: Bed, program: Program) -> None:
     lost = bed.pods("a-00")
     assert len(lost) == 17
@@ -84,6 +85,7 @@ def test_55_percent_of_a_zone(bed: Bed, program: Program) -> None:
     assert bed.pods() == pods
 
 
+@pytest.mark.exhaustive
 def test_a_whole_zone(bed: Bed, program: Program) -> None:
     before, pods = len(bed.asked()), bed.pods()
     failed = bed.nodes("c")
@@ -119,6 +121,7 @@ def test_everything(bed: Bed, program: Program) -> None:
     assert bed.pods() == pods
 
 
+@pytest.mark.exhaustive
 def test_leaders_are_killed(bed: Bed, tmp_path: Path) -> None:
     before, pods = len(bed.asked()), bed.pods()
     # Another one leads seconds after a death; on a busy machine it takes some to renew a Lease.

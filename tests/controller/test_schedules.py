@@ -10,8 +10,9 @@ from typing import Final
 import pytest
 
 from tests.controller.schedules import live_through
+from tests.fewer import count
 
-COUNT: Final = int(os.environ.get("USHER_SCHEDULES", "500"))
+COUNT: Final = int(os.environ.get("USHER_SCHEDULES", count(500, in_ci=50)))
 CHUNK: Final = 50
 
 pytestmark = pytest.mark.slow

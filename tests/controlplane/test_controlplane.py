@@ -17,7 +17,7 @@ from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
 
 pytest_plugins = ("tests.controlplane.fixtures",)
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 _needs_programs = pytest.mark.usefixtures("programs")
 

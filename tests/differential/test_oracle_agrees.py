@@ -16,13 +16,14 @@ from rules.evaluate import evaluate
 from rules.request import Operation, Request
 from rules.times import parse_time
 from tests.differential.generator import Case, Generator
+from tests.fewer import count
 from tests.oracle import Oracle
 from tests.vectors import BUILT_IN_ONLY, causes
 
 pytest_plugins = ("tests.oracle.fixtures",)
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
-COUNT: Final = 20_000
+COUNT: Final = count(20_000, in_ci=5_000)
 
 Cause = tuple[str, str]
 

@@ -19,6 +19,7 @@ from tests.controlplane.availability import skip_or_fail
 from tests.differential.generator import Generator
 from tests.e2e.api import Answer, Object
 from tests.e2e.cluster import Cluster, resource_of, running_cluster
+from tests.fewer import count
 from tests.oracle import Oracle
 from tests.vectors import admission_vectors
 
@@ -31,7 +32,7 @@ _THREADS: Final = 8
 _CREATED: Final = "2026-07-01T08:00:00Z"
 # What an API server sets itself; in an object that is created it must not stand.
 _SERVERS: Final = ("uid", "resourceVersion", "creationTimestamp", "generation", "deletionTimestamp")
-RANDOM_CASES: Final = 2000
+RANDOM_CASES: Final = count(2000, in_ci=500)
 
 Case = dict[str, Any]
 

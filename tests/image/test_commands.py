@@ -123,6 +123,7 @@ def test_nothing_is_compiled_when_it_is_used(image: Image) -> None:
         assert cached.exists(), module
 
 
+@pytest.mark.exhaustive
 def test_the_same_sources_make_the_same_bytes(image: Image) -> None:
     before = _bytes(image.tree)
     image.root.rename(image.root.with_name("first"))

@@ -304,6 +304,7 @@ def test_separate_topology_passes_helm_test_under_restricted(cluster, release):
     _check_helm_test(cluster)
 
 
+@pytest.mark.exhaustive
 def test_separate_topology_rotates_its_ca_without_a_failed_write(cluster, release):
     release.use("separate")
     _check_ca_rotation(cluster)

@@ -4,7 +4,6 @@ import os
 from pathlib import Path
 
 from tools.binaries.cache import ASSETS_VARIABLE
-from tools.binaries.download import downloaded
 from tools.binaries.go_build import built
 from tools.binaries.go_programs import BINARIES
 from tools.binaries.packages import PREBUILT
@@ -17,6 +16,9 @@ def binary_path(name: str) -> Path:
     this machine, and ``BuildError`` if the build or the checksum fails.
     """
     if name in PREBUILT:
+        # Imported late: Go builds start before its dependencies are installed.
+        from tools.binaries.download import downloaded  # noqa: PLC0415
+
         package, file = PREBUILT[name]
         return _asset(name) or downloaded(package) / file
     binary = BINARIES[name]

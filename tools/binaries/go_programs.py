@@ -47,7 +47,7 @@ class Binary:
     toolchain: str | None = None
     """Release of Go to fetch and build with, where an installed one would be too old."""
     is_for_tests: bool = True
-    """Whether ``make test-all`` needs it. The others are built on demand."""
+    """Whether ``.ci/run`` needs it. The others are built on demand."""
 
     @property
     def package(self) -> str:
@@ -144,6 +144,7 @@ _ALL = (
         module=TESTS,
         sources=("bench/gowebhook", "oracle/reference"),
         first_build_seconds=55,
+        is_for_tests=False,
     ),
     Binary(
         name="reference-controllers",

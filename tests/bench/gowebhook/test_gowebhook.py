@@ -24,7 +24,7 @@ from tests.controlplane.process import ChildProcess
 from tests.patience import PATIENCE
 
 pytest_plugins = ("tests.controlplane.availability", "tests.controlplane.fixtures")
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 _UID = "272ce49c-7064-51e5-0c98-57dd86b50043"
 

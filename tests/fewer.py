@@ -1,0 +1,38 @@
+"""What ``.ci/run`` leaves out. It sets ``USHER_TEST_FEWER=1``; ``make test-all`` runs everything.
+
+A test runs in CI, in all its modes, unless it opts out:
+
+- ``@pytest.mark.exhaustive`` leaves out a test or a parameter that repeats what another one covers.
+- ``CI_MODE`` chooses one API mode for a file.
+- ``count(20_000, in_ci=5_000)`` lowers a number of random cases or calls.
+"""
+
+import os
+from typing import Final
+
+IS_FEWER: Final = os.environ.get("USHER_TEST_FEWER") == "1"
+
+CI_MODE: Final = {
+    "chart/test_e2e_bundle_policy.py": "crd-1.30",
+    "chart/test_e2e_held_pods.py": "crd-1.30",
+    "chart/test_schemas.py": "crd",
+    "cli/drain/test_e2e_drain.py": "crd",
+    "controller/test_e2e_clocks.py": "crd",
+    "controller/test_e2e_columns.py": "crd",
+    "controller/test_e2e_gate.py": "crd",
+    "controller/test_e2e_policies.py": "native",
+    "controller/test_e2e_policy_warnings.py": "crd-1.30",
+    "controller/test_e2e_truth.py": "native",
+    "controller/test_e2e_writes.py": "crd",
+    "e2e/test_clock.py": "crd-1.30",
+    "e2e/test_definitions.py": "crd",
+    "e2e/test_observability.py": "crd-1.30",
+    "examples/test_e2e_docs.py": "crd",
+    "examples/test_e2e_responder.py": "native",
+    "gate/test_e2e_invariant.py": "native",
+}
+"""A test that has no case in its file's mode keeps its other cases."""
+
+
+def count(full: int, *, in_ci: int) -> int:
+    return in_ci if IS_FEWER else full

@@ -1,0 +1,21 @@
+"""Fill the cache for tests. ``build`` needs no virtual environment, so CI can start it first."""
+
+import argparse
+import sys
+
+from tools.binaries import binary_path
+from tools.binaries.cache import BuildError
+from tools.binaries.go_programs import BINARIES
+from tools.binaries.packages import PREBUILT
+
+names = {
+    "build": [name for name, binary in BINARIES.items() if binary.is_for_tests],
+    "download": list(PREBUILT),
+}
+parser = argparse.ArgumentParser(prog="python -m tools.binaries", description=__doc__)
+parser.add_argument("command", choices=names)
+try:
+    for name in names[parser.parse_args().command]:
+        binary_path(name)
+except BuildError as error:
+    sys.exit(f"error: {error}")
