@@ -20,7 +20,7 @@ def test_quick_start_from_install_to_uninstall(cluster, tmp_path):
     check, install, protect, drain, clean_up = blocks(PAGE, "sh")
     terminal = Terminal(cluster, tmp_path)
     # The command and the images are there already.
-    assert "not installed" in terminal.run(check.partition("\n")[2])
+    assert "not installed" in terminal.run(check.partition("\n")[2], exit_codes=(1,))
     build, _, install = install.split("\n", 2)
     assert build == f"make image IMAGE={USHER}"
     terminal.run(install)
