@@ -1,23 +1,35 @@
-"""Predicts whether a PDB would refuse a pod's eviction once the surge is undone. Pure.
+"""Judges PDBs by the replica counts without a surge, for evictions and for scale-downs. Pure.
 
 A surge changes the PDB's own status: each added replica is expected at once, and healthy later.
 Source: ``getExpectedPodCount`` in Kubernetes' pkg/controller/disruption/disruption.go.
 """
 
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from controller.surge.model import Deployment
-from rules.pdbs import BudgetSpec, DisruptionBudget
+from rules.pdbs import DisruptionBudget
 
 
-class _Spec(BudgetSpec):
-    max_unavailable: int | str | None = None
+class PdbMargin(NamedTuple):
+    name: str
+    healthy: set[str]
+    """The UIDs of its ready pods that are not about to go."""
+    desired: int
 
 
-class Pdb(DisruptionBudget):
-    spec: _Spec = _Spec()
+def violated_pdb(margins: Iterable[PdbMargin], removed: set[str]) -> str:
+    """Name a PDB that removing these pods would take below its minimum, or return ""."""
+    affected = (each for each in margins if each.healthy & removed)
+    return next((each.name for each in affected if len(each.healthy - removed) < each.desired), "")
+
+
+def desired_healthy(pdb: DisruptionBudget, expected: int) -> int:
+    if pdb.spec.max_unavailable is not None:
+        return max(expected - resolve_count(pdb.spec.max_unavailable, expected), 0)
+    return resolve_count(pdb.spec.min_available or 0, expected)
 
 
 def resolve_count(value: int | str, total: int) -> int:
@@ -25,7 +37,9 @@ def resolve_count(value: int | str, total: int) -> int:
     return value if isinstance(value, int) else -(-int(value.removesuffix("%")) * total // 100)
 
 
-def without_surge(pdbs: Iterable[Pdb], deployment: Deployment, original: int) -> list[Pdb]:
+def without_surge(
+    pdbs: Iterable[DisruptionBudget], deployment: Deployment, original: int
+) -> list[DisruptionBudget]:
     """Return the PDBs as they would be if the Deployment had its ``original`` replica count."""
     added = deployment.replicas - original
     if added <= 0:
@@ -42,14 +56,10 @@ def without_surge(pdbs: Iterable[Pdb], deployment: Deployment, original: int) ->
     ]
 
 
-def _with_counts(pdb: Pdb, expected: int, healthy: int) -> Pdb:
-    spec = pdb.spec
-    if spec.max_unavailable is not None:
-        desired = max(expected - resolve_count(spec.max_unavailable, expected), 0)
-    elif spec.min_available is not None:
-        desired = resolve_count(spec.min_available, expected)
-    else:
+def _with_counts(pdb: DisruptionBudget, expected: int, healthy: int) -> DisruptionBudget:
+    if pdb.spec.max_unavailable is None and pdb.spec.min_available is None:
         return pdb
+    desired = desired_healthy(pdb, expected)
     status = replace(
         pdb.status,
         current_healthy=healthy,

@@ -13,9 +13,13 @@ class ReplacementEvent(NamedTuple):
 
 
 def replacement_events(before: Surge | None, after: Surge | None) -> Iterator[ReplacementEvent]:
-    """Yield an Event for each pod replacement that started or became ready since ``before``."""
+    """Yield an Event for each replacement that has newly started, become ready or been kept."""
     phases = {each.pod: each.phase for each in before.replacements} if before else {}
+    held = {each.pod for each in before.replacements if each.held_since} if before else set()
     for each in after.replacements if after else ():
+        if each.phase is ReplacementPhase.SURPLUS and each.held_since and each.pod not in held:
+            message = f"Keeping the extra pod {each.name} while a wait policy or a PDB needs it."
+            yield ReplacementEvent(each, Event("ReplacementKept", message))
         if each.phase is phases.get(each.pod):
             continue
         if each.phase is ReplacementPhase.ADDING and each.pod not in phases:

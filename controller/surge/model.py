@@ -26,7 +26,7 @@ class ReplacementPhase(StrEnum):
     GIVEN_UP = "GivenUp"
     """The replacement failed. It is retried only while a PDB would refuse the eviction."""
     SURPLUS = "Surplus"
-    """This pod is an unneeded replacement, which the ReplicaSet is about to delete."""
+    """This pod is an unneeded replacement. Unless it is held, the ReplicaSet will delete it."""
 
 
 class FailureReason(StrEnum):
@@ -59,14 +59,14 @@ class Replacement(ApiType):
     """The pod's UID."""
     name: str
     since: Time
-    """When the replacement started, plus the time that it was held. In GivenUp: when it failed."""
+    """When the replacement started, plus the time held. In GivenUp and Surplus: when that began."""
     phase: ReplacementPhase = ReplacementPhase.ADDING
     cost: str | None = None
     """The pod's original deletion cost, if it had one."""
     trouble: ReplacementProblem | None = None
     """The cause of the GivenUp phase."""
     held_since: Time | None = None
-    """Since when a wait policy keeps surge from removing the pod."""
+    """Since when a wait policy, or in Surplus also a PDB, keeps surge from removing the pod."""
 
 
 class ReplicaOverride(ApiType):
@@ -140,6 +140,12 @@ class Surge(ApiType):
     def marked_pods(self) -> set[str]:
         """The UIDs of the pods that surge is going to remove. It sets their deletion cost."""
         return {e.pod for e in self.replacements if e.phase is not ReplacementPhase.GIVEN_UP}
+
+    @property
+    def departing_pods(self) -> set[str]:
+        """The UIDs of the pods that the current scale-down deletes."""
+        found = self.replacements_in_phases(ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS)
+        return {each.pod for each in found if not each.held_since}
 
     def pods_to_keep(self, deployment: "Deployment") -> list["Replica"]:
         """Return the pods that remain when the surge has succeeded."""

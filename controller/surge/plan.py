@@ -22,7 +22,7 @@ from controller.surge._causes import (
     find_stuck_rollout,
     find_unready_sibling,
 )
-from controller.surge._pdbs import resolve_count
+from controller.surge._pdbs import PdbMargin, resolve_count, violated_pdb
 from controller.surge.model import (
     FIRST_TO_GO,
     Deployment,
@@ -56,11 +56,14 @@ def plan(
     turns: Sequence[PodToReplace],
     now: datetime,
     patience: timedelta,
+    *,
+    held: Collection[str] = (),
+    margins: Sequence[PdbMargin] = (),
 ) -> SurgePlan:
     """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
     ``turns`` are the requested pods, oldest first. ``patience`` is how long a replacement may take
-    to become available.
+    to become available. A scale-down spares the ``held`` pods and respects the PDBs' ``margins``.
     """
     if surge is None and not turns:
         return SurgePlan(None)
@@ -76,9 +79,10 @@ def plan(
     after = _apply_holds(after, deployment, active, now)
     failures = find_failures(after, deployment, active, now, patience)
     after = _give_up(after, failures.causes, now)
-    after = _mark_surplus_pods(before, after, deployment, now)
-    after = _mark_replaced_pods_for_removal(after, deployment)
-    after = _set_replica_counts(after, deployment, requested)
+    after = _mark_surplus_pods(before, after, deployment, held, now)
+    after = _keep_needed_surplus(after, deployment, held, margins, now)
+    after, blocked = _mark_replaced_pods_for_removal(after, deployment, margins)
+    after = _set_replica_counts(after, deployment, requested, held)
     causes = obstacles | _stored_causes(after, deployment, requested)
     leaving = {t.pod: causes[t.pod] for t in active if t.pod in causes and not t.keeps_turn}
     write = next(_pending_writes(surge, after, deployment), None)
@@ -87,7 +91,8 @@ def plan(
     return SurgePlan(
         write,
         progress={
-            turn.pod: _progress_message(turn, ahead, causes.get(turn.pod), after, deployment)
+            turn.pod: blocked.get(turn.pod)
+            or _progress_message(turn, ahead, causes.get(turn.pod), after, deployment)
             for ahead, turn in enumerate(turns)
         },
         given_up={} if _is_removing_surplus(after, deployment, now) else leaving,
@@ -180,8 +185,7 @@ def _pods_within_surge_limit(
     surge: Surge, deployment: Deployment, waiting: Sequence[Replica]
 ) -> Iterator[Replica]:
     """Yield the waiting pods that ``maxSurge`` and the autoscaler leave room for."""
-    leaving = surge.replacements_in_phases(ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS)
-    if deployment.rollout or leaving:
+    if deployment.rollout or surge.departing_pods:
         return  # a scale-up would cancel the scale-down that is in progress
     original, autoscaler = surge.replicas.users, deployment.autoscaler
     limit = max(resolve_count(deployment.max_surge, original), 1)
@@ -221,7 +225,9 @@ def _give_up(surge: Surge, causes: Mapping[str, ReplacementProblem], now: dateti
     return replace(surge, replacements=tuple(map(updated, surge.replacements)))
 
 
-def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now: datetime) -> Surge:
+def _mark_surplus_pods(
+    before: Surge, after: Surge, deployment: Deployment, held: Collection[str], now: datetime
+) -> Surge:
     """Mark the new pods that are no longer needed, so that the scale-down deletes those.
 
     Left alone, a ReplicaSet would start with the most crowded node, often the drained one.
@@ -235,36 +241,86 @@ def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now:
     count = max(min(excess, max(len(abandoned - replacing), added)), 0)
     candidates = sorted(
         (pod for pod in pods if after.is_new_pod(pod) and pod.uid not in replacing),
-        key=lambda pod: (bool(pod.scheduling_error), not pod.is_ready, pod.created, pod.uid),
+        key=lambda p: (
+            bool(p.scheduling_error),
+            not p.is_ready,
+            p.uid not in held,
+            p.created,
+            p.uid,
+        ),
         reverse=True,
     )
     stored = {each.pod: each for each in before.replacements}
     surplus = {}
     for pod in candidates[:count]:
         replacement = stored.get(pod.uid) or _new_replacement(pod, now)
-        surplus[pod.uid] = replace(
-            replacement, phase=ReplacementPhase.SURPLUS, trouble=None, held_since=None
-        )
+        if replacement.phase is not ReplacementPhase.SURPLUS:
+            replacement = replace(replacement, since=now, trouble=None, held_since=None)
+        surplus[pod.uid] = replace(replacement, phase=ReplacementPhase.SURPLUS)
     kept = [each for each in after.replacements if each.phase is not ReplacementPhase.SURPLUS]
     kept = [each for each in kept if each.pod not in surplus]
     return replace(after, replacements=(*kept, *surplus.values()))
 
 
-def _mark_replaced_pods_for_removal(surge: Surge, deployment: Deployment) -> Surge:
-    """Move the pods being replaced to Leaving once enough others exist and all are available."""
+def _keep_needed_surplus(
+    surge: Surge,
+    deployment: Deployment,
+    held: Collection[str],
+    margins: Sequence[PdbMargin],
+    now: datetime,
+) -> Surge:
+    """Hold the surplus pods that a policy or a PDB needs, unless their replicas are gone."""
+    surplus = surge.pod_uids(ReplacementPhase.SURPLUS)
+    needed = surplus.intersection(held)
+    if violated_pdb(margins, (surplus - needed) | surge.pod_uids(ReplacementPhase.LEAVING)):
+        needed |= surplus & {pod.uid for pod in deployment.pods if pod.is_ready}
+    room = deployment.replicas - surge.replicas.users - len(surge.pod_uids(ReplacementPhase.ADDING))
+    kept = sorted(needed, key=lambda uid: (uid not in held, uid))[: max(room, 0)]
+    updated = (
+        replace(e, held_since=(e.held_since or now) if e.pod in kept else None)
+        if e.pod in surplus
+        else e
+        for e in surge.replacements
+    )
+    return replace(surge, replacements=tuple(updated))
+
+
+def _mark_replaced_pods_for_removal(
+    surge: Surge, deployment: Deployment, margins: Sequence[PdbMargin]
+) -> tuple[Surge, dict[str, str]]:
+    """Move the pods being replaced to Leaving once all others are available and the PDBs allow it.
+
+    Also return a message for each pod that only a PDB keeps.
+    """
+    adding, leaving = ReplacementPhase.ADDING, ReplacementPhase.LEAVING
+    # A scale-down that has been written cannot be taken back.
+    is_written = deployment.replicas <= surge.replicas.wanted
+    written = surge.pod_uids(leaving) if is_written else set()
     staying = surge.pods_to_keep(deployment)
-    if len(staying) < surge.replicas.users or not all(pod.is_available for pod in staying):
-        return surge
-    return _change_replacement_phase(surge, ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
+    if len(staying) >= surge.replicas.users and all(pod.is_available for pod in staying):
+        surge = _change_replacement_phase(surge, adding, leaving)
+    if not (pdb := violated_pdb(margins, surge.departing_pods)):
+        return surge, {}
+    # The ready pods have the same deletion cost, so either all of them go or none.
+    blocked = {pod.uid for pod in deployment.pods if pod.is_ready} & surge.pod_uids(
+        leaving
+    ) - written
+    updated = (replace(e, phase=adding) if e.pod in blocked else e for e in surge.replacements)
+    message = f"a replacement is ready, but PodDisruptionBudget {pdb} needs more healthy pods"
+    return replace(surge, replacements=tuple(updated)), dict.fromkeys(blocked, message)
 
 
-def _set_replica_counts(surge: Surge, deployment: Deployment, requested: Collection[str]) -> Surge:
+def _set_replica_counts(
+    surge: Surge, deployment: Deployment, requested: Collection[str], held: Collection[str]
+) -> Surge:
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
     adding = len(surge.replacements_in_phases(ReplacementPhase.ADDING))
+    adding += len(surge.pod_uids(ReplacementPhase.SURPLUS) - surge.departing_pods)
     needed = surge.replicas.users + adding
     if deployment.autoscaler:
         needed = max(min(needed, deployment.autoscaler.maximum), surge.replicas.users)
-    wanted = max(needed, min(deployment.replicas, _min_safe_replicas(surge, deployment, requested)))
+    safe = _min_safe_replicas(surge, deployment, requested, held)
+    wanted = max(needed, min(deployment.replicas, safe))
     minimum = surge.minimum
     if minimum and deployment.autoscaler:
         # An autoscaler would remove the added replica at once.
@@ -275,9 +331,13 @@ def _set_replica_counts(surge: Surge, deployment: Deployment, requested: Collect
     return replace(surge, replicas=replicas, minimum=minimum)
 
 
-def _min_safe_replicas(surge: Surge, deployment: Deployment, requested: Collection[str]) -> int:
-    """Return the lowest replica count that deletes no unready original pod by mistake."""
+def _min_safe_replicas(
+    surge: Surge, deployment: Deployment, requested: Collection[str], held: Collection[str]
+) -> int:
+    """Return the lowest replica count that deletes no unready pod that is original or held."""
     unready = [pod for pod in deployment.pods if not pod.is_ready]
+    if any(pod.uid in held for pod in unready):
+        return len(deployment.pods) - sum(pod.uid in surge.departing_pods for pod in unready)
     if all(surge.is_new_pod(pod) or pod.uid in requested for pod in unready):
         return 0
     marked = surge.marked_pods
@@ -347,8 +407,8 @@ def _progress_message(
     deployment: Deployment,
 ) -> str:
     phase = next((each.phase for each in surge.replacements if each.pod == turn.pod), None)
-    if turn.hold and phase not in _PHASE_MESSAGES:
-        return turn.hold
+    if turn.pod not in surge.departing_pods and (turn.hold or phase is ReplacementPhase.SURPLUS):
+        return turn.hold or "the pod is surplus, but its PodDisruptionBudget needs it"
     if cause:
         refusal = f"PodDisruptionBudget {turn.refusing_pdb} would refuse the eviction"
         action = f"{refusal}, so surge will try again" if turn.keeps_turn else "about to hand over"

@@ -1,6 +1,7 @@
 """Reads the surge planner's input directly from the API server, so that it is never stale."""
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 import structlog
@@ -19,7 +20,7 @@ from cluster.resources import (
     Resource,
 )
 from controller.surge import model
-from controller.surge._pdbs import Pdb
+from controller.surge._pdbs import PdbMargin, desired_healthy
 from controller.surge.deployments import (
     AutoscalerObject,
     DeploymentObject,
@@ -34,7 +35,8 @@ from controller.surge.deployments import (
 from controller.surge.model import ReplacementProblem
 from rules.api import OwnerReference
 from rules.decode import decode
-from rules.pdbs import pdbs_for_pod
+from rules.node_drain import NodeDrainState, node_drain_state
+from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.times import ZERO
 
 _CACHE_SIZE: Final = 4096
@@ -56,7 +58,7 @@ class ObservedDeployment(NamedTuple):
     document: Document | None = None
     pods: Mapping[str, ReplicaPod] = {}
     """The pods that are neither finished nor terminating, by UID."""
-    pdbs: Sequence[Pdb] = ()
+    pdbs: Sequence[DisruptionBudget] = ()
     """The PDBs of the namespace."""
     revision: str = ""
     """Identifies the pod template."""
@@ -97,7 +99,7 @@ class Reader:
             return None
         # Read PDBs before pods, so that no PDB counts a pod as healthy that still looks unready.
         pages = self._cluster.encoded_pages(DISRUPTION_BUDGETS, key.namespace)
-        pdbs = [decode(Pdb, each) async for page in pages for each in page.items]
+        pdbs = [decode(DisruptionBudget, each) async for page in pages for each in page.items]
         pods = await self._list_owned_pods(key.namespace, found)
         active = [pod for pod in pods if pod.is_active]
         document = await self._find_autoscaler(key)
@@ -116,15 +118,59 @@ class Reader:
             found.metadata.annotations.get(_REVISION, ""),
         )
 
-    async def is_pdb_stale(self, pod: ReplicaPod, pdbs: Sequence[Pdb]) -> bool:
+    async def is_pdb_stale(self, pod: ReplicaPod, pdbs: Sequence[DisruptionBudget]) -> bool:
         """Whether the pod's PDB still counts a pod that is gone, such as an unused replacement."""
         for pdb in pdbs_for_pod(pod.for_pdb_check(), pdbs):
-            query = selector_query(pdb.spec.selector) if pdb.spec.selector else ""
-            pods = await self._list_pods(pod.metadata.namespace, query)
+            pods = await self._list_selected_pods(pdb)
             healthy = sum(p.is_ready and p.metadata.deletion_timestamp is None for p in pods)
             if pdb.status.current_healthy > healthy:
                 return True
         return False
+
+    async def read_margins(
+        self, observed: ObservedDeployment, surges: Callable[[str], model.Surge | None]
+    ) -> AsyncIterator[PdbMargin]:
+        """Count the pods of the Deployment's PDBs, whose status lags and includes all surges."""
+        own = [pod.for_pdb_check() for pod in observed.pods.values()]
+        for pdb in observed.pdbs:
+            if any(pdbs_for_pod(pod, [pdb]) for pod in own):
+                pods = await self._list_selected_pods(pdb)
+                is_absolute = isinstance(pdb.spec.min_available, int)
+                expected = 0 if is_absolute else await self._expected_pods(pdb, pods, surges)
+                ready = (pod.metadata for pod in pods if pod.is_active and pod.is_ready)
+                healthy = {pod.uid for pod in ready if pod.name not in pdb.status.disrupted_pods}
+                yield PdbMargin(pdb.metadata.name, healthy, desired_healthy(pdb, expected))
+
+    async def _expected_pods(
+        self,
+        pdb: DisruptionBudget,
+        pods: Sequence[ReplicaPod],
+        surges: Callable[[str], model.Surge | None],
+    ) -> int:
+        """Return how many pods the PDB would expect if no Deployment were surging."""
+        namespace = pdb.metadata.namespace
+        parents = [controller_of(pod.metadata) for pod in pods]
+        owners = [await self._replica_set_owner(namespace, each) for each in parents if each.name]
+        live = original = 0
+        for uid, name in {(each.uid, each.name) for each in owners if each.kind == "Deployment"}:
+            with suppress(NotFound):
+                found = await self._cluster.get(DEPLOYMENTS, Key(namespace, name))
+                count, surge = decode(DeploymentObject, found).spec.replicas, surges(uid)
+                live += count
+                original += surge.replicas.adopt_live_replicas(count).users if surge else count
+        # Usher may not read other workloads. Only the status knows of their missing pods.
+        others = sum(each.kind != "Deployment" for each in owners)
+        return original + (others and max(others, pdb.status.expected_pods - live))
+
+    async def is_node_draining(self, name: str) -> bool:
+        with suppress(NotFound):
+            node = await self._cluster.get(NODES, Key("", name))
+            return node_drain_state(node) is not NodeDrainState.NONE
+        return True
+
+    async def _list_selected_pods(self, pdb: DisruptionBudget) -> list[ReplicaPod]:
+        query = selector_query(pdb.spec.selector) if pdb.spec.selector else ""
+        return await self._list_pods(pdb.metadata.namespace, query)
 
     async def _list_owned_pods(
         self, namespace: str, deployment: DeploymentObject

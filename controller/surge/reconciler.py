@@ -11,13 +11,12 @@ from datetime import datetime, timedelta
 from typing import Any, Final, TypeAlias
 
 import structlog
-from cachetools import TTLCache
+from cachetools import LRUCache, TTLCache
 from prometheus_client import CollectorRegistry
 
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.event import Event
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
 from cluster.recorder import Record
@@ -27,8 +26,9 @@ from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
 from controller.surge._interference import Interference
-from controller.surge._pdbs import without_surge
-from controller.surge.deployments import MetadataOnlyObject, controller_of
+from controller.surge._pdbs import PdbMargin, without_surge
+from controller.surge._pod_states import PodStates
+from controller.surge.deployments import MetadataOnlyObject, ReplicaPod, controller_of
 from controller.surge.events import (
     no_replacement_event,
     replacement_events,
@@ -63,6 +63,8 @@ _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
 _QUOTA_RELEASE_SECONDS: Final = 60.0
 """How long after a pod's deletion a quota may still make room for a replacement."""
 _MAX_NAMESPACES: Final = 1024
+_MAX_DEPARTING_PODS: Final = 4096
+_ABANDONED: Final = "cluster-autoscaler has given up on the node, so a replacement could land on it"
 
 ReportProgress: TypeAlias = Callable[[str], Awaitable[None]]
 """Reports a progress message in the Eviction's status."""
@@ -101,6 +103,8 @@ class _WaitingTurn:
     last_heartbeat: datetime | None = None
     refused_since: datetime | None = None
     """Since when a PDB would refuse the pod's eviction."""
+    abandoned_since: datetime | None = None
+    """Since when cluster-autoscaler no longer drains the pod's node."""
 
     async def report_progress(self, message: str) -> None:
         """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
@@ -132,12 +136,14 @@ class SurgeReconciler:
         registry: CollectorRegistry,
         add: Callable[[WorkItem, float], None],
         find_hold: Callable[[Key, str], Awaitable[str]] | None = None,
+        states: PodStates | None = None,
     ) -> None:
         """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay.
 
         ``find_hold(pod, uid)`` returns why a wait policy holds the pod, or "".
         """
         self._find_hold = find_hold
+        self._states = states
         self._settings = settings
         self._cluster = cluster
         self._leader = lead
@@ -155,6 +161,8 @@ class SurgeReconciler:
         self._interference: dict[WorkItem, Interference] = {}
         self._deletions: TTLCache[str, bool] = TTLCache(_MAX_NAMESPACES, _QUOTA_RELEASE_SECONDS)
         """The namespaces in which a pod was terminating a moment ago."""
+        self._departing: LRUCache[str, WorkItem] = LRUCache(_MAX_DEPARTING_PODS)
+        """By pod UID, the Deployment whose scale-down deletes it. It outlasts reads in flight."""
 
     @property
     def handlers(self) -> Mapping[str, Handler]:
@@ -164,6 +172,10 @@ class SurgeReconciler:
         """Resume the stored surges and respond to Evictions until cancelled."""
         await self._retry_until_success(self._store.load)
         self._metrics.running.set(len(tuple(self._store)))
+        self._departing.clear()
+        for uid, stored in self._store:
+            item = WorkItem(SURGE, Key(stored.namespace, stored.name), uid)
+            self._departing.update(dict.fromkeys(stored.surge.departing_pods, item))
         async with asyncio.TaskGroup() as group:
             group.create_task(self._retry_until_success(self._registration.reconcile_policy))
             if self._settings.respond is not None:
@@ -215,9 +227,9 @@ class SurgeReconciler:
 
     def on_pdb_change(self, namespace: str) -> None:
         """Requeue the namespace's Deployments whose pods the PDB may have held or released."""
-        for waiter in self._waiters.values():
-            if waiter.item and waiter.item.key.namespace == namespace:
-                self._enqueue(waiter.item, _PDB_DEBOUNCE_SECONDS)
+        for item in self._items:
+            if item.key.namespace == namespace:
+                self._enqueue(item, _PDB_DEBOUNCE_SECONDS)
 
     def _enqueue_deployment(self, item: WorkItem) -> None:
         self._items.add(item)
@@ -344,6 +356,8 @@ class SurgeReconciler:
             if waiter.pod not in observed.pods:
                 waiter.finish()
         waiters = {uid: self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()}
+        margins = await self._read_margins(item, surge, observed)
+        held = await self._find_held_new_pods(surge, observed)
         turns = [await self._describe_turn(each, surge, observed) for each in waiters.values()]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         interference = self._interference.setdefault(item, Interference())
@@ -352,7 +366,15 @@ class SurgeReconciler:
             is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
         )
         now = self._cluster.time.now()
-        planned = plan(surge, deployment, turns, now, self._settings.patience)
+        # No await until the departures are noted, or two Deployments could use the same margin.
+        taken = {uid for uid, other in self._departing.items() if other != item}
+        margins = [each._replace(healthy=each.healthy - taken) for each in margins]
+        patience = self._settings.patience
+        planned = plan(surge, deployment, turns, now, patience, held=held, margins=margins)
+        after = planned.write.surge if isinstance(planned.write, SaveSurgeState) else surge
+        for uid in observed.pods:
+            self._departing.pop(uid, None)
+        self._departing.update(dict.fromkeys(after.departing_pods if after else (), item))
         if planned.failure:
             if not self._leader.leads():
                 raise NotLeadingError
@@ -368,6 +390,46 @@ class SurgeReconciler:
                 waiters[uid].finish(problem)
         return planned.write
 
+    async def _read_margins(
+        self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
+    ) -> list[PdbMargin]:
+        """Read the PDBs if there is a pod to remove. A pod with a slot counts as gone."""
+        if not surge or len(observed.pods) <= min(
+            surge.replicas.users, observed.deployment.replicas
+        ):
+            return []
+
+        def stays(uid: str) -> bool:
+            states = self._states
+            return uid in self._waiters or not (states and states.has_slot(item.key.namespace, uid))
+
+        margins = self._reader.read_margins(observed, self._store.get)
+        return [each._replace(healthy=set(filter(stays, each.healthy))) async for each in margins]
+
+    async def _find_held_new_pods(
+        self, surge: Surge | None, observed: ObservedDeployment
+    ) -> set[str]:
+        """Return the replacements that a policy holds. Its clock starts when they are surplus."""
+        if not (surge and self._states):
+            return set()
+        starts = {e.pod: e.since for e in surge.replacements_in_phases(ReplacementPhase.SURPLUS)}
+        held, now = set(), self._cluster.time.now()
+        for pod in filter(surge.is_new_pod, observed.deployment.pods):
+            key = Key(observed.pods[pod.uid].metadata.namespace, pod.name)
+            if await self._states.find_hold(key, pod.uid, starts.get(pod.uid, now)):
+                held.add(pod.uid)
+        return held
+
+    async def _is_abandoned(self, waiter: _WaitingTurn, pod: ReplicaPod) -> bool:
+        """Whether cluster-autoscaler has given up on the node, and nobody has called since."""
+        states = self._states
+        called = states and states.last_autoscaler_call(pod.metadata.namespace, waiter.pod)
+        if not called or await self._reader.is_node_draining(pod.spec.node_name):
+            waiter.abandoned_since = None
+            return False
+        waiter.abandoned_since = waiter.abandoned_since or self._cluster.time.now()
+        return called <= waiter.abandoned_since
+
     async def _describe_turn(
         self, waiter: _WaitingTurn, surge: Surge | None, observed: ObservedDeployment
     ) -> PodToReplace:
@@ -375,6 +437,9 @@ class SurgeReconciler:
         pod, deployment = observed.pods[waiter.pod], observed.deployment
         key = Key(pod.metadata.namespace, pod.metadata.name)
         hold = await self._find_hold(key, waiter.pod) if self._find_hold else ""
+        needs_replacement = pod.is_out_of_service or (surge and waiter.pod in surge.marked_pods)
+        if await self._is_abandoned(waiter, pod) and not needs_replacement:
+            hold = hold or _ABANDONED
         pdbs, checked = observed.pdbs, pod.for_pdb_check()
         if surge:
             original = surge.replicas.adopt_live_replicas(deployment.replicas).users
@@ -413,13 +478,6 @@ class SurgeReconciler:
                 self._interference.pop(item, None)
                 duration = self._cluster.time.now() - replacement.since
                 self._metrics.ready_seconds.observe(duration.total_seconds())
-        known = before.pod_uids(ReplacementPhase.SURPLUS) if before else set()
-        for each in after.replacements_in_phases(ReplacementPhase.SURPLUS) if after else ():
-            pod = Key(item.key.namespace, each.name)
-            if each.pod not in known and self._find_hold and await self._find_hold(pod, each.pod):
-                message = f"Undoing the surge deletes pod {each.name} despite its wait policy."
-                event = Event("ReplacementRemoved", message, is_warning=True)
-                self._record(event, [deployment, object_reference("v1", "Pod", pod, each.pod)])
 
 
 Respond: TypeAlias = Callable[[SurgeReconciler, Cluster], Coroutine[Any, Any, None]]

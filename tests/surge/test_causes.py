@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from controller.surge._pdbs import Pdb, without_surge
+from controller.surge._pdbs import without_surge
 from controller.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
@@ -16,6 +16,7 @@ from controller.surge.model import (
     SetReplicas,
 )
 from rules.decode import decode_model
+from rules.pdbs import DisruptionBudget
 from tests.surge.test_handover import break_pod, converge, surging
 from tests.surge.test_plan import PATIENCE, START, UNREADY, World
 
@@ -273,6 +274,6 @@ def test_held_pods_stay_and_the_counts_stay_valid(seed):
 def test_pdb_is_judged_without_the_added_replica(spec, allowed, ready, expected):
     status = {"expectedPods": expected, "currentHealthy": ready}
     pods = [Replica("", "", START, is_available=True)] * ready
-    pdbs = [decode_model(Pdb, {"spec": spec, "status": status})]
+    pdbs = [decode_model(DisruptionBudget, {"spec": spec, "status": status})]
     (pdb,) = without_surge(pdbs, Deployment(4, 1, pods), original=3)
     assert pdb.status.disruptions_allowed == allowed

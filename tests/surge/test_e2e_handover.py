@@ -16,7 +16,7 @@ from tests.controlplane import Mode
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.gate.scene import controlled, gated
-from tests.gate.tools import KubectlDrain
+from tests.gate.tools import ClusterAutoscaler, KubectlDrain, UsherDrain
 from tests.surge.autoscaling import autoscale, report_memory, serve_metrics
 from tests.surge.bed import VALUES
 from tests.surge.test_e2e_scheduler import NEVER_AVAILABLE, Zones
@@ -69,10 +69,10 @@ class Scene(Zones):
         self.request(self.get("pods", pod), f"drain-{pod}")
         return f"pod-1-{pod}"
 
-    def drain(self):
-        """Start kubectl, and return it with the name of the first pod's Eviction."""
+    def drain(self, tool=KubectlDrain):
+        """Start a drain, and return it with the name of the first pod's Eviction."""
         eviction = f"pod-1-{min(self.on(self.name))}"
-        drain = KubectlDrain(self, self.folder)
+        drain = tool(self, self.folder)
         eventually(lambda: self.get("evictions", eviction), "the gate has queued the pod")
         return drain, eviction
 
@@ -340,6 +340,74 @@ def busy_again(scene, *, expires):
     assert scene.course(scene.before).least_ready == 1
 
 
+def busy_replacement(scene, *, expires):
+    pod, policy = protect_while_busy(scene)
+    (eviction,) = scene.ask()
+    scene.open()
+    eventually(lambda: scene.ready() == 2, "the replacement is ready")
+    (replacement,) = scene.on(scene.other)
+    scene.set_busy(replacement, "true")
+    scene.withdraw(f"drain-{pod}")
+    scene.wait_for_reason("evictions", eviction, "CanceledDueToNoRequesters")
+    eventually(lambda: "ReplacementKept" in scene.events("Pod"), "surge keeps the replacement")
+    assert (scene.replicas(), scene.ready()) == (2, 2)
+    if expires:
+        scene.patch(policy, {"spec": {"wait": {"atMost": "1s"}}})
+        eventually(lambda: "EvictionWaitExpired" in scene.events("Pod"), "a warning")
+    else:
+        scene.set_busy(replacement, "false")
+    scene.wait_until_settled(1)
+    assert scene.on(scene.name) == {pod}
+
+
+def shared_pdb(scene, *, tool, limit):
+    """A pod of another Deployment fails while the replacement starts."""
+    scene.start(minReadySeconds=NEVER_AVAILABLE)
+    scene.cordon(scene.name)
+    scene.open()
+    template = scene.template()
+    template["metadata"] = {"labels": {"app": "canary"}}
+    scene.deploy("canary", replicas=2, template=template)
+    pdb = {"metadata": {"name": "shop"}, "spec": limit | {"selector": {}}}
+    scene.call("POST", scene.path("poddisruptionbudgets"), pdb)
+    scene.wait_for("poddisruptionbudgets", "shop", lambda it: it["status"]["currentHealthy"] == 3)
+    before = scene.version()
+    drain, eviction = scene.drain(tool)
+    eventually(lambda: scene.ready() == 2, "the replacement is ready")
+    canary = scene.pods("canary")[0]["metadata"]["name"]
+    scene.set_unready(canary)
+    scene.set_min_ready(0)
+    scene.wait_for_message(eviction, "PodDisruptionBudget shop needs more healthy pods")
+    scene.set_ready(canary)
+    drain.wait()
+    scene.expect_replacement(eviction)
+    assert scene.course(before) == (3, 1)
+
+
+def autoscaler_gives_up(scene):
+    def taint(*keys):
+        taints = [{"key": key, "effect": "NoSchedule"} for key in keys]
+        scene.patch(f"/api/v1/nodes/{scene.name}", {"spec": {"taints": taints}})
+
+    scene.start(2, minReadySeconds=NEVER_AVAILABLE)
+    originals, autoscaler = scene.on(scene.name), ClusterAutoscaler(scene)
+    taint("ToBeDeletedByClusterAutoscaler")
+    scene.open()
+    assert not autoscaler.ask()
+    eventually(lambda: scene.ready() == 3 and len(scene.list("evictions")) == 2, "one has started")
+    taint()
+    scene.set_min_ready(0)
+    eventually(lambda: len(scene.on(scene.name)) == 1, "the started replacement has finished")
+    (left,) = scene.on(scene.name) & originals
+    scene.wait_for_message(f"pod-1-{left}", "cluster-autoscaler has given up on the node")
+    scene.wait_until_settled(2)
+    assert scene.course(scene.before) == (2, 1)
+    taint("ToBeDeletedByClusterAutoscaler")
+    scene.expect_replacement(f"pod-1-{left}", 2)
+    assert autoscaler.ask()
+    assert scene.course(scene.before) == (2, 2)
+
+
 SCENARIOS = {
     "self-heal": partial(self_heal, reverts=True),
     "self-heal-control": partial(self_heal, reverts=False),
@@ -361,6 +429,11 @@ SCENARIOS = {
     "busy-again-kubectl": busy_again_during_a_drain,
     "busy-again-request": partial(busy_again, expires=False),
     "busy-until-the-limit": partial(busy_again, expires=True),
+    "busy-replacement": partial(busy_replacement, expires=False),
+    "busy-replacement-until-the-limit": partial(busy_replacement, expires=True),
+    "shared-pdb-kubectl": partial(shared_pdb, tool=KubectlDrain, limit={"minAvailable": 3}),
+    "shared-pdb-usher": partial(shared_pdb, tool=UsherDrain, limit={"minAvailable": "70%"}),
+    "autoscaler-gives-up": autoscaler_gives_up,
 }
 
 

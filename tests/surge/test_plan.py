@@ -7,6 +7,7 @@ from typing import Final
 
 import pytest
 
+from controller.surge._pdbs import PdbMargin
 from controller.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
@@ -50,6 +51,10 @@ class World:
     """Further fields of the planner's Deployment."""
     turn_facts: dict = field(default_factory=dict)
     """Further fields of each PodToReplace, by pod."""
+    held: set = field(default_factory=set)
+    """The new pods that a policy holds."""
+    pdb: tuple[int, int] | None = None
+    """How many healthy pods a PDB needs, and how many other workloads give it."""
     least_available: int = 0
     """How many pods were available, at the least, when the ReplicaSet deleted one."""
 
@@ -99,7 +104,13 @@ class World:
             PodToReplace(name, since, **self.turn_facts.get(name, {}))
             for name, since in self.turns.items()
         ]
-        return plan(self.surge, deployment, turns, self.now, PATIENCE)
+        margins = []
+        if self.pdb:
+            desired, others = self.pdb
+            ready = {name for name, pod in self.pods.items() if pod.is_ready}
+            margins = [PdbMargin("shop", ready | {f"other-{n}" for n in range(others)}, desired)]
+        held = self.held & self.pods.keys()
+        return plan(self.surge, deployment, turns, self.now, PATIENCE, held=held, margins=margins)
 
     def step(self) -> SurgePlan:
         """Plan, and carry the next write out."""

@@ -43,21 +43,6 @@ async def test_long_hold_sends_heartbeats():
     turn.cancel()
 
 
-@pytest.mark.parametrize("is_protected", [False, True])
-async def test_undo_warns_if_a_policy_would_hold_the_replacement(is_protected):
-    async def find_hold(_pod, uid):
-        return "busy" if is_protected and uid != "web-rs-1" else ""
-
-    leader, reasons = Leader(world := World(web=1)), []
-    leader.reconciler._find_hold = find_hold
-    leader.reconciler._record = lambda event, _: reasons.append(event.reason)
-    turn = await start_turn(leader)
-    world.tick()
-    turn.cancel()
-    await leader.work()
-    assert reasons == ["ReplacingPod"] + ["ReplacementRemoved"] * is_protected
-
-
 @pytest.mark.parametrize(
     ("message", "has_deletions", "is_final"),
     [

@@ -133,7 +133,9 @@ class World:
         self, resource: Resource, _: str = "", selector: str = ""
     ) -> AsyncGenerator[Page[Document], None]:
         await self._answer()
-        found = self.pods(selector.removeprefix("app=")) if resource is PODS else []
+        found = [deepcopy(each) for (kind, _), each in self.stored.items() if kind is resource]
+        if resource is PODS and selector:
+            found = self.pods(selector.removeprefix("app="))
         yield Page(found, "")
 
     encoded_pages = pages

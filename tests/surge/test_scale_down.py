@@ -1,0 +1,238 @@
+"""A scale-down respects PDBs and held replacements, and abandoned nodes get no replacement."""
+
+import asyncio
+import random
+from datetime import timedelta
+
+import pytest
+
+from cluster.key import Key
+from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
+from controller.surge.model import Autoscaler, SetReplicas
+from tests.surge import world as api
+from tests.surge.test_handover import break_pod, converge, surging
+from tests.surge.test_plan import PATIENCE, World
+from tests.surge.test_reconciler import start_turn
+
+
+def test_old_pod_stays_without_a_timeout_while_the_pdb_needs_it():
+    world = surging(2, "web-1")
+    world.pdb = (4, 1)
+    converge(world, ready=True)
+    world.now += 2 * PATIENCE
+    planned = converge(world)
+    assert "PodDisruptionBudget shop needs more healthy pods" in planned.progress["web-1"]
+    assert (len(world.pods), planned.given_up) == (3, {})
+    world.pdb = (4, 2)
+    converge(world)
+    assert (set(world.pods), world.surge) == ({"web-2", "web-3"}, None)
+
+
+@pytest.mark.parametrize("is_withdrawn", [False, True])
+def test_pdb_is_checked_again_just_before_the_scale_down(is_withdrawn):
+    world = surging(1, "web-1")
+    world.pdb = (2, 1)
+    world.make_ready()
+    if is_withdrawn:
+        world.turns.clear()
+    while world.look().write != SetReplicas(1):
+        world.step()
+    world.pdb = (2, 0)
+    converge(world)
+    assert len(world.pods) == 2
+    world.pdb = (2, 1)
+    converge(world)
+    assert (set(world.pods), world.surge) == ({"web-1" if is_withdrawn else "web-2"}, None)
+
+
+def test_unready_pod_leaves_although_the_pdb_is_violated():
+    world = surging(2, "web-1", "web-2", max_surge=2)
+    world.pdb = (5, 0)
+    world.make_ready()
+    break_pod(world, "web-2")
+    converge(world)
+    assert set(world.pods) == {"web-1", "web-3", "web-4"}
+
+
+@pytest.mark.parametrize("is_ready", [False, True])
+def test_undo_keeps_a_held_replacement_and_the_autoscalers_minimum(is_ready):
+    world = World(1, autoscaler=Autoscaler(1, 3), held={"web-2"})
+    world.ask("web-1")
+    world.settle()
+    world.fill()
+    world.turns.clear()
+    converge(world, ready=is_ready)
+    assert (set(world.pods), world.autoscaler) == ({"web-1", "web-2"}, Autoscaler(2, 3))
+    world.held.clear()
+    converge(world)
+    assert (set(world.pods), world.autoscaler, world.surge) == ({"web-1"}, Autoscaler(1, 3), None)
+
+
+def test_next_drain_uses_the_kept_replacement():
+    world = surging(1, "web-1")
+    world.held = {"web-2"}
+    world.turns.clear()
+    converge(world, ready=True)
+    world.ask("web-1")
+    converge(world)
+    assert (set(world.pods), world.surge, world.made) == ({"web-2"}, None, 2)
+
+
+def test_undo_removes_the_replacement_that_is_free():
+    world = surging(2, "web-1", "web-2", max_surge=2)
+    world.held = {"web-4"}
+    world.make_ready()
+    del world.turns["web-2"]
+    converge(world)
+    assert (set(world.pods), world.surge) == ({"web-2", "web-4"}, None)
+
+
+def test_hold_after_the_scale_down_does_not_redirect_it_to_the_old_pod():
+    world = surging(1, "web-1")
+    world.make_ready()
+    world.turns.clear()
+    world.settle()
+    world.held = {"web-2"}
+    converge(world)
+    assert (set(world.pods), world.surge) == ({"web-1"}, None)
+
+
+@pytest.mark.parametrize("seed", range(200))
+def test_no_scale_down_deletes_a_held_pod_or_violates_the_pdb(seed):
+    chance = random.Random(seed)
+    replicas = chance.randint(1, 4)
+    world = World(replicas, chance.randint(1, 3), pdb=(replicas + 1, 1))
+    originals = set(world.pods)
+    for _ in range(150):
+        name = chance.choice(sorted(world.pods))
+        match chance.randrange(12):
+            case 0 if name in originals:
+                world.ask(name)
+            case 1:
+                world.turns.pop(name, None)
+            case 2 if name not in originals:
+                world.held ^= {name}
+            case 3:
+                world.pdb = (replicas + 1, chance.randint(0, 1))
+            case 4:
+                world.make_ready()
+        available = world.available
+        world.step()
+        world.fill()
+        assert world.held <= world.pods.keys()
+        assert world.available >= min(available, world.pdb[0] - world.pdb[1])
+    world.held, world.pdb = set(), None
+    converge(world, ready=True)
+    assert (world.turns, world.surge, len(world.pods)) == ({}, None, replicas)
+    assert not any(pod.cost for pod in world.pods.values())
+
+
+class States:
+    """Stands in for the controller's caches."""
+
+    def __init__(self, leader):
+        leader.reconciler._states = self
+        self.slots, self.autoscaler_call = set(), None
+
+    async def find_hold(self, *_):
+        return ""
+
+    def has_slot(self, _namespace, uid):
+        return uid in self.slots
+
+    def last_autoscaler_call(self, *_):
+        return self.autoscaler_call
+
+
+def protect(world, spec, **status):
+    document = {"metadata": {}, "spec": spec | {"selector": {}}, "status": status}
+    world._store(DISRUPTION_BUDGETS, Key(api.NAMESPACE, "shop"), document)
+
+
+def pod(world, name):
+    return world.stored[PODS, Key(api.NAMESPACE, name)]
+
+
+async def work(leader, rounds=4):
+    """Reconcile all Deployments at the same time. Pods that are unready now stay so."""
+    world = leader.world
+    broken = [each for (kind, _), each in world.stored.items() if kind is PODS]
+    broken = [each for each in broken if not each["status"]["conditions"]]
+    for _ in range(rounds):
+        for _ in range(10):
+            await asyncio.sleep(0)
+        await asyncio.gather(*map(leader.reconciler.run, sorted(leader.reconciler._items)))
+        world.tick()
+        for each in broken:
+            each["status"]["conditions"] = []
+
+
+@pytest.mark.parametrize(
+    ("spec", "removed"),
+    [
+        ({"minAvailable": 3}, 2),
+        ({"minAvailable": 4}, 1),
+        ({"minAvailable": 5}, 0),
+        ({"minAvailable": "60%"}, 2),
+        ({"minAvailable": "75%"}, 1),
+        ({"minAvailable": "100%"}, 0),
+        ({"maxUnavailable": 2}, 2),
+        ({"maxUnavailable": 1}, 1),
+        ({"maxUnavailable": "20%"}, 1),
+        ({"maxUnavailable": 0}, 0),
+    ],
+)
+@pytest.mark.parametrize("expected", [5, 7], ids=["stale", "current"])
+async def test_two_surges_share_one_pdb(spec, removed, expected):
+    """Two of five pods are unready, so both replacements bring the PDB back to five."""
+    leader = api.Leader(world := api.World(a=1, b=1, c=3))
+    protect(world, spec, expectedPods=expected)
+    for name in ("c-rs-3", "c-rs-4"):
+        pod(world, name)["status"]["conditions"] = []
+    leader._wanted = ("a-rs-1", "b-rs-2")
+    await leader.reconciler.run_responder()
+    await work(leader)
+    assert world.ready("a") + world.ready("b") == 4 - removed
+    world.tick()
+    await work(leader)
+    assert (world.replicas("a"), world.replicas("b"), world.left()) == (1, 1, [])
+
+
+@pytest.mark.parametrize("cause", ["slot", "admitted eviction", "missing StatefulSet pod", None])
+async def test_pod_that_looks_healthy_or_is_missing_counts_against_the_pdb(cause):
+    leader = api.Leader(world := api.World(web=1, db=1))
+    States(leader).slots = {"web-rs-1", "db-rs-2"} if cause == "slot" else {"web-rs-1"}
+    pod(world, "db-rs-2")["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet"
+    protect(
+        world,
+        {"maxUnavailable": 0},
+        expectedPods=4 if cause == "missing StatefulSet pod" else 3,
+        disruptedPods={"db-rs-2": ""} if cause == "admitted eviction" else {},
+    )
+    turn = await start_turn(leader)
+    await work(leader)
+    assert world.replicas("web") == (2 if cause else 1)
+    turn.cancel()
+
+
+@pytest.mark.parametrize("then", ["the autoscaler returns", "another client calls"])
+async def test_no_replacement_starts_after_the_autoscaler_gave_up(then):
+    leader = api.Leader(world := api.World(web=2))
+    states = States(leader)
+    states.autoscaler_call = world.now
+    tainted = {"metadata": {}, "spec": {"taints": [{"key": "ToBeDeletedByClusterAutoscaler"}]}}
+    node = Key("", "")
+    world._store(NODES, node, tainted)
+    leader._wanted = ("web-rs-1", "web-rs-2")
+    await leader.reconciler.run_responder()
+    await work(leader, 1)
+    world._store(NODES, node, {"metadata": {}})
+    await work(leader)
+    assert (world.made, world.replicas("web")) == (3, 2)
+    assert "cluster-autoscaler has given up" in leader.told["web-rs-2"][-1]
+    if then == "the autoscaler returns":
+        world._store(NODES, node, tainted)
+    else:
+        states.autoscaler_call = world.now + timedelta(seconds=1)
+    await work(leader)
+    assert (world.made, world.replicas("web"), world.left()) == (4, 2, [])
