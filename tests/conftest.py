@@ -36,6 +36,7 @@ _LONGEST_FIRST = (
     "gate/test_e2e_invariant.py",
     "wait/test_e2e_wait.py",
     "surge/test_e2e_handover.py",
+    "upgrade/test_e2e_upgrade.py",
     "chart/test_e2e_sources.py",
     "chart/test_e2e_service.py",
     "chart/test_e2e_topology.py",
