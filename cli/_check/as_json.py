@@ -11,12 +11,15 @@ def report_json(report: Report) -> dict[str, Any]:
         "now": format_time(report.now),
         "installation": report.installation,
         "workloads": [_workload_json(workload) for workload in report.workloads],
-        "nodes": [
-            {"name": node.name, **_drain_json(node), "cause": node.cause or None}
-            for node in report.nodes
-        ],
+        "nodes": [_node_json(node) for node in report.nodes],
         "problems": [problem._asdict() for problem in report.problems],
+        "notes": [note._asdict() for note in report.notes],
     }
+
+
+def _node_json(node: NodeReport) -> dict[str, Any]:
+    cause = node.causes[0] if node.causes else None
+    return {"name": node.name, **_drain_json(node), "cause": cause, "causes": list(node.causes)}
 
 
 def _workload_json(workload: WorkloadReport) -> dict[str, Any]:

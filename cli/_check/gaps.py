@@ -4,21 +4,28 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from cli._check.installation import policy_name, problem_from_warning
-from cli._check.pods import PodForecast, has_finding
-from cli._check.report import Problem
+from cli._check.pods import PodForecast, has_finding, subject_of
+from cli._check.replacements import Stranding
+from cli._check.report import Outcome, Problem
 from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli.preflight._waits import selecting_policies
-from cli.preflight.check import PreflightContext
+from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
+from cli.preflight.reasons import bare_pod, daemon_set_pod, local_data, mirror_pod
 from cli.preflight.results import PreflightResult
-from rules._wait_annotations import holding_annotations
+from rules._wait_annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._workload_warnings import pod_warnings
 from rules.api import MAX_POD_RESPONDERS
 from rules.field import Path
-from rules.policies import AnyPolicy
-from rules.policy._warnings import responder_warnings
+from rules.policies import SURGE_RESPONDER, AnyPolicy
+from rules.policy._warnings import SURGE_LABEL, responder_warnings
 
 _RECREATE: Final = "recreate the pods, for example with 'kubectl rollout restart'"
+_VALUES: Final = {
+    DO_NOT_DISRUPT: ("false", "'true', or a duration in h, m or s, such as 24h"),
+    SAFE_TO_EVICT: ("true", "'false' or 'on-completion'"),
+}
+"""For each annotation, the value that asks for no protection, and those that ask for it."""
 
 
 def pod_problems(
@@ -27,9 +34,7 @@ def pod_problems(
     """Yield a pod's problems, leaving out those that follow from another one."""
     pod, subject = declared.pod, forecast.subject
     policies = selecting_policies(pod, context)
-    if state.is_registered(GATE_WEBHOOKS) and not state.is_called_for(
-        GATE_WEBHOOKS, pod.metadata.namespace
-    ):
+    if state.is_registered(GATE_WEBHOOKS) and state.is_excluded(pod.metadata.namespace):
         yield from _preflight_problems(forecast.result, subject)
         if pod.responders or declared.wait.holds_now or any(map(_is_meant_for_it, policies)):
             yield _excluded_namespace(subject, "the gate", "registration.gate")
@@ -38,13 +43,70 @@ def pod_problems(
     inherited = {w.reason for p in policies for w in responder_warnings(p.spec.responders, Path())}
     yield from (problem_from_warning(subject, w) for w in warnings if w.reason not in inherited)
     is_misspelled = any(warning.reason == "UnknownResponder" for warning in warnings)
-    for problem in _preflight_problems(declared, subject):
+    for problem in _preflight_problems(
+        declared if state.is_installed else forecast.result, subject
+    ):
         if not (is_misspelled and problem.name == "unheard-responders"):
             yield problem
     if state.is_registered(POD_WEBHOOKS) and not has_finding(declared, "unreadable-responders"):
         yield from _missing_responders(pod, subject, policies, state)
     if context.policies is not None and not any(map(_honors_annotations, policies)):
         yield from _ignored_annotations(pod, subject, context)
+    yield from _ineffective_settings(declared, context, state)
+
+
+def _ineffective_settings(
+    declared: PreflightResult, context: PreflightContext, state: ClusterState
+) -> Iterator[Problem]:
+    pod, subject = declared.pod, subject_of(declared.pod)
+    for key, (harmless, valid) in _VALUES.items():
+        value = pod.metadata.annotations.get(key, harmless)
+        if value.lower() != harmless and not any(
+            holding_annotations({key: value}, None, context.now)
+        ):
+            message = f"is annotated {key}={value}, a value that protects nothing"
+            yield Problem("invalid-annotation", (subject,), message, f"set it to {valid}")
+    wants_surge = (
+        pod.metadata.labels.get(SURGE_LABEL) == "true" or SURGE_RESPONDER in pod.responders
+    )
+    if wants_surge and not (state.is_installed and context.settings.has_surge):
+        remedy = "set the chart values surge.enabled=true and registration.pods.policies=true"
+        yield Problem("surge-off", (subject,), "asks for surge, which is off", remedy)
+    if (pod.responders or declared.wait.limit) and _escapes_fail_closed(pod, state):
+        message = "is not covered by failClosed, so it is evicted while Usher is down"
+        remedy = "set the chart value registration.gate.failurePolicy=Fail"
+        yield Problem("not-fail-closed", (subject,), message, remedy)
+
+
+def flag_notes(pod: DrainedPod, context: PreflightContext) -> Iterator[Problem]:
+    """Name the flags without which ``kubectl drain`` refuses to start."""
+    for check in (daemon_set_pod.REASON, mirror_pod.REASON, local_data.REASON, bare_pod.REASON):
+        if (found := check.look(pod, context)) and found.effect is DrainEffect.REFUSE:
+            message, _, remedy = found.text.rpartition("; ")
+            yield Problem(check.name, (subject_of(pod),), message, remedy)
+        if found and check.ends_look:
+            return
+
+
+def replacement_problems(forecast: PodForecast, stranding: Stranding) -> Iterator[Problem]:
+    outcome, cause = stranding
+    name = "pending-replacement" if outcome is Outcome.EVICTED else "unschedulable-replacement"
+    for pdb in forecast.result.budgets if cause else ():
+        message = (
+            f"has pods whose replacements may fit no other node, due to {cause}. The "
+            f"PodDisruptionBudget {pdb.name_and_setting} waits for them"
+        )
+        remedy = "add a node that fits them, relax the constraint, or relax the PDB"
+        yield Problem(name, (forecast.subject,), message, remedy)
+
+
+def _escapes_fail_closed(pod: DrainedPod, state: ClusterState) -> bool:
+    hooks = {each.name: each for each in state.webhooks or ()}
+    closed = hooks.get("closed.gate.usher.dev")
+    if not closed or hooks.get(GATE_WEBHOOKS[0], closed).failure_policy == "Fail":
+        return False
+    is_selected = bool(pod.responders) or not closed.object_selector.match_labels
+    return not (is_selected and state.is_called_for((closed.name,), pod.metadata.namespace))
 
 
 def _is_meant_for_it(policy: AnyPolicy) -> bool:

@@ -42,7 +42,8 @@ _SECRET_PROBLEMS: Final = {
 
 
 def describe_installation(state: ClusterState) -> dict[str, str]:
-    pod_webhook = "on" if state.is_registered(POD_WEBHOOKS) else "off"
+    others = "validates only" if state.is_registered(("pods.validate.usher.dev",)) else "off"
+    pod_webhook = "on" if state.is_registered(POD_WEBHOOKS) else others
     return {
         "gate": _describe_gate(state),
         "controller": _describe_controller(state),
@@ -51,10 +52,11 @@ def describe_installation(state: ClusterState) -> dict[str, str]:
 
 
 def installation_problems(state: ClusterState) -> Iterator[Problem]:
-    for permission in state.missing_permissions:
+    for permission in (*state.missing_permissions, *state.unchecked):
+        name = "not-checked" if permission in state.unchecked else "missing-permission"
         message = f"is incomplete without the permission to {permission}"
-        remedy = "bind the chart's ClusterRole usher-checker to your user"
-        yield Problem("missing-permission", ("This report",), message, remedy)
+        remedy = "ask an administrator for it; the chart's ClusterRole usher-checker has all"
+        yield Problem(name, ("This report",), message, remedy)
     if not state.is_api_served:
         message = "does not serve lifecycle.k8s.io, so no responder runs"
         yield Problem("api-not-served", ("The cluster",), message, "set crds.enabled=true")
@@ -80,7 +82,8 @@ def _describe_gate(state: ClusterState) -> str:
         return "not registered"
     if state.gate.probe is Probe.ANSWERED:
         return f"answers in mode {state.gate.mode}; secret {state.gate.authentication}"
-    return _UNKNOWN if state.gate.probe in (Probe.NOT_SENT, Probe.DENIED) else "does not answer"
+    has_failed = state.gate.probe in (Probe.FAILED_OPEN, Probe.FAILED_CLOSED)
+    return "does not answer" if has_failed else _UNKNOWN
 
 
 def _describe_controller(state: ClusterState) -> str:
@@ -96,6 +99,8 @@ def _gate_problems(state: ClusterState) -> Iterator[Problem]:
         yield Problem("gate-not-registered", _GATE, message, "apply the chart with gate=hold")
     elif failure := _PROBE_FAILURES.get(state.gate.probe):
         yield Problem("gate-not-answering", _GATE, *failure)
+    elif state.gate.probe is Probe.NOT_UNDERSTOOD:
+        yield Problem("not-checked", _GATE, "is too old to answer this test", "upgrade Usher")
     elif state.gate.mode != "hold":
         message = f"is in mode {state.gate.mode}, so it holds no pod"
         remedy = "set the chart values gate=hold and audit=false"

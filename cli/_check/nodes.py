@@ -6,55 +6,65 @@ from datetime import timedelta
 
 from cli._check.pods import PodForecast
 from cli._check.report import NodeReport, Outcome, Problem, worst_outcome
+from rules._holds import may_disrupt
 from rules._pdb_outlook import evictable_when_unready
 from rules.times import format_duration
 
 
-def node_reports(forecasts: Iterable[PodForecast], names: Iterable[str]) -> list[NodeReport]:
-    """Report the nodes in ``names`` and those of the pods, sorted by name."""
+def pods_by_node(
+    forecasts: Iterable[PodForecast], names: Iterable[str]
+) -> list[tuple[str, list[PodForecast]]]:
+    """Return the nodes in ``names`` and those of the pods, sorted by name."""
     by_node: defaultdict[str, list[PodForecast]] = defaultdict(list, {name: [] for name in names})
     for each in forecasts:
         by_node[each.pod.spec.node_name].append(each)
-    return [_node_report(name, by_node[name]) for name in sorted(by_node)]
+    return sorted(by_node.items())
 
 
-def nodes_over_limit(nodes: Iterable[NodeReport], limit: timedelta) -> Iterator[Problem]:
-    """Report the nodes that can be held too long. What blocks a node is reported elsewhere."""
-    for node in nodes:
-        if node.outcome is not Outcome.BLOCKED and node.longest_hold > limit:
-            yield Problem(
-                "over-limit",
-                (f"Node/{node.name}",),
-                f"can be held for {format_duration(node.longest_hold)} by {node.cause}, "
-                f"which exceeds the limit of {format_duration(limit)}",
-                "lower wait.atMost or controller.evictionDeadline, spread the pods over more "
-                "nodes, or drain the node before the upgrade",
-            )
+def limit_problems(name: str, pods: Sequence[PodForecast], limit: timedelta) -> Iterator[Problem]:
+    """Report what keeps a node for too long. What blocks it is reported elsewhere."""
+    node, excess = (f"Node/{name}",), f"exceeds the limit of {format_duration(limit)}"
+    for queue in _queues(pods):
+        slowest = max(queue, key=lambda each: each.wait + each.grace)
+        # A StatefulSet replaces a pod only once it has stopped, so its PDB puts them in sequence.
+        stateful = [each.grace for each in queue if each.pod.workload.startswith("StatefulSet/")]
+        grace = max(slowest.grace, _in_rounds(queue, stateful))
+        if (total := slowest.wait + grace) > limit:
+            parts = {"wait.atMost": slowest.wait, "terminationGracePeriodSeconds": grace}
+            fields = [field for field, span in parts.items() if span > total - limit] or parts
+            message = f"can take {format_duration(total)} for {slowest.subject}, which {excess}"
+            remedy = f"lower its {' or '.join(fields)}, or drain the node before the upgrade"
+            yield Problem("over-limit", node, message, remedy)
+        elif _longest_hold(queue) + grace > limit:
+            message = f"{excess} only if the responders of {slowest.subject} are slow or silent"
+            yield Problem("responder-timeout", node, message, "time one pod with 'usher evict'")
 
 
-def _node_report(name: str, pods: Sequence[PodForecast]) -> NodeReport:
-    blocked = [each for each in pods if each.outcome is Outcome.BLOCKED]
-    queues = _queues(each for each in pods if each.outcome is not Outcome.BLOCKED)
-    holds = ((_longest_hold(queue), queue[0].subject) for queue in queues)
+def node_report(name: str, pods: Sequence[PodForecast]) -> NodeReport:
+    holds = ((_longest_hold(queue), queue[0].subject) for queue in _queues(pods))
     longest, cause = max(holds, default=(timedelta(), ""))
     outcome = worst_outcome((Outcome.EVICTED, *(each.outcome for each in pods)))
-    cause = blocked[0].subject if blocked else cause if longest else ""
-    return NodeReport(name, len(pods), outcome, longest, cause)
+    causes = [each.subject for each in pods if each.outcome is outcome]
+    if outcome in (Outcome.EVICTED, Outcome.HELD):
+        causes = [cause] if longest else []
+    return NodeReport(name, len(pods), outcome, longest, tuple(dict.fromkeys(causes)))
 
 
 def _queues(pods: Iterable[PodForecast]) -> Iterable[list[PodForecast]]:
-    """Group the pods that compete for the slots of one PDB. Every other pod is on its own."""
+    """Group the pods of each PDB, except the blocked ones. Every other pod is on its own."""
     queues: defaultdict[tuple[str, ...], list[PodForecast]] = defaultdict(list)
-    for each in pods:
-        pdb = each.slot_budget
-        key = ("pdb", pdb.metadata.namespace, pdb.metadata.name) if pdb else ("pod", *each.pod.key)
-        queues[key].append(each)
+    for each in (each for each in pods if each.outcome is not Outcome.BLOCKED):
+        pdbs = [pdb.metadata.name for pdb in each.result.budgets]
+        queues[each.pod.key.namespace, *(pdbs or ("", each.pod.key.name))].append(each)
     return queues.values()
 
 
 def _longest_hold(queue: Sequence[PodForecast]) -> timedelta:
     """Waits run at the same time and hold no slot. Turns then run in rounds, one pod per slot."""
-    pdb = queue[0].slot_budget
-    slots = max(evictable_when_unready(pdb), 1) if pdb else 1
-    turns = sorted((each.turns for each in queue), reverse=True)
-    return max(each.wait for each in queue) + sum(turns[::slots], timedelta())
+    turns = _in_rounds(queue, [each.turns for each in queue if may_disrupt(each.result.responders)])
+    return max(each.wait for each in queue) + max(turns, *(each.turns for each in queue))
+
+
+def _in_rounds(queue: Sequence[PodForecast], spans: Iterable[timedelta]) -> timedelta:
+    slots = max((1, *map(evictable_when_unready, queue[0].result.budgets)))
+    return sum(sorted(spans, reverse=True)[::slots], timedelta())

@@ -11,9 +11,7 @@ from cli._check.state import GATE_WEBHOOKS, ClusterState, Probe
 from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
-from rules._holds import may_disrupt
 from rules.api import RESPONDERS_ANNOTATION
-from rules.pdbs import DisruptionBudget
 from rules.policies import WAIT_RESPONDER
 
 _PDB_DENIALS: Final = ("several-budgets", "spent-budget")
@@ -29,12 +27,8 @@ class PodForecast(NamedTuple):
         return self.result.pod
 
     @property
-    def workload(self) -> str:
-        return self.pod.workload or f"Pod/{self.pod.metadata.name}"
-
-    @property
     def subject(self) -> str:
-        return f"{self.pod.metadata.namespace}/{self.workload}"
+        return subject_of(self.pod)
 
     @property
     def wait(self) -> timedelta:
@@ -45,10 +39,8 @@ class PodForecast(NamedTuple):
         return self.result.turns_timeout
 
     @property
-    def slot_budget(self) -> DisruptionBudget | None:
-        """The PDB whose slots the pod's responders wait for."""
-        budgets = self.result.budgets
-        return budgets[0] if budgets and may_disrupt(self.result.responders) else None
+    def grace(self) -> timedelta:
+        return timedelta(seconds=min(self.pod.spec.termination_grace_period_seconds, 2**31))
 
     @property
     def protections(self) -> list[Protection]:
@@ -78,6 +70,10 @@ def forecast_pod(
     if is_gated and state.gate.probe is Probe.FAILED_CLOSED:
         return PodForecast(result, Outcome.BLOCKED)
     return PodForecast(result, _outcome(result, state))
+
+
+def subject_of(pod: DrainedPod) -> str:
+    return f"{pod.metadata.namespace}/{pod.workload or f'Pod/{pod.metadata.name}'}"
 
 
 def has_finding(result: PreflightResult, reason: str) -> bool:

@@ -9,6 +9,7 @@ from cli._check.state import (
     GATE_WEBHOOKS,
     ClusterState,
     GateAnswer,
+    ObjectWithSpec,
     Probe,
     Webhook,
     read_gate_answer,
@@ -31,15 +32,18 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import (
+    DEPLOYMENTS,
     DISRUPTION_BUDGETS,
     EVICTIONS,
     MUTATING_CONFIGURATIONS,
+    NODES,
     PODS,
     VALIDATING_CONFIGURATIONS,
     Resource,
 )
 from cluster.responses import RequestAttributes, raise_for_status
 from cluster.transport import HttpRequest
+from controller.surge.deployments import DeploymentObject, surge_blocker
 from rules.api import ApiType, Eviction
 from rules.decode import decode
 from rules.mutation import ApiMode
@@ -48,6 +52,7 @@ from rules.texts import printable
 
 _T = TypeVar("_T")
 _ModelT = TypeVar("_ModelT", bound=ApiType)
+_VOLUMES: Final = Resource("", "v1", "persistentvolumes")
 _GATE_FAILURE: Final = 'gate.usher.dev":'
 """Part of the API server's error when it cannot call a gate that fails closed."""
 
@@ -72,7 +77,7 @@ class CheckClient(Cluster):
         is_served = await self.serves(EVICTIONS)
         evictions = is_native = None
         if is_served:
-            evictions = await attempt(self._list_evictions(namespace))
+            evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace))
             is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
         leadership = await attempt(self._read_leadership(leases))
         budgets = await attempt(self._list(DISRUPTION_BUDGETS, DisruptionBudget, namespace))
@@ -87,16 +92,43 @@ class CheckClient(Cluster):
         )
         state = ClusterState(
             context,
-            pods=await attempt(self._list(PODS, DrainedPod, namespace)) or (),
+            pods=await attempt(self._list_widely(PODS, DrainedPod, namespace)) or (),
             webhooks=await attempt(self._list_webhooks()),
             leadership=leadership,
             is_api_served=is_served,
+            namespace=namespace,
         )
         namespaces = filter(None, (namespace, "default", *context.namespace_labels))
         gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
         answer = await attempt(self._probe_gate(gated)) if gated else None
+        is_older = leadership and leadership.leader and not leadership.settings.is_recorded
+        if is_older and answer and answer.probe is Probe.FAILED_OPEN:
+            answer = GateAnswer(Probe.NOT_UNDERSTOOD)
         missing = [denied.permission for denied in denials]
-        return replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
+        state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
+        return await self._with_room(state) if budgets else state
+
+    async def _with_room(self, state: ClusterState) -> ClusterState:
+        """Add what decides whether the replacements that PDBs wait for can start."""
+        denials: list[Forbidden] = []
+        nodes = await if_permitted(self._list(NODES, ObjectWithSpec), denials)
+        volumes = await if_permitted(self._list(_VOLUMES, ObjectWithSpec), denials)
+        read = self._list(DEPLOYMENTS, DeploymentObject, state.namespace)
+        obstacles = {
+            Key(each.metadata.namespace, f"Deployment/{each.metadata.name}"): blocker.message
+            for each in await if_permitted(read, denials) or ()
+            if (blocker := surge_blocker(each))
+        }
+        claims = (
+            (v.spec.get("claimRef", {}), v.spec.get("nodeAffinity", {})) for v in volumes or ()
+        )
+        return replace(
+            state,
+            context=replace(state.context, surge_obstacles=obstacles),
+            nodes=nodes or (),
+            volumes={(c.get("namespace"), c.get("name")): affinity for c, affinity in claims},
+            unchecked=[denied.permission for denied in denials],
+        )
 
     async def _list(
         self, resource: Resource, model: type[_ModelT], namespace: str = ""
@@ -104,11 +136,13 @@ class CheckClient(Cluster):
         pages = self.encoded_pages(resource, namespace)
         return tuple([decode(model, item) async for page in pages for item in page.items])
 
-    async def _list_evictions(self, namespace: str) -> tuple[Eviction, ...]:
-        """List all namespaces if permitted: a responder may have reported in any of them."""
+    async def _list_widely(
+        self, resource: Resource, model: type[_ModelT], namespace: str
+    ) -> tuple[_ModelT, ...]:
+        """List all namespaces if permitted: responders and host ports are shared among them."""
         with suppress(Forbidden):
-            return await self._list(EVICTIONS, Eviction)
-        return await self._list(EVICTIONS, Eviction, namespace)
+            return await self._list(resource, model)
+        return await self._list(resource, model, namespace)
 
     async def _list_webhooks(self) -> list[Webhook]:
         return [

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 class Problem(NamedTuple):
     name: str
-    """The kind of problem, as docs/check.md lists it."""
+    """The kind of problem, as catalog.py lists it."""
     subjects: tuple[str, ...]
     message: str
     """Worded to follow the name of one subject."""
@@ -64,8 +64,8 @@ class NodeReport(NamedTuple):
     outcome: Outcome
     longest_hold: timedelta
     """Of the pods that are not blocked."""
-    cause: str
-    """The workload that blocks the drain or holds it longest; empty if none does."""
+    causes: tuple[str, ...]
+    """The workloads that block the drain, or else the one that holds it longest."""
 
 
 class Report(NamedTuple):
@@ -75,3 +75,5 @@ class Report(NamedTuple):
     workloads: tuple[WorkloadReport, ...]
     nodes: tuple[NodeReport, ...]
     problems: tuple[Problem, ...]
+    notes: tuple[Problem, ...]
+    is_installed: bool

@@ -1,15 +1,15 @@
 """What ``usher check`` reads from a cluster. None stands for something that it may not read."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.status.leadership import Leadership
-from rules.api import ApiType
+from rules.api import ApiType, ObjectMeta
 from rules.policies import LabelSelector, selector_matches
 
 GATE_WEBHOOKS: Final = ("gate.usher.dev", "start.gate.usher.dev")
@@ -22,6 +22,13 @@ class Webhook(ApiType):
 
     name: str = ""
     namespace_selector: LabelSelector | None = None
+    object_selector: LabelSelector = LabelSelector()
+    failure_policy: str = ""
+
+
+class ObjectWithSpec(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+    spec: dict[str, Any] = {}
 
 
 class Probe(Enum):
@@ -31,6 +38,8 @@ class Probe(Enum):
     ANSWERED = auto()
     FAILED_OPEN = auto()
     FAILED_CLOSED = auto()
+    NOT_UNDERSTOOD = auto()
+    """Usher is older than 0.3, and its gate admits the call without a warning."""
     DENIED = auto()
     """Another webhook or policy rejected the call."""
 
@@ -62,6 +71,19 @@ class ClusterState:
     """Without a holder if there is no Lease."""
     is_api_served: bool = True
     missing_permissions: Sequence[str] = ()
+    unchecked: Sequence[str] = ()
+    """The missing permissions that only refine the report."""
+    namespace: str = ""
+    """The one to report, or "" for all. The pods of others can take a replacement's place."""
+    nodes: Sequence[ObjectWithSpec] = ()
+    volumes: Mapping[tuple[str, str], Any] = field(default_factory=dict)
+    """The node affinity of each PersistentVolume, by its claim."""
+
+    @property
+    def is_installed(self) -> bool:
+        has_webhook = any(each.name.endswith(".usher.dev") for each in self.webhooks or ())
+        may_be_hidden = self.webhooks is None and self.is_api_served
+        return has_webhook or may_be_hidden or bool(self.leadership and self.leadership.leader)
 
     def is_registered(self, names: Sequence[str]) -> bool:
         """Whether a webhook has one of ``names``; True if that is unknown."""
@@ -74,6 +96,12 @@ class ClusterState:
         labels = self.context.labels_of(namespace)
         selectors = (each.namespace_selector for each in self.webhooks if each.name in names)
         return any(selector_matches(selector, labels) for selector in selectors)
+
+    def is_excluded(self, namespace: str) -> bool:
+        """Whether the gate skips ``namespace``, or would if it were registered."""
+        if not self.is_registered(GATE_WEBHOOKS):
+            return namespace == "kube-system"
+        return not self.is_called_for(GATE_WEBHOOKS, namespace)
 
     @property
     def own_namespace(self) -> str:

@@ -1,11 +1,10 @@
-"""Text output of ``usher check``. The problems come last, next to the prompt."""
+"""Text output of ``usher check``. Lines break only between words, so names can be copied."""
 
+import textwrap
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from rich.console import Group, RenderableType
-from rich.padding import Padding
-from rich.table import Column, Table
 from rich.text import Text
 
 from cli._check.report import NodeReport, Outcome, Problem, Report, WorkloadReport
@@ -14,75 +13,85 @@ from rules.times import format_duration
 
 _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": "Pod webhook"}
 _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}
+_NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "no-leader")
 _MAX_SUBJECTS: Final = 5
-"""The most subjects named per problem. JSON output lists them all."""
+"""The most subjects named per message. JSON output lists them all."""
 
 
-def render(report: Report) -> RenderableType:
-    parts: list[RenderableType] = [
-        _text(f"{_COMPONENTS[name]}: {state}") for name, state in report.installation.items()
+def render(report: Report, width: int = 80) -> Text:
+    problems = report.problems
+    status = [f"{_COMPONENTS[name]}: {state}" for name, state in report.installation.items()]
+    if not report.is_installed:
+        problems = tuple(each for each in problems if each.name not in _NOT_INSTALLED)
+        status = ["Usher is not installed, so only PDBs protect pods from a drain."]
+    lines = list(_findings("Problem", "bold red", problems, width))
+    lines += _findings("Note", "bold yellow", report.notes, width)
+    lines += [line for each in status for line in _wrap(each, width)]
+    workloads = [(f"{w.namespace}/{w.name}", w, _protections(w)) for w in report.workloads]
+    lines += _table("WORKLOAD", "PROTECTED BY", workloads, width)
+    lines += _table("NODE", "HELD BY", [(n.name, n, n.causes) for n in report.nodes], width)
+    lines += [
+        Text(),
+        *_wrap("Free capacity is not simulated: replacements may wait for it.", width),
     ]
-    if report.workloads:
-        titles = ("WORKLOAD", "PODS", "PROTECTED BY", "DRAIN", "UP TO")
-        parts += ["", _table(titles, map(_workload_row, report.workloads))]
-    if report.nodes:
-        titles = ("NODE", "PODS", "HELD BY", "DRAIN", "UP TO")
-        parts += ["", _table(titles, map(_node_row, report.nodes))]
-    for problem in report.problems:
-        parts += ["", *_problem(problem)]
-    count = len(report.problems)
-    summary = f"{pluralize(count, 'problem')} to fix." if count else "Nothing to fix."
-    return Group(*parts, "", Text(summary, "bold red" if count else "bold green"))
+    count, other = len({each.name for each in problems}), "" if report.is_installed else " else"
+    summary = f"{pluralize(count, 'problem')} to fix." if count else f"Nothing{other} to fix."
+    return Text("\n").join([*lines, Text(summary, "bold red" if count else "bold green")])
 
 
-def _text(text: str, style: str = "") -> Text:
-    """Escape text from the cluster, which must be neither markup nor a control sequence."""
-    return Text(printable(text), style)
-
-
-def _table(titles: Sequence[str], rows: Iterable[Sequence[Text]]) -> Table:
-    # Only the two columns of names wrap.
-    columns = (
-        Column(title, overflow="fold", no_wrap=number not in (0, 2))
-        for number, title in enumerate(titles)
+def _wrap(text: str, width: int, first: str = "", rest: str = "  ") -> list[Text]:
+    """Also escape text from the cluster, which must be neither markup nor a control sequence."""
+    wrapper = textwrap.TextWrapper(
+        width, first, rest, break_long_words=False, break_on_hyphens=False
     )
-    table = Table(*columns, box=None, pad_edge=False, header_style="bold", padding=(0, 2, 0, 0))
-    for row in rows:
-        table.add_row(*row)
-    return table
+    return [
+        Text(line.lstrip() if len(line) > width else line) for line in wrapper.wrap(printable(text))
+    ]
 
 
-def _workload_row(workload: WorkloadReport) -> list[Text]:
-    protections = [
-        _text(_PROTECTIONS[kind] + name + (f" ({pluralize(n, 'pod')})" * (n < workload.pods)))
+def _findings(kind: str, style: str, found: Iterable[Problem], width: int) -> Iterator[Text]:
+    causes: defaultdict[str, defaultdict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
+    for each in found:
+        names = ", ".join(each.subjects[:_MAX_SUBJECTS])
+        if (more := len(each.subjects) - _MAX_SUBJECTS) > 0:
+            names += f" and {more} more"
+        names += ": each" * (len(each.subjects) > 1)
+        causes[each.name][each.remedy].append(f"{names} {each.message}")
+    for name, remedies in causes.items():
+        yield Text(f"{kind}: {name}", style)
+        for remedy, messages in remedies.items():
+            for sentence in (*messages, f"Remedy: {remedy}"):
+                yield from _wrap(sentence, width, "  ", "    ")
+        yield Text()
+
+
+def _protections(workload: WorkloadReport) -> list[str]:
+    return [
+        _PROTECTIONS[kind] + name + (f" ({pluralize(n, 'pod')})" * (n < workload.pods))
         for (kind, name), n in workload.protections.items()
     ]
-    name = f"{workload.namespace}/{workload.name}"
-    return _row(name, Text("\n").join(protections), workload)
 
 
-def _node_row(node: NodeReport) -> list[Text]:
-    return _row(node.name, _text(node.cause), node)
-
-
-def _row(name: str, detail: Text, report: WorkloadReport | NodeReport) -> list[Text]:
-    is_blocked = report.outcome is Outcome.BLOCKED
-    is_limited = report.longest_hold and not is_blocked
-    return [
-        _text(name),
-        Text(str(report.pods)),
-        detail or Text("-"),
-        Text(report.outcome, "yellow" if is_blocked else ""),
-        Text(format_duration(report.longest_hold) if is_limited else "-"),
-    ]
-
-
-def _problem(problem: Problem) -> Iterator[RenderableType]:
-    names = ", ".join(problem.subjects[:_MAX_SUBJECTS])
-    if (more := len(problem.subjects) - _MAX_SUBJECTS) > 0:
-        names += f" and {more} more"
-    if len(problem.subjects) > 1:
-        names += ": each"
-    yield Text(problem.name, "bold yellow")
-    for sentence in (f"{names} {problem.message}", f"Remedy: {problem.remedy}"):
-        yield Padding(_text(sentence), (0, 0, 0, 2), expand=False)
+def _table(
+    title: str,
+    last: str,
+    rows: Sequence[tuple[str, WorkloadReport | NodeReport, Sequence[str]]],
+    width: int,
+) -> Iterator[Text]:
+    """A name or a last column that does not fit its row gets lines of its own."""
+    heading = f"  PODS  DRAIN      UP TO   {last}"
+    room = max((len(r[0]) for r in rows if len(r[0]) + len(heading) <= width), default=0)
+    room = max(room, len(title))
+    yield from (Text(), Text(title.ljust(room) + heading, "bold")) if rows else ()
+    for name, row, details in rows:
+        is_limited = row.longest_hold and row.outcome is not Outcome.BLOCKED
+        hold = format_duration(row.longest_hold) if is_limited else "-"
+        if len(shown := printable(name)) > room:
+            yield Text(shown)
+        start = f"{shown * (len(shown) <= room):{room}}  {row.pods:<4}  {row.outcome:9}  {hold:6}  "
+        is_inline = all(len(start + each) <= width for each in details)
+        for number, each in enumerate(
+            map(printable, (details or "-") if is_inline else ("", *details))
+        ):
+            indent = start if not number else " " * len(start) if is_inline else "  "
+            yield Text((indent + each).rstrip(), "yellow" * (row.outcome is Outcome.BLOCKED))

@@ -30,8 +30,8 @@ Examples:
 UP TO counts each policy's wait.atMost, and 20 minutes for each responder. A responder that keeps
 sending heartbeats can take longer.
 
-Exit codes: 0 nothing to fix, 1 problems or missing permissions, 2 usage error, 3 the API server is
-unavailable.
+Exit codes: 0 nothing to fix (notes do not count), 1 problems, missing permissions or no Usher,
+2 usage error, 3 the API server is unavailable.
 """
 
 
@@ -46,7 +46,7 @@ class _CheckOptions(LeaseOptions, ClusterOptions):
     ] = None
     limit: Annotated[
         timedelta | None,
-        Option("Fail if the drain of a node can be held for longer.", type=Duration()),
+        Option("Fail if a node's waits and grace periods can take longer.", type=Duration()),
     ] = None
     output: Annotated[Literal["text", "json"], Option("Output format.", "-o")] = "text"
 
@@ -62,14 +62,15 @@ def command(options: _CheckOptions) -> int:
     """Show what is protected, and whether drains will finish.
 
     Checks Usher's installation, each workload and each node, and gives a remedy for every problem.
-    Without arguments, it checks the whole cluster. It changes nothing.
+    Without arguments, it checks the whole cluster. It changes nothing, and works without Usher.
     """
     options.configure_logs(quiet=True)
     report = run(_check_cluster(options), page="docs/check.md")
     if options.output == "json":
         click.echo(json.dumps(report_json(report), indent=2))
     else:
-        Console().print(render(report))
+        console = Console(soft_wrap=True)
+        console.print(render(report, console.width))
     return VIOLATIONS if report.problems else CLEAN
 
 

@@ -8,6 +8,7 @@ from typing import Any, Final
 import click
 from msgspec import to_builtins
 
+from cli._check.catalog import MEANINGS, NOTES
 from cli.exits import InputError
 from cli.options import CONTEXT_SETTINGS, common_options, output_option
 from cli.reference import TIERS, RuleDoc, rule_docs
@@ -45,9 +46,13 @@ def command(rule: str | None, output: str, **_: Any) -> None:
 
 
 def _select_rule_docs(name: str | None) -> list[RuleDoc]:
-    known = rule_docs()
     if name is None:
-        return list(known.values())
+        return list(rule_docs().values())
+    known = dict(rule_docs())
+    for each, meaning in MEANINGS.items():
+        kind = "a note" if each in NOTES else "a problem (exit code 1)"
+        doc = RuleDoc(each, meaning, "", "", "", "", "", "", "", "", "finding", kind, (), ())
+        known.setdefault(each, doc)
     if name not in known and name not in FAMILIES:
         hint = did_you_mean(name, [*known, *FAMILIES]) or "; 'usher explain' lists all of them"
         raise InputError(f"no rule '{name}'{hint}")
@@ -66,6 +71,7 @@ def _render_list(chosen: list[RuleDoc]) -> Iterator[str]:
                 applies = "; ".join(entry.applies)
                 yield click.style(f"  {'':{width}}  {applies}", dim=True)
         yield ""
+    yield f"Findings of 'usher check': {', '.join(MEANINGS)}"
     yield f"Rule families: {', '.join(FAMILIES)}"
     yield "More about one of them: usher explain RULE"
 
@@ -107,6 +113,7 @@ def _describe_enforcement(entry: RuleDoc) -> str:
     return {
         "built-in": "always denied",
         "mutation": "",
+        "finding": f"{entry.enforcement}, in 'usher check', which prints a remedy for each case",
         "guard": f"{entry.enforcement}; change it with --enforce {entry.name}=MODE",
         "check": f"{entry.enforcement}, in 'usher validate'",
         "reason": f"{entry.enforcement}, in 'usher drain'",
@@ -124,7 +131,7 @@ _is_own_source = re.compile(r"Usher's own( \w+)?\.").fullmatch
 
 def _render_markdown(chosen: list[RuleDoc]) -> Iterator[str]:
     yield _PREFACE
-    for tier, headline in TIERS.items():
+    for tier, headline in (TIERS | {"finding": "Findings of 'usher check'"}).items():
         members = [entry for entry in chosen if entry.tier == tier]
         if members:
             title, _, rest = headline.partition(": ")

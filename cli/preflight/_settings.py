@@ -15,6 +15,7 @@ class ControllerSettings(NamedTuple):
     eviction_deadline: timedelta = timedelta.max
     has_probes: bool = True
     has_surge: bool = True
+    is_recorded: bool = False
 
 
 def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettings:
@@ -25,4 +26,5 @@ def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettin
         eviction_deadline=deadline or timedelta.max,
         has_probes=annotations.get("usher.dev/wait-probes") != "false",
         has_surge=annotations.get("usher.dev/surge") != "false",
+        is_recorded=wait_limit is not None,
     )

@@ -12,13 +12,23 @@ from rules.states import is_condition_true
 
 
 class Volume(ApiType):
-    """A pod volume. Only emptyDir matters, because its data is deleted with the pod."""
+    """A pod volume. An emptyDir is deleted with the pod, and a claim may tie it to nodes."""
 
     empty_dir: Any = None
+    persistent_volume_claim: Any = None
+
+
+class _Container(ApiType):
+    ports: tuple[Any, ...] = ()
 
 
 class DrainedPodSpec(ScheduledPodSpec):
     volumes: tuple[Volume, ...] = ()
+    containers: tuple[_Container, ...] = ()
+    node_selector: dict[str, str] = {}
+    affinity: dict[str, Any] = {}
+    tolerations: tuple[Any, ...] = ()
+    termination_grace_period_seconds: int = 0
 
 
 class _DrainedPodStatus(StatusWithConditions):
@@ -56,6 +66,10 @@ class DrainedPod(Pod):
     def responders(self) -> tuple[str, ...]:
         """The names of the pod's responders, in the order of their declaration."""
         return tuple(each.name for each in responders_of(effective_responders_pod(self)))
+
+    @property
+    def claims(self) -> list[str]:
+        return [c["claimName"] for each in self.spec.volumes if (c := each.persistent_volume_claim)]
 
     @property
     def pdb_check_input(self) -> PodForPdbCheck:

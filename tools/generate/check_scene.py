@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from cli._check.building import build_report
 from cli._check.report import Report
-from cli._check.state import ClusterState, GateAnswer, Probe, Webhook
+from cli._check.state import ClusterState, GateAnswer, ObjectWithSpec, Probe, Webhook
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.status.leadership import read_leader_status
@@ -20,6 +20,8 @@ from tools.generate.status_scene import FAILOVER, LEASE, NOW, before, lease
 _NOT_SYSTEM: Final = LabelSelector(
     match_expressions=(LabelRequirement("kubernetes.io/metadata.name", "NotIn", ("kube-system",)),)
 )
+HOSTNAME: Final = "kubernetes.io/hostname"
+REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 WEBHOOKS: Final = (
     Webhook("gate.usher.dev", _NOT_SYSTEM),
     Webhook("pods.mutate.usher.dev", _NOT_SYSTEM),
@@ -27,7 +29,12 @@ WEBHOOKS: Final = (
 
 
 def pod(
-    workload: str, number: int = 0, *responders: str, node: str = "node-1", **metadata: Any
+    workload: str,
+    number: int = 0,
+    *responders: str,
+    node: str = "node-1",
+    spec: dict[str, Any] | None = None,
+    **metadata: Any,
 ) -> DrainedPod:
     """A ready pod of ``namespace/Kind/name``, labeled ``app=name``. The last responder is first."""
     namespace, kind, name = workload.split("/", 2)
@@ -45,8 +52,20 @@ def pod(
     }
     ready = {"type": "Ready", "status": "True"}
     status = {"phase": "Running", "startTime": before(hours=1), "conditions": [ready]}
-    document = {"metadata": defaults | metadata, "spec": {"nodeName": node}, "status": status}
+    spec = {"nodeName": node, **(spec or {})}
+    document = {"metadata": defaults | metadata, "spec": spec, "status": status}
     return decode_model(DrainedPod, document)
+
+
+def node(name: str, labels: dict[str, str] | None = None, **spec: Any) -> ObjectWithSpec:
+    metadata = {"name": name, "labels": {HOSTNAME: name, **(labels or {})}}
+    return decode_model(ObjectWithSpec, {"metadata": metadata, "spec": spec})
+
+
+def apart(app: str, key: str = HOSTNAME, **term: Any) -> dict[str, Any]:
+    """The part of a pod's spec that keeps it away from the pods labeled ``app``."""
+    term = {"topologyKey": key, "labelSelector": {"matchLabels": {"app": app}}, **term}
+    return {"affinity": {"podAntiAffinity": {REQUIRED: [term]}}}
 
 
 def pdb(workload: str, healthy: int, desired: int, **spec: Any) -> DisruptionBudget:
@@ -71,7 +90,7 @@ def policy(workload: str, **spec: Any) -> ResponderPolicy:
 
 
 def cluster(*objects: object, heard: Sequence[str] = (FAILOVER,), **changes: Any) -> ClusterState:
-    """A healthy installation with these pods, PDBs and policies."""
+    """A healthy installation with these nodes, pods, PDBs and policies."""
     context = PreflightContext(
         NOW,
         budgets=tuple(each for each in objects if isinstance(each, DisruptionBudget)),
@@ -81,26 +100,26 @@ def cluster(*objects: object, heard: Sequence[str] = (FAILOVER,), **changes: Any
     pods = [each for each in objects if isinstance(each, DrainedPod)]
     leadership = read_leader_status(LEASE, lease(), NOW)
     state = ClusterState(context, pods, WEBHOOKS, GateAnswer(Probe.ANSWERED), leadership)
-    return replace(state, **changes)
+    nodes = [each for each in objects if isinstance(each, ObjectWithSpec)]
+    return replace(state, nodes=nodes, **changes)
 
 
 def report() -> Report:
-    job, db, web = "batch/Job/export", "shop/StatefulSet/db", "shop/Deployment/web"
-    runner, cart = "ci/Deployment/runner", "shop/Deployment/cart"
+    job, db = "analytics/Job/nightly-export", "shop/StatefulSet/orders-postgresql"
+    cart, zookeeper = "shop/Deployment/checkout-api", "kafka/StatefulSet/zookeeper"
+    dns = "kube-system/Deployment/coredns"
+    names = [f"ip-10-0-{each}.ec2.internal" for each in ("12-184", "47-9", "83-201")]
     return build_report(
         cluster(
-            pod(job),
+            *map(node, names),
+            pod(job, node=names[0], spec={"volumes": [{"emptyDir": {}}]}),
             policy(job, wait={"atMost": "4h"}),
-            pod(runner, annotations={"karpenter.sh/do-not-disrupt": "true"}),
-            pod(db, 0, FAILOVER),
-            pod(db, 1, FAILOVER),
-            pod(db, 2, node="node-2"),
-            pdb(db, healthy=3, desired=2),
-            policy(db, responders=[{"name": FAILOVER, "priority": 5000}]),
-            pod(web, 0),
-            pod(web, 1, node="node-2"),
-            pdb(web, healthy=2, desired=1),
-            pod(cart, node="node-2"),
+            *(pod(db, n, FAILOVER, node=names[n]) for n in range(2)),
+            pdb(db, healthy=2, desired=1),
+            *(pod(zookeeper, n, node=names[n], spec=apart("zookeeper")) for n in range(3)),
+            pdb(zookeeper, healthy=3, desired=2, maxUnavailable=1),
+            *(pod(dns, n, node=names[n]) for n in range(2)),
+            pod(cart, node=names[2]),
             pdb(cart, healthy=1, desired=1),
         )
     )

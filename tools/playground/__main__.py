@@ -20,6 +20,7 @@ _POD: Final = "/api/v1/namespaces/default/pods/db-0"
 _INVALID: Final = "tools/playground/invalid-pod.yaml"
 _GET_PODS: Final = "kubectl get pods -o wide"
 _SUGGESTIONS: Final = {
+    "See what is protected, and whether the next drain will finish": ("usher check",),
     "Preview a drain, move db-0 back with live progress, and read the Events": (
         "usher drain node-2 --dry-run=client",
         "usher drain node-2",

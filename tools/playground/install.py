@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import secrets
 import shlex
 import subprocess
 import sys
@@ -36,7 +37,8 @@ _KINDS: Final = (
 def install(plane: ControlPlane, stack: ExitStack) -> None:
     """Return once the webhook is ready and registered. ``stack`` stops the processes."""
     port, health_port = free_port(), free_port()
-    objects = _render(port)
+    secret = secrets.token_hex(16)
+    objects = _render(port, secret)
     plane.kubectl("create", "namespace", _NAMESPACE, check=True)
     _create(plane, [each for each in objects if each["kind"] in _KINDS])
     plane.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=2m", check=True)
@@ -52,7 +54,7 @@ def install(plane: ControlPlane, stack: ExitStack) -> None:
         *("cli.main", "controller", f"--lease-namespace={_NAMESPACE}"),
         *(f"--health-bind={HOST}", "--health-port=0"),
     ]
-    webhook = start_module(plane, stack, "webhook", _USER, serve)
+    webhook = start_module(plane, stack, "webhook", _USER, serve, USHER_GATE_SECRET=secret)
     controller = start_module(plane, stack, "controller", _USER, control)
     wait_until(lambda: _is_ready(health_port), webhook, controller)
 
@@ -64,13 +66,18 @@ def install(plane: ControlPlane, stack: ExitStack) -> None:
 
 
 def start_module(
-    plane: ControlPlane, stack: ExitStack, name: str, identity: str, arguments: list[str]
+    plane: ControlPlane,
+    stack: ExitStack,
+    name: str,
+    identity: str,
+    arguments: list[str],
+    **env: str,
 ) -> ChildProcess:
     """Run ``python -m`` as ``identity``, logging to NAME.log in the plane's directory."""
     process = ChildProcess(name, plane.folder / f"{name}.log")
     stack.callback(process.stop, patience=0)
     environment = {"KUBECONFIG": str(plane.kubeconfig(identity)), "PYTHONPATH": _PYTHONPATH}
-    process.start([sys.executable, "-m", *arguments], os.environ | environment)
+    process.start([sys.executable, "-m", *arguments], os.environ | environment | env)
     return process
 
 
@@ -88,12 +95,13 @@ def write_commands(plane: ControlPlane) -> Path:
     return folder
 
 
-def _render(port: int) -> list[dict[str, Any]]:
+def _render(port: int, secret: str) -> list[dict[str, Any]]:
     command = [
         *(binary_path("helm"), "template", "usher", ROOT / "charts/usher"),
         *(f"--namespace={_NAMESPACE}", "--kube-version=1.30.3"),
         "--set=image.registry=unused.example.com",
         f"--set=serviceAccount.name={_ACCOUNT}",
+        f"--set-string=registration.gate.secret={secret}",
         f"--set=webhook.url=https://{HOST}:{port}",
     ]
     text = subprocess.run(command, capture_output=True, text=True, check=True).stdout

@@ -52,7 +52,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         remedy = "add a node that fits that pod, or uncordon one"
         return CheckFinding(DrainEffect.BLOCK, f"{problem}; {unschedulable}", remedy)
     remedies = list(_pdb_remedies(candidate, budget))
-    if would_surge:
+    if would_surge and not pod.claims:  # a second node can mount few volumes
         remedies.append("use surge (chart value surge.enabled, pod label usher.dev/surge=true)")
     if pod.workload.startswith("Job/"):
         remedies.append("replace the PDB with a policy that sets wait.atMost")

@@ -98,7 +98,7 @@ PLANTED = {
     ),
     "turns in sequence": Case(
         lambda w: w.deploy(FIRST, replicas=4).budget(maxUnavailable=1),
-        *("held", "over-limit", "spread the pods"),
+        *("held", "responder-timeout", "usher evict"),
     ),
     "empty policy": Case(
         lambda w: w.policy().deploy(), "evicted", "nothing-to-do", "set wait or responders"
@@ -160,9 +160,9 @@ def scene(bed):
     earlier.request(earlier.run_pod("db-0", FIRST), "drain")
     eventually(lambda: earlier.respond() or not earlier.list("pods"), "the responder has reported")
     workloads = build(cluster, HEALTHY)
-    healthy = run(cluster, "check", "--limit", "1h")
+    healthy = run(cluster, "check", "--limit", "61m")
     workloads |= build(cluster, PLANTED)
-    return Scene(workloads, healthy, run(cluster, "check", "--limit", "1h", "-o", "json"))
+    return Scene(workloads, healthy, run(cluster, "check", "--limit", "61m", "-o", "json"))
 
 
 @pytest.fixture
@@ -193,7 +193,9 @@ def test_healthy_cluster_exits_with_0(scene):
 
 def test_each_planted_problem_is_reported_once_with_its_remedy(scene):
     assert scene.planted.returncode == 1, scene.planted.stderr
-    found = json.loads(scene.planted.stdout)["problems"]
+    report = json.loads(scene.planted.stdout)
+    found = report["problems"] + report["notes"]
+    assert {each["name"] for each in report["notes"]} == {"unheard-responders", "responder-timeout"}
     assert len(found) == len(PLANTED), found
     for name, case in PLANTED.items():
         workload = scene.workloads[name]

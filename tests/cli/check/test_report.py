@@ -11,14 +11,16 @@ from rich.console import Console
 
 from cli._check.as_json import report_json
 from cli._check.building import build_report
+from cli._check.catalog import MEANINGS, NOTES
 from cli._check.state import GateAnswer, Probe, Webhook, read_gate_answer
 from cli._check.text import render
 from cli.preflight._settings import ControllerSettings
-from cli.status.leadership import read_leader_status
+from cli.status.leadership import Leadership, read_leader_status
 from cluster.controller_lease import PAUSED
+from rules.api import MIRROR_ANNOTATION
 from rules.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
 from tests.examples.shell import page
-from tools.generate import check_scene
+from tools import ROOT
 from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, lease
 
@@ -26,15 +28,21 @@ DB, JOB, WEB = "shop/StatefulSet/db", "shop/Job/export", "shop/Deployment/web"
 PROTECTED = (pod(DB, 0, FAILOVER), pod(JOB), policy(JOB, wait={"atMost": "4h"}))
 RESPONDERS = [{"name": FAILOVER, "priority": 5000}]
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+FAIL_CLOSED = LabelSelector({"usher.dev/fail-closed": "true"})
 
 
 def names(state, *arguments):
     return [problem.name for problem in build_report(state, *arguments).problems]
 
 
+def notes(state, *arguments):
+    return [note.name for note in build_report(state, *arguments).notes]
+
+
 def printed(report):
     file = StringIO()
-    Console(file=file, width=80).print(render(report))
+    Console(file=file, width=80, soft_wrap=True).print(render(report))
     return file.getvalue()
 
 
@@ -49,6 +57,7 @@ def leader(**arguments):
         ({"webhooks": WEBHOOKS[1:]}, ["gate-not-registered"], "evicted", "evicted"),
         ({"gate": GateAnswer(Probe.FAILED_OPEN)}, ["gate-not-answering"], "evicted", "evicted"),
         ({"gate": GateAnswer(Probe.FAILED_CLOSED)}, ["gate-not-answering"], "blocked", "blocked"),
+        ({"gate": GateAnswer(Probe.NOT_UNDERSTOOD)}, ["not-checked"], "held", "held"),
         ({"gate": GateAnswer(Probe.DENIED)}, ["gate-not-answering"], "held", "held"),
         ({"gate": GateAnswer(Probe.ANSWERED, "warn")}, ["gate-not-holding"], "evicted", "evicted"),
         ({"gate": GateAnswer(authentication="unset")}, ["gate-without-secret"], "held", "held"),
@@ -61,7 +70,7 @@ def leader(**arguments):
 )
 def test_installation_decides_what_a_drain_does(change, problems, job, db):
     report = build_report(cluster(*PROTECTED, **change))
-    assert [problem.name for problem in report.problems] == problems
+    assert [problem.name for problem in report.problems + report.notes] == problems
     assert [workload.outcome for workload in report.workloads] == [job, db]
     assert all(f"`{name}`" in page("check.md") for name in problems)
 
@@ -141,9 +150,30 @@ def test_turns_under_one_pdb_add_up_and_waits_do_not(budgets, minutes):
     pods = [pod(DB, n, FAILOVER, node=f"node-{n // 3}") for n in range(5)]
     state = cluster(*pods, *budgets, policy(DB, wait={"atMost": "1h"}))
     (node,) = build_report(state, ["node-0"]).nodes
-    assert (node.longest_hold, node.cause) == (timedelta(minutes=minutes), DB)
-    assert names(state, ["node-0"], timedelta(minutes=minutes)) == []
-    assert names(state, ["node-0"], timedelta(minutes=minutes - 1)) == ["over-limit"]
+    assert (node.longest_hold, node.causes) == (timedelta(minutes=minutes), (DB,))
+    assert notes(state, ["node-0"], timedelta(minutes=minutes)) == []
+    assert notes(state, ["node-0"], timedelta(minutes=minutes - 1)) == ["responder-timeout"]
+    assert names(state, ["node-0"], timedelta(minutes=60)) == []
+    assert names(state, ["node-0"], timedelta(minutes=59)) == ["over-limit"]
+
+
+@pytest.mark.parametrize(
+    ("workload", "seconds", "wait", "fields"),
+    [
+        (WEB, 900, None, ""),
+        (WEB, 4800, None, "terminationGracePeriodSeconds"),
+        (DB, 600, None, "terminationGracePeriodSeconds"),
+        (WEB, 30, "1h", "wait.atMost"),
+        (WEB, 600, "10m", "wait.atMost or terminationGracePeriodSeconds"),
+        (WEB, 2**63 - 1, None, "terminationGracePeriodSeconds"),
+    ],
+)
+def test_limit_counts_grace_periods_and_blames_the_right_field(workload, seconds, wait, fields):
+    pods = [pod(workload, n, spec={"terminationGracePeriodSeconds": seconds}) for n in range(2)]
+    policies = [policy(workload, wait={"atMost": wait})] if wait else []
+    state = cluster(*pods, pdb(workload, 2, 1), *policies)
+    remedies = [each.remedy for each in build_report(state, (), timedelta(minutes=15)).problems]
+    assert remedies == [f"lower its {fields}, or drain the node before the upgrade"] * bool(fields)
 
 
 def test_selected_nodes_limit_the_workloads_and_their_problems():
@@ -151,27 +181,116 @@ def test_selected_nodes_limit_the_workloads_and_their_problems():
     assert names(state, ["node-1"], timedelta()) == ["spent-budget"]
     content = report_json(build_report(state, ["node-2"]))
     assert (content["workloads"], content["problems"]) == ([], [])
-    assert content["nodes"] == [
-        {"name": "node-2", "pods": 0, "outcome": "evicted", "longestSeconds": 0, "cause": None}
-    ]
+    empty = {"pods": 0, "outcome": "evicted", "longestSeconds": 0, "cause": None, "causes": []}
+    assert content["nodes"] == [{"name": "node-2", **empty}]
 
 
 def test_problem_of_many_workloads_is_reported_once():
     pods = [pod(f"team-{n}/Deployment/web", i, FAILOVER) for n in range(7) for i in range(2)]
     report = build_report(cluster(*pods, heard=()))
-    assert [len(problem.subjects) for problem in report.problems] == [7]
+    assert [len(note.subjects) for note in report.notes] == [7]
+    assert report.problems == ()
     assert "and 2 more: each has responders" in " ".join(printed(report).split())
 
 
-def test_report_fits_80_columns_and_cuts_no_name():
-    long = "monitoring-production/StatefulSet/prometheus-kube-prometheus-stack-prometheus"
+@pytest.mark.parametrize("length", range(1, 48, 3))
+def test_report_fits_80_columns_and_breaks_no_name(length):
+    long = "monitoring-production/StatefulSet/" + ("kube-prometheus-stack-" * 3)[:length]
     node = "gke-production-europe-west4-default-pool-5f7c9d8b-x2v8"
-    text = printed(build_report(cluster(pod(long, 0, FAILOVER, node=node), pdb(long, 1, 0))))
+    dns = "kube-system/Deployment/coredns"
+    pods = (pod(long, 0, FAILOVER, node=node), pod(dns, node=node))
+    text = printed(build_report(cluster(*pods, pdb(long, 1, 1), pdb(dns, 1, 1))))
     assert max(map(len, text.splitlines())) <= 80
-    assert "…" not in text
-    rows = [re.split(r"\s{2,}", line.strip()) for line in printed(check_scene.report()).split("\n")]
-    assert ["batch/Job/export", "1", "wait policy export", "held", "4h"] in rows
-    assert ["node-2", "3", "shop/Deployment/cart", "blocked", "-"] in rows
+    words = text.split()
+    # Each workload is in its problem, in its row, and among the node's blockers.
+    assert [words.count(each) for each in (long, dns, node, FAILOVER)] == [3, 3, 1, 1]
+    assert text.startswith("Problem: spent-budget\n")
+    assert text.count("spent-budget") == 1
+
+
+def test_missing_permissions_share_one_remedy():
+    text = printed(build_report(cluster(missing_permissions=["list pods", "list namespaces"])))
+    assert (text.count("is incomplete"), text.count("Remedy:")) == (2, 1)
+
+
+@pytest.mark.parametrize("is_api_served", [False, True], ids=["no API", "native API"])
+def test_text_says_in_one_line_that_usher_is_not_installed(is_api_served):
+    absent = {"webhooks": [Webhook("other.acme.io")], "leadership": Leadership(LEASE)}
+    report = build_report(cluster(pod(WEB), is_api_served=is_api_served, **absent))
+    found = [each["name"] for each in report_json(report)["problems"]]
+    assert found == ["api-not-served", "gate-not-registered", "no-leader"][is_api_served:]
+    lines = printed(report).splitlines()
+    assert lines[0] == "Usher is not installed, so only PDBs protect pods from a drain."
+    assert (lines[-1], "Remedy" in printed(report)) == ("Nothing else to fix.", False)
+    blocked = cluster(pod(WEB, 0, SURGE_RESPONDER), pdb(WEB, 1, 1), **absent)
+    assert names(blocked)[2:] == ["spent-budget", "surge-off"]
+
+
+def test_pod_webhook_that_only_validates_is_not_off():
+    state = cluster(webhooks=(WEBHOOKS[0], Webhook("pods.validate.usher.dev")))
+    assert build_report(state).installation["podWebhook"] == "validates only"
+
+
+def test_pods_that_need_a_drain_flag_are_notes():
+    scratch = {"volumes": [{"emptyDir": {}}]}
+    state = cluster(
+        pod("a/Pod/bare", ownerReferences=[]),
+        pod("b/Deployment/cache", spec=scratch),
+        pod("c/DaemonSet/logs", spec=scratch),
+        pod("d/Pod/static", ownerReferences=[], annotations={MIRROR_ANNOTATION: "x"}),
+    )
+    report = build_report(state)
+    assert report.problems == ()
+    assert [(note.subjects, note.remedy.split()[1]) for note in report.notes] == [
+        (("a/Pod/bare-0",), "--force"),
+        (("b/Deployment/cache",), "--delete-emptydir-data"),
+        (("c/DaemonSet/logs",), "--ignore-daemonsets"),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("closed", "failure_policy", "subjects"),
+    [
+        ({"object_selector": FAIL_CLOSED}, "Ignore", [(JOB,)]),
+        ({"namespace_selector": FAIL_CLOSED}, "Ignore", [(DB, JOB)]),
+        ({}, "Ignore", []),
+        ({"object_selector": FAIL_CLOSED}, "Fail", []),
+    ],
+    ids=["by pod", "unlabeled namespace", "labeled namespace", "everything fails closed"],
+)
+def test_pods_that_fail_closed_does_not_cover_are_notes(closed, failure_policy, subjects):
+    gate = Webhook("gate.usher.dev", failure_policy=failure_policy)
+    webhooks = (gate, WEBHOOKS[1], Webhook("closed.gate.usher.dev", **closed))
+    report = build_report(cluster(*PROTECTED, pod(WEB), webhooks=webhooks))
+    assert (report.problems, [note.subjects for note in report.notes]) == ((), subjects)
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "is_invalid"),
+    [
+        *((DO_NOT_DISRUPT, value, True) for value in ("True", "1d", "30", "", "yes", "0s")),
+        *((DO_NOT_DISRUPT, value, False) for value in ("true", "false", "False", "30m")),
+        *((SAFE_TO_EVICT, value, True) for value in ("False", "no")),
+        *((SAFE_TO_EVICT, value, False) for value in ("false", "on-completion", "true")),
+    ],
+)
+def test_annotation_value_that_protects_nothing_is_a_problem(key, value, is_invalid):
+    honoring = policy(WEB, wait={"atMost": "1h", "whileAnnotated": True})
+    state = cluster(pod(WEB, annotations={key: value}), honoring)
+    assert names(state) == ["invalid-annotation"] * is_invalid
+
+
+def test_every_finding_is_explained_and_documented(usher):
+    source = "".join(file.read_text() for file in (ROOT / "cli/_check").glob("*.py"))
+    named = set(re.findall(r'Problem\(\s*"([a-z-]+)"', source))
+    assert named
+    assert named <= MEANINGS.keys() | NOTES
+    for name in MEANINGS.keys() | NOTES:
+        assert f"`{name}`" in page("check.md")
+        for output in ("text", "json", "markdown"):
+            run = usher("explain", name, "-o", output)
+            assert (run.exit_code, name in run.stdout) == (0, True)
+    assert "a note" in usher("explain", "not-fail-closed").stdout
 
 
 def test_text_from_the_cluster_stays_text():

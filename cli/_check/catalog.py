@@ -1,0 +1,30 @@
+"""The names of the findings of ``usher check``, with their meanings. docs/check.md lists them."""
+
+from typing import Final
+
+_PROBLEMS: Final = {
+    "gate-not-registered gate-not-answering gate-not-holding": "Drains ignore Usher, or fail.",
+    "gate-wrong-secret": "The gate is called without its secret, so it starts no responder.",
+    "api-not-served no-leader paused": "No responder starts.",
+    "empty-field missing-unit nothing-to-do pod-webhook-off probes-off surge-not-last "
+    "unknown-responder wait-above-limit wait-shorter-than-gap": "A policy may not do as intended.",
+    "missing-responders": "Pods are older than a policy's responders.",
+    "excluded-namespace": "Usher's webhooks skip the namespace.",
+    "ignored-annotation": "No policy honors a pod's do-not-disrupt or safe-to-evict annotation.",
+    "invalid-annotation": "The value of such an annotation protects nothing.",
+    "surge-off": "Pods ask for surge, which is disabled.",
+    "unschedulable-replacement": "A PDB would wait for a replacement that fits no node.",
+    "over-limit": "A node's waits and grace periods exceed --limit.",
+    "missing-permission": "The report is incomplete.",
+}
+_NOTES: Final = {
+    "pending-replacement": "This drain finishes, but leaves a PDB that blocks the next one.",
+    "responder-timeout": "A node exceeds --limit only if a responder is slow or silent.",
+    "not-fail-closed": "failClosed does not protect the pods while Usher is down.",
+    "gate-without-secret": "Any client that reaches the gate can start responders.",
+    "not-checked": "An older Usher or a missing permission prevents one check.",
+}
+MEANINGS: Final = {n: text for names, text in (_PROBLEMS | _NOTES).items() for n in names.split()}
+"""Without the preflight's reasons, which explain themselves."""
+NOTES: Final = {*_NOTES, "unheard-responders", "bare-pod", "local-data", "daemon-set-pod"}
+"""The findings that leave the exit code at 0."""
