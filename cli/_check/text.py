@@ -93,5 +93,11 @@ def _table(
         for number, each in enumerate(
             map(printable, (details or "-") if is_inline else ("", *details))
         ):
-            indent = start if not number else " " * len(start) if is_inline else "  "
+            indent = (
+                start
+                if not number
+                else " " * len(start)
+                if is_inline
+                else "  "[: width - len(each)]
+            )
             yield Text((indent + each).rstrip(), "yellow" * (row.outcome is Outcome.BLOCKED))

@@ -2,7 +2,7 @@
 
 import base64
 import json
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import pytest
 
@@ -12,9 +12,9 @@ from tests.chart.registration import grant
 from tests.chart.rendering import NAMESPACE, render
 from tests.controller.program import present, reasons, states
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
+from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import MERGE_PATCH
-from tests.e2e.cluster import running_cluster
+from tests.e2e.cluster import Cluster
 from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node, controlled, set_ready
@@ -55,15 +55,22 @@ class Bed:
 
 
 @contextmanager
-def installed(folder):
-    with running_cluster(Mode.CRD_1_30, workloads=True) as cluster:
-        cluster.plane.start_controller_manager()
-        cluster.plane.start_kubelet()
-        grant(cluster, _VALUES)
-        with serving(cluster, folder / "webhook", "--gate-mutating") as webhook:
-            bed = Bed(cluster, webhook)
-            with controlled(cluster, folder / "controller", "--surge", *_WAIT_LIMIT):
-                yield bed
+def without_usher():
+    with ControlPlane(Mode.CRD_1_30, workloads=True) as plane, closing(Cluster(plane)) as cluster:
+        plane.start_controller_manager()
+        plane.start_scheduler()
+        plane.start_kubelet()
+        yield cluster
+
+
+@contextmanager
+def installed(cluster, folder, *flags):
+    cluster.install_definitions()
+    grant(cluster, _VALUES)
+    with serving(cluster, folder / "webhook", "--gate-mutating") as webhook:
+        bed = Bed(cluster, webhook)
+        with controlled(cluster, folder / "controller", "--surge", *_WAIT_LIMIT, *flags):
+            yield bed
 
 
 @contextmanager

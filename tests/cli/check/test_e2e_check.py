@@ -12,7 +12,7 @@ import pytest
 
 from rules.policies import SURGE_RESPONDER
 from tests.chart.rendering import render
-from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving
+from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving, without_usher
 from tests.controller.program import reasons
 from tests.controller.rights import STRANGER
 from tests.e2e import rbac
@@ -142,7 +142,7 @@ def build(cluster, cases):
 
 @pytest.fixture(scope="module")
 def bed(tmp_path_factory):
-    with installed(tmp_path_factory.mktemp("check")) as bed:
+    with without_usher() as cluster, installed(cluster, tmp_path_factory.mktemp("check")) as bed:
         eventually(lambda: run(bed.cluster, "check").returncode == 0, "the gate is in effect")
         yield bed
 

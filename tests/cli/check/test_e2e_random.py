@@ -1,0 +1,169 @@
+"""Random small clusters: kubectl drain and the real scheduler do what ``usher check`` predicted.
+
+USHER_CHECK_CLUSTERS sets how many are built without Usher, and as many again with it.
+"""
+
+import json
+import os
+import random
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from types import SimpleNamespace
+
+import pytest
+
+from rules.policies import SURGE_RESPONDER
+from tests.cli.check.bed import installed, without_usher
+from tests.cli.check.pools import ZONE, Pool, node_affinity, node_terms
+from tests.e2e.waiting import eventually
+from tests.fewer import count
+from tests.gate.tools import KubectlDrain
+from tools.generate.check_scene import HOSTNAME, apart
+
+pytestmark = pytest.mark.e2e
+
+CLUSTERS = int(os.environ.get("USHER_CHECK_CLUSTERS", count(20, in_ci=4)))
+AT_ONCE = 10
+APPS = ("api", "db", "proxy", "web")
+GPU = {"key": "gpu", "effect": "NoSchedule"}
+BUDGETS = (
+    *({"maxUnavailable": each} for each in (0, 1, 1, 1, 2, "34%")),
+    *({"minAvailable": each} for each in (1, 1, 2, "50%", "100%")),
+)
+
+
+def random_constraints(dice, pool):
+    port = {"containerPort": 80, "hostPort": dice.choice((80, 443))}
+    choices = [
+        {"nodeSelector": {"disk": "ssd"}},
+        {"nodeSelector": {HOSTNAME: dice.choice(pool.nodes)}},
+        node_affinity(ZONE, dice.choice(("In", "NotIn")), pool.zone("a")),
+        node_affinity("cores", "Gt", "4"),
+        {"tolerations": [GPU]},
+        {"volumes": [{"name": "scratch", "emptyDir": {}}]},
+        {"containers": [{"name": "c", "image": "c", "ports": [port]}]},
+        apart(dice.choice(APPS)),
+    ]
+    return dice.choice(choices) | dice.choice(choices) if dice.random() < 0.7 else {}
+
+
+def add_workload(dice, pool, app, *, has_usher):
+    pod, replicas, options = random_constraints(dice, pool), dice.choice((1, 2, 2, 3, 3)), {}
+    if dice.random() < 0.3:
+        pod |= apart(app, dice.choice((HOSTNAME, HOSTNAME, ZONE)))
+    if dice.random() < 0.3:
+        for number in range(replicas):
+            zone, node = pool.zone(dice.choice("ab")), dice.choice(pool.nodes)
+            key, value = dice.choice(((ZONE, zone), (ZONE, zone), (HOSTNAME, node)))
+            pool.add_volume(f"data-{app}-{number}", node_terms(key, "In", value))
+        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        templates = [{"metadata": {"name": "data"}, "spec": claim}]
+        options = {"kind": "statefulsets", "volumeClaimTemplates": templates}
+    elif has_usher and dice.random() < 0.4:
+        strategy = dice.choice(("RollingUpdate", "RollingUpdate", "Recreate"))
+        options = {"responder": SURGE_RESPONDER, "strategy": {"type": strategy}}
+    if has_usher and dice.random() < 0.2:
+        pool.policy(app, wait={"atMost": "3s"})
+    pool.deploy(app, replicas, pod, **options)
+
+
+def build(cluster, seed, *, has_usher):
+    """Return a pool, the nodes to drain, and whether the check is told about them."""
+    dice, pool = random.Random(seed), Pool(cluster)
+    for zone in "ababc"[: dice.randint(2, 5)]:
+        pool.add_node(zone, disk=dice.choice(("ssd", "hdd")), cores=dice.choice(("4", "8")))
+    for app in APPS:
+        add_workload(dice, pool, app, has_usher=has_usher)
+    groups = [APPS[:2], APPS[2:3], APPS[3:]] if dice.random() < 0.2 else [(a,) for a in APPS]
+    for apps in (each for each in groups if dice.random() < 0.85):
+        pool.budget(apps[0], *apps, **dice.choice(BUDGETS))
+    for node in (each for each in pool.nodes if dice.random() < 0.25):
+        pool.change_node(
+            node, **dice.choice(({"unschedulable": True}, {"taints": [pool.taint, GPU]}))
+        )
+    is_selected = dice.random() < 0.7
+    size = dice.randint(1, len(pool.nodes) - 1) if is_selected else 1
+    return pool, dice.sample(pool.nodes, size), is_selected
+
+
+def predict(usher, pool, nodes, is_selected):
+    """Return the outcome of each workload on ``nodes``, and the flags that the notes ask for."""
+    arguments = ("-n", pool.namespace, *(nodes if is_selected else ()), "-o", "json")
+    run = usher("check", *arguments, "--kubeconfig", pool.cluster.plane.kubeconfig())
+    report = json.loads(run.stdout)
+    blockers = [
+        cause
+        for node in report["nodes"]
+        if node["name"] in nodes and node["outcome"] == "blocked"
+        for cause in node["causes"]
+    ]
+    outcomes = {}
+    for each in report["workloads"]:
+        if each["outcome"] != "blocked" or f"{pool.namespace}/{each['name']}" in blockers:
+            outcomes[each["name"].partition("/")[2]] = each["outcome"]
+    if {"blocked", "may-block"} & {each["outcome"] for each in report["workloads"]}:
+        assert {"spent-budget", "unschedulable-replacement"} & {
+            each["name"] for each in report["problems"]
+        }
+    flags = [each["remedy"].split()[1] for each in report["notes"] if each["name"] == "local-data"]
+    return outcomes, flags
+
+
+def drain(pool, nodes, outcomes, flags, folder):
+    """Assert each prediction, and return those that the drain has tested."""
+    originals = {p["metadata"]["uid"]: p for p in pool.pods() if p["spec"]["nodeName"] in nodes}
+    apps = {pod["metadata"]["labels"]["app"] for pod in originals.values()}
+    outcomes = {app: outcome for app, outcome in outcomes.items() if app in apps}
+
+    def remaining(*wanted):
+        pods = (pod["metadata"] for pod in pool.pods() if pod["metadata"]["uid"] in originals)
+        return [each for each in pods if outcomes.get(each["labels"]["app"]) in wanted]
+
+    def refusals(pod):
+        return sum(each.count(f'pods/"{pod["name"]}"') for each in drains)
+
+    for node in nodes:
+        pool.change_node(node, unschedulable=True)
+    # One kubectl would not reach the second node while the first one hangs.
+    targets = (SimpleNamespace(name=node, cluster=pool.cluster) for node in nodes)
+    drains = [KubectlDrain(each, folder, *flags) for each in targets]
+    try:
+        eventually(lambda: not remaining("evicted", "held"), f"{pool.namespace}: {outcomes}")
+        before = {pod["uid"]: refusals(pod) for pod in remaining("blocked")}
+        eventually(
+            lambda: all(refusals(pod) >= before[pod["uid"]] + 4 for pod in remaining("blocked")),
+            "each remaining pod is refused four more times",
+        )
+    finally:
+        for each in drains:
+            each.kill()
+    stuck = {pod["labels"]["app"] for pod in remaining("blocked")}
+    assert stuck == {app for app in outcomes if outcomes[app] == "blocked"}, pool.namespace
+    return list(outcomes.values())
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with without_usher() as cluster:
+        yield cluster
+
+
+@pytest.mark.parametrize("has_usher", [False, True], ids=["without Usher", "with Usher"])
+def test_kubectl_drain_does_what_was_predicted(usher, cluster, has_usher, tmp_path):
+    kubeconfig, tested = ("--kubeconfig", cluster.plane.kubeconfig()), Counter()
+    with ExitStack() as stack, ThreadPoolExecutor(AT_ONCE) as threads:
+        if has_usher:
+            stack.enter_context(installed(cluster, tmp_path, "--surge-timeout", "10s"))
+            eventually(lambda: usher("check", "-n", "default", *kubeconfig).exit_code == 0, "ready")
+        else:
+            empty = usher("check", *kubeconfig)
+            assert (empty.exit_code, empty.stdout.count("Usher is not installed")) == (1, 1)
+        seeds = [f"{os.environ['USHER_TEST_SEED']}/{has_usher}/{n}" for n in range(CLUSTERS)]
+        for batch in (seeds[start : start + AT_ONCE] for start in range(0, CLUSTERS, AT_ONCE)):
+            pools = list(threads.map(lambda s: build(cluster, s, has_usher=has_usher), batch))
+            predictions = [(*each[:2], *predict(usher, *each), tmp_path) for each in pools]
+            for outcomes in threads.map(lambda each: drain(*each), predictions):
+                tested.update(outcomes)
+    print(dict(tested))
+    assert tested
