@@ -62,8 +62,9 @@ def _judge(
     for node, groups in drains.items():
         most, count = sum(each.most for each in groups), sum(len(each.pods) for each in groups)
         # The order decides among unequal pods. Without a selection, the next drain counts too.
-        may_block = most > allowed or (most and count > allowed and len(groups) > 1)
-        if not (may_block := may_block or (node and total >= allowed)) and total < allowed:
+        is_raced = most > 0 and count > allowed and len(groups) > 1
+        may_block = most > allowed or is_raced or (bool(node) and total >= allowed)
+        if total < allowed and not may_block:
             continue
         certain = Counter(pod.workload or pod.key for g in groups for pod in g.pods[: g.least])
         for pod, group in ((pod, g) for g in groups for pod in g.pods if allowed or g.most):
