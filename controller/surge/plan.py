@@ -241,15 +241,10 @@ def _mark_surplus_pods(
     count = max(min(excess, max(len(abandoned - replacing), added)), 0)
     candidates = sorted(
         (pod for pod in pods if after.is_new_pod(pod) and pod.uid not in replacing),
-        key=lambda p: (
-            bool(p.scheduling_error),
-            not p.is_ready,
-            p.uid not in held,
-            p.created,
-            p.uid,
-        ),
+        key=lambda pod: (bool(pod.scheduling_error), not pod.is_ready, pod.created, pod.uid),
         reverse=True,
     )
+    candidates.sort(key=lambda pod: (pod.is_ready, pod.uid in held))
     stored = {each.pod: each for each in before.replacements}
     surplus = {}
     for pod in candidates[:count]:
@@ -302,9 +297,7 @@ def _mark_replaced_pods_for_removal(
     if not (pdb := violated_pdb(margins, surge.departing_pods)):
         return surge, {}
     # The ready pods have the same deletion cost, so either all of them go or none.
-    blocked = {pod.uid for pod in deployment.pods if pod.is_ready} & surge.pod_uids(
-        leaving
-    ) - written
+    blocked = (surge.pod_uids(leaving) - written) & {p.uid for p in deployment.pods if p.is_ready}
     updated = (replace(e, phase=adding) if e.pod in blocked else e for e in surge.replacements)
     message = f"a replacement is ready, but PodDisruptionBudget {pdb} needs more healthy pods"
     return replace(surge, replacements=tuple(updated)), dict.fromkeys(blocked, message)
@@ -314,9 +307,8 @@ def _set_replica_counts(
     surge: Surge, deployment: Deployment, requested: Collection[str], held: Collection[str]
 ) -> Surge:
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
-    adding = len(surge.replacements_in_phases(ReplacementPhase.ADDING))
-    adding += len(surge.pod_uids(ReplacementPhase.SURPLUS) - surge.departing_pods)
-    needed = surge.replicas.users + adding
+    extra = len(surge.marked_pods - surge.departing_pods)
+    needed = surge.replicas.users + extra
     if deployment.autoscaler:
         needed = max(min(needed, deployment.autoscaler.maximum), surge.replicas.users)
     safe = _min_safe_replicas(surge, deployment, requested, held)
@@ -324,7 +316,7 @@ def _set_replica_counts(
     minimum = surge.minimum
     if minimum and deployment.autoscaler:
         # An autoscaler would remove the added replica at once.
-        raised = needed if adding and deployment.may_raise_minimum else 0
+        raised = needed if extra and deployment.may_raise_minimum else 0
         min_replicas = min(max(minimum.users, raised), deployment.autoscaler.maximum)
         minimum = minimum.with_pending_scale(deployment.autoscaler.minimum, min_replicas)
     replicas = surge.replicas.with_pending_scale(deployment.replicas, wanted)

@@ -394,9 +394,8 @@ class SurgeReconciler:
         self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
     ) -> list[PdbMargin]:
         """Read the PDBs if there is a pod to remove. A pod with a slot counts as gone."""
-        if not surge or len(observed.pods) <= min(
-            surge.replicas.users, observed.deployment.replicas
-        ):
+        replicas = observed.deployment.replicas
+        if len(observed.pods) <= min(surge.replicas.users if surge else replicas, replicas):
             return []
 
         def stays(uid: str) -> bool:
