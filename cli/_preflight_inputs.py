@@ -5,9 +5,11 @@ from contextlib import suppress
 from typing import TypeVar
 
 from cli.preflight.pods import DrainedPod
+from cluster._hold.store import HOLDS
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound, Unauthenticated
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, POLICIES, Resource
+from rules._hold.record import EvictionHold
 from rules.decode import decode
 from rules.pdbs import DisruptionBudget
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
@@ -36,6 +38,12 @@ async def list_policies(
     if own is None or shared is None:
         return None
     return read_policies(ResponderPolicy, own) + read_policies(ClusterResponderPolicy, shared)
+
+
+async def list_holds(cluster: Cluster, namespace: str) -> dict[str, EvictionHold]:
+    """List the EvictionHolds of ``namespace``, or of all if it is empty, by pod UID."""
+    holds = (decode(EvictionHold, each) for each in await _list(cluster, HOLDS, namespace))
+    return {each.spec.pod.uid: each for each in holds}
 
 
 async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]]:

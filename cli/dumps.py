@@ -10,6 +10,7 @@ from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.snapshot import Snapshot
 from rules.api import GROUP
 from rules.decode import DecodeError, decode_model
+from rules.policies import POLICY_GROUP
 from rules.texts import printable
 
 COMMAND: Final = "kubectl get pods,evictions,evictionrequests -o yaml"
@@ -18,6 +19,7 @@ _LISTS: Final = {
     ("", "Pod"): "pods",
     (GROUP, "Eviction"): "evictions",
     (GROUP, "EvictionRequest"): "evictionRequests",
+    (POLICY_GROUP, "EvictionHold"): "evictionHolds",
     ("policy", "PodDisruptionBudget"): "podDisruptionBudgets",
 }
 """(group, kind) → the list of a snapshot that holds them."""

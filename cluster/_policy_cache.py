@@ -62,7 +62,7 @@ class _Namespace(ApiType):
 class PolicyCache:
     """Watches both kinds of policy and the labels of namespaces.
 
-    While a watch fails, :meth:`read_wait_policies` lists directly, so a new policy is never missed.
+    While a watch fails or stalls, :meth:`read_wait_policies` lists directly and misses nothing.
     """
 
     def __init__(self, cluster: Cluster, failures: Counter) -> None:
@@ -147,7 +147,7 @@ def _read_labels(document: Encoded) -> Mapping[str, str]:
 
 def _is_stale(informer: Informer[Any]) -> bool:
     """Whether the informer may have missed a change. A missing CRD means that there is none."""
-    return informer.stale_reason is not None and informer.is_served
+    return informer.not_ready_reason is not None and informer.is_served
 
 
 def _need_namespace_labels(policies: Iterable[AnyPolicy]) -> bool:

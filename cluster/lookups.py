@@ -19,7 +19,8 @@ from cluster.resources import (
     Resource,
 )
 from cluster.server_time import ServerTime
-from rules._wait_annotations import WAIT_ANNOTATIONS
+from rules._hold.annotations import WAIT_ANNOTATIONS
+from rules._hold.conditions import InitializingPod, StatusWithInitContainers
 from rules.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,
@@ -30,7 +31,7 @@ from rules.api import (
     PodSpec,
     Time,
 )
-from rules.decode import decode, decode_model
+from rules.decode import Encoded, decode, decode_model
 from rules.facts import (
     EVICT_ONLY_ANNOTATION,
     LivePod,
@@ -39,7 +40,7 @@ from rules.facts import (
     PodToEvict,
     PodToEvictLookup,
 )
-from rules.pod_parts import ScheduledPodSpec, StatusWithPhase
+from rules.pod_parts import ScheduledPodSpec
 from rules.request import User
 from rules.times import ZERO
 
@@ -47,7 +48,7 @@ _REVIEWS: Final = Resource("authorization.k8s.io", "v1", "subjectaccessreviews")
 _REVIEW: Final = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview"}
 
 
-class _PodStatus(StatusWithPhase):
+class _PodStatus(StatusWithInitContainers):
     start_time: Time | None = None
 
 
@@ -169,8 +170,8 @@ class LookupClient:
         return self.decode_pod_to_evict(pod)
 
     @staticmethod
-    def decode_pod_to_evict(document: Mapping[str, Any]) -> PodToEvict:
-        return _decode_pod_to_evict(decode_model(_Pod, document))
+    def decode_pod_to_evict(document: Encoded) -> PodToEvict:
+        return _decode_pod_to_evict(decode(_Pod, document))
 
     async def list_evictees(self, node: str) -> Mapping[PodToEvictLookup, PodToEvict]:
         """List a node's non-terminating pods from the watch cache."""
@@ -211,7 +212,7 @@ def _decode_live_pod(pod: _Pod) -> LivePod:
 def _decode_pod_to_evict(pod: _Pod) -> PodToEvict:
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION)
     annotations = {} if text is None else {RESPONDERS_ANNOTATION: text}
-    return PodToEvict(
+    return (InitializingPod if pod.status.is_initializing else PodToEvict)(
         _decode_live_pod(pod),
         Pod(
             metadata=ObjectMeta(annotations=annotations),

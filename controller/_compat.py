@@ -319,11 +319,11 @@ ALIASES |= {
     "controller.surge.plan:Scale": "controller.surge.model:SetReplicas",
     "controller.eviction.planning.restoration:read_exported": "controller.eviction.planning.restoration:decode_backup_object",
     "controller.wait.planning:WaitDecision": "controller.wait._legacy:WaitDecision",
-    "controller.wait.planning:WaitingPod": "rules._wait:WaitingPod",
+    "controller.wait.planning:WaitingPod": "rules._hold.conditions:WaitingPod",
     "controller.wait.planning:decide_wait": "controller.wait._legacy:decide_wait",
     "controller.wait.planning:hold_pod_until_timeout": "controller.wait._legacy:hold_pod_until_timeout",
     "controller.wait.reader": "controller.wait._legacy",
-    "controller.wait.windows": "rules._wait_windows",
+    "controller.wait.windows": "rules._hold.windows",
 }
 
 install(ALIASES)

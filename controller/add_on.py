@@ -6,17 +6,18 @@ To add a feature, subclass :class:`AddOn` in a package of its own, give its sett
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from types import MappingProxyType
 from typing import Any
 
+from cluster._hold.store import HOLDS, HoldStore
 from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
 from cluster.informer import Informer
 from cluster.recorder import Record
 from cluster.store import Change
-from controller._waits import WaitChecker
+from controller._hold.checker import WaitChecker
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.loop import Handler
 from controller.eviction.routing import WorkItem
@@ -52,7 +53,10 @@ class AddOnContext:
 
     @cached_property
     def waits(self) -> WaitChecker:
-        return WaitChecker(self.cluster, self.view, self.policies)
+        """Decides holds. The core runs the informer of their records."""
+        writing = partial(self.writer.write_as_leader, HOLDS.name)
+        holds = HoldStore(self.cluster, self.metrics.reading_failures, writing)
+        return WaitChecker(self.cluster, self.view, self.policies, holds, self.record)
 
 
 class AddOn:

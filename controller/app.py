@@ -126,7 +126,7 @@ class Controller:
         core = AddOnContext(
             cluster, settings.mode, caches, updaters, writer, leader, record, metrics, self._enqueue
         )
-        self._policies = core.policies
+        self._policies, self._holds = core.policies, core.waits.holds
         self._reconciler = Reconciler(
             caches,
             writer,
@@ -197,6 +197,7 @@ class Controller:
             "usher.dev/wait-limit": f"{settings.wait.limit.total_seconds():.0f}s",
             "usher.dev/eviction-deadline": f"{settings.extras.deadline.total_seconds():.0f}s",
             "usher.dev/wait-probes": str(settings.wait.probes).lower(),
+            "usher.dev/reclaim-taints": ",".join(settings.wait.reclaim_taints),
             "usher.dev/surge": str(settings.surges is not None).lower(),
         }
         for add_on in self._add_ons:
@@ -210,6 +211,7 @@ class Controller:
             heard=lambda: {each.resource.name: each.last_contact for each in self._informers},
             now=self._cluster.time.now,
             leads=lambda: self._lifecycle.is_leading,
+            hold_of=self._holds.get,
         )
         self._metrics.registry.register(collector)
         self._metrics.clock_ahead.set_function(self._clock_skew_seconds)
@@ -237,7 +239,7 @@ class Controller:
         """Watch the cluster and reconcile as its leader until cancelled, then release the Lease."""
         try:
             async with asyncio.TaskGroup() as group:
-                for informer in (*self._informers, self._pdbs):
+                for informer in (*self._informers, self._pdbs, self._holds.informer):
                     group.create_task(informer.run())
                 group.create_task(self._policies.run())
                 group.create_task(self._recorder.run())

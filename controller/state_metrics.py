@@ -19,7 +19,7 @@ from controller.eviction.compression import CompressedObject, metrics_summary
 from controller.eviction.planning.measurements import WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import target_uid
 from controller.metrics import PREFIX
-from rules._holds import is_waiting
+from rules._hold.record import EvictionHold
 from rules.api import ConditionType, Eviction, Intent, ResponderState
 from rules.policies import WAIT_RESPONDER
 from rules.turns import find_active_responder
@@ -38,6 +38,7 @@ class StateCollector(Collector):
         heard: Callable[[], dict[str, float]],
         now: Callable[[], datetime],
         leads: Callable[[], bool],
+        hold_of: Callable[[str, str], EvictionHold | None] = lambda *_: None,
     ) -> None:
         """Create a collector that reads the informer caches and the work queue at each scrape.
 
@@ -49,6 +50,7 @@ class StateCollector(Collector):
         self._last_activity = heard
         self._now = now
         self._is_leader = leads
+        self._hold_of = hold_of
 
     def collect(self) -> Iterator[Metric]:
         yield self._watch_age_metric()
@@ -145,8 +147,7 @@ class StateCollector(Collector):
         turn = find_active_responder(eviction.status)
         if turn and turn.responder == WAIT_RESPONDER:
             return None
-        requests = self._cache.requests_of(namespace, target_uid(eviction))
-        if any(is_waiting(each.value) for each in requests):
+        if (hold := self._hold_of(namespace, target_uid(eviction))) and hold.is_waiting:
             return None
         reports = eviction.status.responders
         waited = next(

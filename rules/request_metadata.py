@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from hashlib import sha256
 from typing import Any, Final
 
-from rules._holds import HELD_LABEL, HOLD_ANNOTATIONS
+from rules._hold.old_format import HELD_LABEL, HOLD_ANNOTATIONS
 from rules._slot_requests import REFUSAL_ANNOTATIONS, SLOTS_ANNOTATION
 from rules.api import EvictionRequest, Intent
 from rules.formats import MAX_LABEL_BYTES
@@ -136,7 +136,7 @@ def queued_reason(request: EvictionRequest) -> str:
 
 
 def withdrawal_patch() -> dict[str, Any]:
-    """Return the merge patch that withdraws a request, whether it is active, queued or waiting."""
+    """Return the merge patch that withdraws a request, whether it is active or queued."""
     annotations = dict.fromkeys((*QUEUE_ANNOTATIONS, *REFUSAL_ANNOTATIONS, *HOLD_ANNOTATIONS))
     return {
         "metadata": {"annotations": annotations, "labels": {HELD_LABEL: None}},

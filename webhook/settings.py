@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import Final
 
 from cluster.key import Key
-from rules._wait import DEFAULT_WAIT_LIMIT
+from rules._hold.limits import DEFAULT_WAIT_LIMIT
+from rules._hold.node import RECLAIM_TAINTS
 from rules.mutate import MUTATIONS
 from rules.mutation import ApiMode
 from webhook.gate.decision import GateMode
@@ -109,3 +110,5 @@ class WebhookSettings:
     """Whether the controller calls the endpoints of ``wait.until.httpGet``."""
     gate_secret_file: Path | None = None
     """File with the gate secret, reread while serving. ``gate_secret`` takes precedence."""
+    reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
+    """No policy holds the pods of a node with one of these taints."""

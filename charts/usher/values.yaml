@@ -128,7 +128,8 @@ registration:
     failurePolicy: Ignore
     # While the webhook is unavailable, also block evictions of pods that list responders. This does
     # not cover pods that only a `wait` policy selects. Before Kubernetes 1.36, it blocks all
-    # evictions in namespaces labeled `usher.dev/fail-closed=true` instead.
+    # evictions in namespaces labeled `usher.dev/fail-closed=true` instead. From 1.36, aggregated API
+    # servers that may not list pods fail their readiness check while this is on.
     failClosed: false
     # Limit `failClosed` to matching pods (Kubernetes 1.36 and newer). Set it for namespaces with
     # hundreds of pods: on each eviction, the API server checks every selected pod in the namespace.
@@ -295,6 +296,11 @@ controller:
   # Let policies use `wait.until.httpGet`: the controller then calls held pods on their own IP. This
   # also allows that traffic in the chart's NetworkPolicy.
   waitProbes: false
+  # No policy holds the pods of a node that has one of these taints, as it is about to be reclaimed.
+  reclaimTaints:
+    - aws-node-termination-handler/spot-itn
+    - cloud.google.com/impending-node-termination
+    - node.kubernetes.io/out-of-service
   # Request the eviction of pods on failed nodes, and withdraw the requests when the nodes recover.
   nodeHealth:
     # Enable node-health evictions. Disable Kubernetes' taint eviction or set `lead`; otherwise it

@@ -13,7 +13,7 @@ from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reasons import bare_pod, daemon_set_pod, local_data, mirror_pod
 from cli.preflight.results import PreflightResult
-from rules._wait_annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
+from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._workload_warnings import pod_warnings
 from rules.api import MAX_POD_RESPONDERS
 from rules.field import Path

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from cli._check.pods import PodForecast
 from cli._check.report import NodeReport, Outcome, Problem, worst_outcome
-from rules._holds import may_disrupt
+from rules._hold.responders import may_disrupt
 from rules._pdb_outlook import evictable_when_unready
 from rules.times import format_duration
 

@@ -14,7 +14,7 @@ from cli._check.state import (
     Webhook,
     read_gate_answer,
 )
-from cli._preflight_inputs import if_permitted, list_namespace_labels, list_policies
+from cli._preflight_inputs import if_permitted, list_holds, list_namespace_labels, list_policies
 from cli.exits import InputError
 from cli.pausing import find_lease
 from cli.preflight._settings import ControllerSettings
@@ -88,6 +88,7 @@ class CheckClient(Cluster):
             heard=None if evictions is None else responders_that_reported(evictions),
             policies=await list_policies(self, namespace, denials),
             namespace_labels=labels or {},
+            holds=await attempt(list_holds(self, namespace)) or {},
             settings=leadership.settings if leadership else ControllerSettings(),
         )
         state = ClusterState(

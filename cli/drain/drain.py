@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from datetime import timedelta
 from itertools import islice
 from typing import Final
@@ -15,7 +16,8 @@ from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
 from cli.status.live import StatusCache
-from cli.status.overview import PodFilter
+from cli.status.overview import Phase, PodFilter
+from cluster._hold.store import HOLDS
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.failures import (
@@ -30,6 +32,7 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES
+from rules._hold.record import RELEASE_ANNOTATION
 from rules.texts import printable
 from rules.times import ZERO
 
@@ -141,6 +144,13 @@ class Drain:
 
     def progress(self) -> DrainProgress:
         overview, history = self._cache.overview(PodFilter()), self._history
+        denied = (
+            replace(each, cause=history.denials.get(each.uid, each.cause))
+            if each.phase is Phase.FAILED
+            else each
+            for each in overview.evictions
+        )
+        overview = overview._replace(evictions=list(denied))
         evictions = {each.uid: each for each in overview.evictions}
         results, requests = self.preflight_results(), self._cache.requests()
         state = plan_drain(results, requests, evictions, self._spec, history, now=overview.now)
@@ -221,16 +231,30 @@ class Drain:
         now, spec, history = progress.overview.now, self._spec, self._history
         if not spec.then_evict or not spec.is_past_deadline(now):
             return
+        holds = self._cache.holds()
+        waiting = {
+            each.spec.pod.uid for each in holds if each.is_waiting and not each.is_overridden
+        }
         for pod in progress.standing.waiting:
             uid = pod.metadata.uid
             if pod.is_terminating or now - history.attempts.get(uid, ZERO) < _RETRY_INTERVAL:
                 continue
             history.attempts[uid] = now
-            with (
-                suppress(Conflict, NotFound, Rejected, *TRANSIENT),
-                _ignoring_terminating_namespace(),
-            ):
-                await self._cluster.evict(pod.key, uid, spec.delete_options)
+            with suppress(Conflict, NotFound), _ignoring_terminating_namespace():
+                try:
+                    if uid in waiting:
+                        await self._override_wait(pod)
+                    await self._cluster.evict(pod.key, uid, spec.delete_options)
+                except (Rejected, *TRANSIENT) as denial:
+                    history.denials[uid] = printable(str(denial))
+
+    async def _override_wait(self, pod: DrainedPod) -> None:
+        key = Key(pod.metadata.namespace, pod.metadata.uid)
+        patch = {"metadata": {"annotations": {RELEASE_ANNOTATION: "true"}}}
+        try:
+            await self._cluster.merge(HOLDS, key, patch)
+        except Forbidden as denied:
+            self._history.refusals[key.name] = f"is held by a policy: {denied.explanation}"
 
 
 @contextmanager

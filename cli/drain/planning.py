@@ -47,6 +47,8 @@ class DrainHistory:
     """The last ``pods/eviction`` call for ``--then-evict``."""
     blockers: dict[str, str] = field(default_factory=dict)
     """Why a due pod got no slot."""
+    denials: dict[str, str] = field(default_factory=dict)
+    """Why the last call for ``--then-evict`` was denied."""
 
 
 class RemainingPod(NamedTuple):

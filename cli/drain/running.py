@@ -1,6 +1,7 @@
 """Run a drain from start to finish: preflight checks, cordon, evictions and summary."""
 
 import asyncio
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -30,6 +31,7 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
+from cluster._hold.nodes import NodeReader
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
 from cluster.resources import EVICTIONS
@@ -66,7 +68,8 @@ class DrainRun:
         await observer.list_once()
         observer.raise_if_failing()
         spec = self._drain_spec(cluster, targets)
-        drain = Drain(cluster, observer, spec, await self._preflight_context(cluster, observer))
+        context = await self._preflight_context(cluster, observer, targets.nodes)
+        drain = Drain(cluster, observer, spec, context)
         await drain.select_pods()
         results = drain.preflight_results()
         is_refused = any(result.has_effect(DrainEffect.REFUSE) for result in results)
@@ -117,18 +120,22 @@ class DrainRun:
         )
 
     async def _preflight_context(
-        self, cluster: Cluster, observer: StatusCache[DrainedPod]
+        self, cluster: Cluster, observer: StatusCache[DrainedPod], targeted: Iterable[str]
     ) -> PreflightContext:
         budgets = await list_pdbs(cluster, self.namespace)
         is_native = await cluster.is_built_in(EVICTIONS, self.namespace or "default")
         leadership = observer.overview(PodFilter()).leadership
+        settings = leadership.settings if leadership else ControllerSettings()
+        nodes = NodeReader(cluster, settings.reclaim_taints)
         context = PreflightContext(
             cluster.time.now(),
             self._settings.permits,
             budgets,
             ApiMode.NATIVE if is_native else ApiMode.CRD,
             responders_that_reported(observer.evictions()),
-            settings=leadership.settings if leadership else ControllerSettings(),
+            settings=settings,
+            holds={each.spec.pod.uid: each for each in observer.holds()},
+            node_states={name: await nodes.read(name) for name in targeted},
         )
         siblings = await list_sibling_pods(cluster, observer.pods().values(), budgets)
         return await self._with_policies(cluster, with_sibling_pods(context, siblings))

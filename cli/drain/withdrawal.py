@@ -1,18 +1,25 @@
 """``--withdraw``: undo a drain. The controller then cancels the responders."""
 
+from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 
+import click
+
+from cli._preflight_inputs import list_holds
 from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
 from cli.preflight.pods import DrainedPod
+from cluster._hold.store import HOLDS
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound, Rejected
+from cluster.failures import Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from controller.eviction.planning.request import is_done
-from rules._holds import is_in_wait_phase
+from rules._hold.old_format import is_in_wait_phase
+from rules._hold.record import EvictionHold
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.request_metadata import (
@@ -27,7 +34,7 @@ from rules.request_metadata import (
 @dataclass(slots=True)
 class WithdrawalResult:
     count: int = 0
-    """The number of withdrawn requests."""
+    """The number of withdrawn requests, and of held calls that had none."""
     uncordoned: list[str] = field(default_factory=list)
     left: list[RemainingPod] = field(default_factory=list)
     """One entry per request that is still active."""
@@ -38,12 +45,15 @@ class WithdrawalResult:
 async def withdraw_requests(
     cluster: Cluster, spec: DrainSpec, namespace: str, dry_run: DryRun = DryRun.NONE
 ) -> WithdrawalResult:
-    """Withdraw the drain's and the gate's EvictionRequests, and uncordon the drained nodes.
+    """Withdraw the drain's and the gate's EvictionRequests, clear the clocks, and uncordon.
 
     With a pod selector the nodes stay cordoned, because their other pods are still being drained.
     """
     result = WithdrawalResult()
-    for pod, request in await _list_unfinished_requests(cluster, spec, namespace):
+    listed = await list_pods(cluster, spec.nodes, spec.pod_selector, namespace)
+    pods = {(p.metadata.namespace, p.metadata.uid): p for p in listed if spec.includes_pod(p)}
+    requests = await _list_unfinished_requests(cluster, pods, namespace)
+    for pod, request in requests:
         key, requester = Key(pod.metadata.namespace, request.metadata.name), request.spec.requester
         remains = f"is still requested by {requester}"
         if key != spec.request_key(pod) and requester != GATE_REQUESTER:
@@ -61,21 +71,40 @@ async def withdraw_requests(
             result.count += 1
             if caller := request.metadata.annotations.get(CALLER_ANNOTATION):
                 result.callers.add(caller)
+    counted = {pod.metadata.uid for pod, each in requests if each.spec.requester == GATE_REQUESTER}
+    remaining = {each.uid for each in result.left}  # another requester's clock goes on
+    ours = {uid for _, uid in pods} - remaining
+    for hold in await _delete_holds(cluster, ours, namespace, dry_run):
+        if hold.is_open and hold.status.callers and hold.spec.pod.uid not in counted:
+            result.count += 1
+            result.callers.add(hold.status.last_caller)
     for node in spec.nodes if spec.is_node_drain and not spec.pod_selector else ():
         await _patch(cluster, NODES, Key("", node), {"spec": {"unschedulable": None}}, dry_run)
         result.uncordoned.append(node)
     return result
 
 
+async def _delete_holds(
+    cluster: Cluster, uids: set[str], namespace: str, dry_run: DryRun
+) -> list[EvictionHold]:
+    try:
+        holds = [h for uid, h in (await list_holds(cluster, namespace)).items() if uid in uids]
+        for metadata in (each.metadata for each in holds if dry_run is DryRun.NONE):
+            with suppress(Conflict, NotFound):
+                await cluster.delete(HOLDS, Key(metadata.namespace, metadata.name), metadata.uid)
+    except Forbidden as denied:  # a role that was written for an earlier release
+        click.echo(f"Warning: the clocks of held pods stay: {denied.explanation}", err=True)
+        return []
+    return holds
+
+
 async def _list_unfinished_requests(
-    cluster: Cluster, spec: DrainSpec, namespace: str
+    cluster: Cluster, pods: Mapping[tuple[str, str], DrainedPod], namespace: str
 ) -> list[tuple[DrainedPod, EvictionRequest]]:
     """List the waiting, queued and active EvictionRequests for the drain's pods.
 
     Queued requests come first, so that none of them takes a slot that a withdrawal frees.
     """
-    listed = await list_pods(cluster, spec.nodes, spec.pod_selector, namespace)
-    pods = {(p.metadata.namespace, p.metadata.uid): p for p in listed if spec.includes_pod(p)}
     found = []
     async for page in cluster.pages(EVICTION_REQUESTS, namespace):
         for request in (decode_model(EvictionRequest, item) for item in page.items):

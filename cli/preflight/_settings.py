@@ -5,7 +5,8 @@ from datetime import timedelta
 from typing import NamedTuple
 
 from rules._durations import to_timedelta
-from rules._wait import DEFAULT_WAIT_LIMIT
+from rules._hold.limits import DEFAULT_WAIT_LIMIT
+from rules._hold.node import RECLAIM_TAINTS
 
 
 class ControllerSettings(NamedTuple):
@@ -16,12 +17,15 @@ class ControllerSettings(NamedTuple):
     has_probes: bool = True
     has_surge: bool = True
     is_recorded: bool = False
+    reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
 
 
 def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettings:
     wait_limit = to_timedelta(annotations.get("usher.dev/wait-limit", ""))
     deadline = to_timedelta(annotations.get("usher.dev/eviction-deadline", ""))
+    taints = annotations.get("usher.dev/reclaim-taints")
     return ControllerSettings(
+        reclaim_taints=RECLAIM_TAINTS if taints is None else tuple(taints.split(",")),
         wait_limit=DEFAULT_WAIT_LIMIT if wait_limit is None else wait_limit,
         eviction_deadline=deadline or timedelta.max,
         has_probes=annotations.get("usher.dev/wait-probes") != "false",

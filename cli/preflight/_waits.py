@@ -1,11 +1,16 @@
 """How long the ``wait`` of a pod's policies can hold it."""
 
-from datetime import datetime, timedelta
+from collections.abc import Sequence
+from datetime import timedelta
 from typing import NamedTuple
 
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules._wait import WaitingPod, decide_wait, longest_wait
+from rules._hold.conditions import WaitingPod
+from rules._hold.limits import WaitDecision, longest_wait
+from rules._hold.node import NodeState
+from rules._hold.phases import HoldInputs, decide_hold
+from rules._hold.record import EvictionHold
 from rules.policies import WAIT_RESPONDER, AnyPolicy, policy_selects_pod
 
 
@@ -30,30 +35,37 @@ def predict_wait(pod: DrainedPod, context: PreflightContext) -> PodWait:
     """Predict the wait of a drain that starts now or later.
 
     Labels, windows and endpoints count in full, because they change while a pod runs. Its age and
-    its annotations count as they are.
+    its annotations count as they are. A hold that is under way counts to its limit.
     """
-    cap, now = context.settings.wait_limit, context.now
-    if pod.status.phase != "Running":
+    cap, now = context.settings.wait_limit, context.now.replace(microsecond=0)
+    if pod.status.phase != "Running" and not pod.status.is_initializing:
         return PodWait()
     if context.policies is None:
         return PodWait(limit=cap) if WAIT_RESPONDER in pod.responders else PodWait()
-    found = PodWait()
-    for policy in selecting_policies(pod, context):
-        if (wait := policy.spec.wait) is None:
-            continue
-        until = decide_wait(_waiting_pod(pod, policy, now), now, cap, now).until
-        can_change = wait.while_ or wait.windows or wait.until
-        if limit := longest_wait([policy], cap) if can_change else (until or now) - now:
-            holds_now = found.holds_now or until is not None
-            found = PodWait((*found.policies, policy), max(found.limit, limit), holds_now)
-    return found
+    selecting = [each for each in selecting_policies(pod, context) if each.spec.wait]
+    decision = decide_pod_hold(pod, selecting, context)
+    if not selecting or (decision.reason and not decision.holds):
+        return PodWait()
+    changing = [p for p in selecting if (w := p.spec.wait) and (w.while_ or w.windows or w.until)]
+    limit = (decision.until or now) - now
+    if decision.is_provisional or not decision.holds:
+        limit = max(limit, longest_wait(changing, cap))
+    policies = (p for p in selecting if p in changing or decide_pod_hold(pod, [p], context).holds)
+    return PodWait(tuple(policies), limit, decision.holds) if limit else PodWait()
 
 
-def _waiting_pod(pod: DrainedPod, policy: AnyPolicy, now: datetime) -> WaitingPod:
-    return WaitingPod(
-        pod.metadata.creation_timestamp or now,
-        pod.metadata.labels,
-        (policy,),
-        annotations=pod.metadata.annotations,
+def decide_pod_hold(
+    pod: DrainedPod, policies: Sequence[AnyPolicy], context: PreflightContext
+) -> WaitDecision:
+    """Decide as the gate would now, for a pod that has started."""
+    metadata, settings = pod.metadata, context.settings
+    waiting = WaitingPod(
+        metadata.creation_timestamp or context.now,
+        metadata.labels,
+        policies,
+        annotations=metadata.annotations,
         start_time=pod.status.start_time,
     )
+    node = context.node_states.get(pod.spec.node_name, NodeState())
+    inputs = HoldInputs(waiting, node, settings.wait_limit, settings.has_probes)
+    return decide_hold(context.holds.get(metadata.uid, EvictionHold()), inputs, context.now)

@@ -9,6 +9,8 @@ from typing import NamedTuple
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
+from rules._hold.node import NodeState
+from rules._hold.record import EvictionHold
 from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget
 from rules.policies import AnyPolicy
@@ -60,6 +62,9 @@ class PreflightContext:
     """For each PDB that allows 0, the scheduler's reason for not placing one of its pods."""
     surge_obstacles: Mapping[Key, str] = field(default_factory=dict)
     """Why surge cannot replace a workload's pods, by namespace and ``Kind/name``, if known."""
+    holds: Mapping[str, EvictionHold] = field(default_factory=dict)
+    """By pod UID."""
+    node_states: Mapping[str, NodeState] = field(default_factory=dict)
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

@@ -3,10 +3,11 @@
 from typing import Any
 
 from cluster.key import Key
-from rules.api import TERMINAL_PHASES, ApiType, OwnerReference, Pod, Time
+from rules._hold.conditions import StatusWithInitContainers
+from rules.api import TERMINAL_PHASES, ApiType, Condition, OwnerReference, Pod, Time
 from rules.disruption_slots import workload_of
 from rules.pdbs import READY, PodForPdbCheck
-from rules.pod_parts import ScheduledPodSpec, StatusWithConditions
+from rules.pod_parts import ScheduledPodSpec
 from rules.responders import effective_responders_pod, responders_of
 from rules.states import is_condition_true
 
@@ -31,7 +32,8 @@ class DrainedPodSpec(ScheduledPodSpec):
     termination_grace_period_seconds: int = 0
 
 
-class _DrainedPodStatus(StatusWithConditions):
+class _DrainedPodStatus(StatusWithInitContainers):
+    conditions: tuple[Condition, ...] = ()
     start_time: Time | None = None
 
 

@@ -5,7 +5,8 @@ from typing import Annotated
 
 from cli.durations import Duration
 from cli.settings.model import Option, Options
-from rules._wait import DEFAULT_WAIT_LIMIT
+from rules._hold.limits import DEFAULT_WAIT_LIMIT
+from rules._hold.node import RECLAIM_TAINTS
 from rules.policy._installation import Installation
 
 
@@ -26,6 +27,14 @@ class ResponderPolicyOptions(Options):
             "--wait-probes/--no-wait-probes",
         ),
     ] = False
+    reclaim_taint: Annotated[
+        tuple[str, ...],
+        Option(
+            "No policy holds the pods of a node with this taint, as it is about to be reclaimed. "
+            "May be repeated. Give the webhook and the controller the same values.",
+            metavar="KEY",
+        ),
+    ] = RECLAIM_TAINTS
     pod_policies: Annotated[
         bool,
         Option(

@@ -249,7 +249,7 @@ class ControllerOptions(
                 deadline=self.eviction_deadline,
             ),
             gate_patience=self.gate_patience,
-            wait=WaitSettings(self.wait_limit, self.wait_probes),
+            wait=WaitSettings(self.wait_limit, self.wait_probes, self.reclaim_taint),
             installation=self._installation(self.gate, self.gate_exclude_namespace),
             node_health=self.node_health_settings(),
             surges=self.surge_settings(lease),

@@ -177,5 +177,6 @@ class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyO
             wait_limit=self.wait_limit,
             gate_mutating=self.gate_mutating,
             wait_probes=self.wait_probes,
+            reclaim_taints=self.reclaim_taint,
             gate_secret_file=self.gate_secret_file,
         )

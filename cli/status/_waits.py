@@ -1,18 +1,13 @@
-"""The hold of a policy's ``wait``, whether the gate or the wait responder applies it. No I/O."""
+"""The hold of a policy's ``wait``, as the status shows it. No I/O."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import NamedTuple
 
-from rules._holds import (
-    WAIT_LIMIT_ANNOTATION,
-    WAIT_REASON_ANNOTATION,
-    WAIT_START_ANNOTATION,
-    is_waiting,
-)
+from rules._hold.record import EvictionHold
+from rules._hold.requests import first_hold, has_old_hold
 from rules.api import EvictionRequest
 from rules.policies import WAIT_RESPONDER
-from rules.request_metadata import time_from_annotation
 from rules.turns import ActiveResponder
 
 
@@ -20,18 +15,29 @@ class PolicyHold(NamedTuple):
     reason: str
     since: datetime | None
     limit: datetime | None = None
-    """When ``atMost`` ends the hold. The wait responder names it only in ``reason``."""
+    """When ``atMost`` ends the hold. Without a record, it is only in ``reason``."""
+    caller: str = ""
+    """The user whose ``pods/eviction`` call the gate last held."""
 
 
-def find_hold(
-    requests: Iterable[EvictionRequest], turn: ActiveResponder | None
-) -> PolicyHold | None:
-    if request := next(filter(is_waiting, requests), None):
-        return PolicyHold(
-            request.metadata.annotations[WAIT_REASON_ANNOTATION],
-            time_from_annotation(request, WAIT_START_ANNOTATION),
-            time_from_annotation(request, WAIT_LIMIT_ANNOTATION),
-        )
+def waiting_holds(
+    holds: Iterable[EvictionHold], requests: Iterable[EvictionRequest]
+) -> Iterator[EvictionHold]:
+    """Yield the records of the pods that a policy holds, also where Usher 0.3 still keeps them."""
+    by_uid = {
+        pod.uid: first_hold(request.metadata.namespace, pod, "", [request], None)
+        for request in filter(has_old_hold, requests)
+        if (pod := request.spec.target.pod)
+    }
+    by_uid |= {hold.spec.pod.uid: hold for hold in holds}
+    return (hold for hold in by_uid.values() if hold.is_waiting)
+
+
+def find_hold(record: EvictionHold | None, turn: ActiveResponder | None) -> PolicyHold | None:
+    if record is not None:
+        status = record.status
+        since = status.clocks.start_time or status.clocks.attempt_time
+        return PolicyHold(status.reason, since, status.limit_time, status.last_caller)
     if turn is not None and turn.responder == WAIT_RESPONDER and turn.heartbeat_time:
         return PolicyHold(turn.message, turn.start_time)
     return None

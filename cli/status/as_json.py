@@ -77,7 +77,11 @@ def _pod_json(eviction: PodEviction, now: datetime) -> dict[str, Any]:
         },
         "nextResponder": turn and turn.next_responder,
         "wait": eviction.hold
-        and {"message": eviction.hold.reason, "limit": _format_optional_time(eviction.hold.limit)},
+        and {
+            "message": eviction.hold.reason,
+            "limit": _format_optional_time(eviction.hold.limit),
+            "caller": eviction.hold.caller or None,
+        },
         "refusal": refusal
         and {
             "attempts": refusal.count,

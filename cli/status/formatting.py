@@ -66,7 +66,7 @@ def status_message(eviction: PodEviction) -> str:
     elif eviction.refusal is not None:
         text = "; ".join(filter(None, (clarify_counts(eviction.refusal.words), eviction.cause)))
     elif eviction.failure is not None:
-        text = eviction.failure.message
+        text = " ".join(filter(None, (eviction.failure.message, eviction.cause)))
     elif eviction.cause:
         # The state already says what these prefixes say.
         text = eviction.cause.removeprefix(STUCK_TERMINATING_PREFIX)
@@ -98,7 +98,10 @@ def describe_turn_times(turn: ActiveResponder, now: datetime) -> Iterator[str]:
 
 def requesters(eviction: PodEviction, now: datetime | None) -> str:
     """Format a pod's requesters, adding who last called ``pods/eviction`` through the gate."""
-    return ", ".join(_describe_requester(request, now) for request in eviction.requests)
+    names = [_describe_requester(request, now) for request in eviction.requests]
+    if not names and eviction.hold and (caller := eviction.hold.caller):
+        return printable(caller.removeprefix("system:serviceaccount:"))
+    return ", ".join(names)
 
 
 def _describe_requester(request: EvictionRequest, now: datetime | None) -> str:

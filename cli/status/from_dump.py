@@ -12,13 +12,15 @@ from cli.status.selecting import NODE, split_pods_and_nodes
 from cluster.files.documents import Document, read_documents
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
+from rules._hold.record import EvictionHold
 from rules.api import ApiType
 from rules.decode import DecodeError, decode_model
 from rules.texts import printable
 
 
-class _DumpedPods(ApiType):
+class _Dumped(ApiType):
     pods: tuple[PartialPod, ...] = ()
+    eviction_holds: tuple[EvictionHold, ...] = ()
 
 
 def overview_of_dump(
@@ -31,7 +33,7 @@ def overview_of_dump(
     try:
         data = source.read()
         value = read_dump(source.name, data).value
-        snapshot, status_pods = decode_model(Snapshot, value), decode_model(_DumpedPods, value).pods
+        snapshot, dumped = decode_model(Snapshot, value), decode_model(_Dumped, value)
     except OSError as error:
         raise InputError(f"{source.name}: {error.strerror}") from None
     except DecodeError as error:
@@ -40,13 +42,15 @@ def overview_of_dump(
         problem = "holds no Kubernetes object; did the command that wrote it fail?"
         raise InputError(printable(f"{source.name}: {problem}"))
     keys = [Key(pod.metadata.namespace, pod.metadata.name) for pod in snapshot.pods]
-    pods = dict(zip(keys, map(summarize_pod, status_pods), strict=True))
+    pods = dict(zip(keys, map(summarize_pod, dumped.pods), strict=True))
     known_nodes = {pod.node for pod in pods.values()}
     nodes = {name for name in names if name.startswith(NODE) or name in known_nodes}
     pod_filter = split_pods_and_nodes(names, nodes, namespace)
     if missing := next((pod for pod in pod_filter.pods if not _dump_has_pod(pod, pods)), None):
         raise InputError(f"{source.name}: there is no node and no pod '{missing.name}'")
-    found = pod_evictions(pods, snapshot.evictions, snapshot.eviction_requests)
+    found = pod_evictions(
+        pods, snapshot.evictions, snapshot.eviction_requests, dumped.eviction_holds
+    )
     in_namespace = (each for each in found if namespace in ("", each.pod.namespace))
     return Overview(
         now=now,

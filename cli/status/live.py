@@ -12,6 +12,7 @@ from cli.exits import InputError
 from cli.pausing import find_lease
 from cli.status.leadership import Leadership, read_leader_status
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
+from cluster._hold.store import HOLDS
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, Unauthenticated
 from cluster.informer import Informer
@@ -19,6 +20,7 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
 from cluster.store import Store
 from controller.upstream_controller import UpstreamDetector
+from rules._hold.record import EvictionHold
 from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded, decode
 
@@ -32,7 +34,7 @@ _WATCH_POLL_SECONDS: Final = 0.05
 
 
 class StatusCache(Generic[PodT]):
-    """Caches pods, Evictions, EvictionRequests and the controller's Lease."""
+    """Caches pods, Evictions, EvictionRequests, holds and the controller's Lease."""
 
     def __init__(
         self,
@@ -71,6 +73,8 @@ class StatusCache(Generic[PodT]):
         self._requests = self._new_informer(
             EVICTION_REQUESTS, partial(decode, EvictionRequest), namespace
         )
+        # Optional: an earlier release has no such CRD, and its roles lack the permission.
+        self._holds = self._new_informer(HOLDS, partial(decode, EvictionHold), namespace)
 
     def _new_informer(
         self,
@@ -98,13 +102,16 @@ class StatusCache(Generic[PodT]):
 
     async def list_once(self) -> None:
         """Fill the caches without watching. Raises ClusterFailure if the API server is down."""
-        await asyncio.gather(*(informer.list_once() for informer in self._informers))
+        await asyncio.gather(
+            *(informer.list_once() for informer in (*self._informers, self._holds))
+        )
         await self._poll()
 
     @asynccontextmanager
     async def run_informers(self) -> AsyncIterator[None]:
         """Run the informers and poll the Lease for the duration of the ``with`` block."""
         work = [self._keep_polling(), *(informer.run() for informer in self._informers)]
+        work += [] if self._holds.failure else [self._holds.run()]
         self._tasks = [asyncio.create_task(each) for each in work]
         try:
             yield
@@ -176,8 +183,9 @@ class StatusCache(Generic[PodT]):
         pods = None
         if all(informer.synced.is_set() for informer in self._pods):
             pods = {key: self._summarize(pod) for key, pod in self.pods().items()}
-        found = pod_evictions(pods, self.evictions(), self.requests().values())
+        found = pod_evictions(pods, self.evictions(), self.requests().values(), self.holds())
         errors = [self._lease_error, *(informer.not_ready_reason for informer in self._informers)]
+        errors += [self._holds.not_ready_reason] * isinstance(self._holds.failure, Forbidden)
         return Overview(
             now=self._cluster.time.now(),
             leadership=self._leadership,
@@ -195,6 +203,9 @@ class StatusCache(Generic[PodT]):
 
     def requests(self) -> dict[Key, EvictionRequest]:
         return {entry.key: entry.value for entry in self._requests.store}
+
+    def holds(self) -> list[EvictionHold]:
+        return [entry.value for entry in self._holds.store]
 
     def cache_own_write(self, request: Encoded) -> None:
         """Cache an EvictionRequest that this process wrote, ahead of its watch event."""

@@ -9,12 +9,12 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from cli.status._remaining import PodOnCordonedNode
-from cli.status._waits import PolicyHold, find_hold
+from cli.status._waits import PolicyHold, find_hold, waiting_holds
 from cli.status.leadership import Leadership
 from cluster.key import Key
 from controller.evictor.planning import AttemptResult, EvictionAttempts
 from rules._absent_responders import absent_responder_message
-from rules._holds import is_waiting
+from rules._hold.record import EvictionHold
 from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
 from rules.current_eviction import relevant_eviction
 from rules.pod_parts import SpecWithNodeName
@@ -96,7 +96,7 @@ class PodEviction:
     is_terminating: bool
     phase: Phase
     requests: tuple[EvictionRequest, ...]
-    """The active, queued and waiting requests, oldest first."""
+    """The active and queued requests, oldest first."""
     eviction: Eviction | None = None
     turn: ActiveResponder | None = None
     refusal: EvictionAttempts | None = None
@@ -165,24 +165,31 @@ def pod_evictions(
     pods: Mapping[Key, PodSummary] | None,
     evictions: Iterable[Eviction],
     requests: Iterable[EvictionRequest],
+    holds: Iterable[EvictionHold] = (),
 ) -> list[PodEviction]:
     """List the evictions in progress, oldest first. ``pods`` is None if pods cannot be read."""
     evictions_of: dict[tuple[Key, str], list[Eviction]] = defaultdict(list)
     requests_of: dict[tuple[Key, str], list[EvictionRequest]] = defaultdict(list)
+    requests = list(requests)
+    waiting = {
+        (Key(each.metadata.namespace, each.spec.pod.name), each.spec.pod.uid): each
+        for each in waiting_holds(holds, requests)
+    }
     for eviction in evictions:
         if target := _target_pod(eviction):
             evictions_of[target].append(eviction)
     for request in requests:
-        is_open = wants_eviction(request) or is_queued(request) or is_waiting(request)
+        is_open = wants_eviction(request) or is_queued(request)
         if is_open and (target := _target_pod(request)):
             requests_of[target].append(request)
     found = []
-    for target in dict.fromkeys((*evictions_of, *requests_of)):
+    for target in dict.fromkeys((*evictions_of, *requests_of, *waiting)):
         pod = pods.get(target[0]) if pods is not None else PodSummary()
         if pod is None or (pods is not None and pod.uid != target[1]):
             continue  # deleted, or replaced by a pod of the same name
         by_age = sorted(requests_of[target], key=lambda r: r.metadata.creation_timestamp or ZERO)
-        found.append(_summarize_eviction(target, pod, evictions_of[target], tuple(by_age)))
+        hold = waiting.get(target)
+        found.append(_summarize_eviction(target, pod, evictions_of[target], tuple(by_age), hold))
     return sorted(filter(None, found), key=lambda each: (each.waiting_since, each.pod))
 
 
@@ -202,6 +209,7 @@ def _summarize_eviction(
     pod: PodSummary,
     evictions: list[Eviction],
     requests: tuple[EvictionRequest, ...],
+    hold: EvictionHold | None,
 ) -> PodEviction | None:
     """Describe one pod's eviction, or return None if it is over or was never requested."""
     eviction = relevant_eviction(evictions)
@@ -213,15 +221,19 @@ def _summarize_eviction(
         # The Eviction succeeds when the containers stop, but drains wait until the pod is deleted.
         cause = stuck_terminating_cause(pod.finalizers, pod.node)
         return replace(entry, phase=Phase.EVICTING, eviction=eviction, cause=cause)
-    if progress.stage is EvictionStage.SUCCEEDED or (progress.failure and not requests):
+    is_called = hold is not None and bool(hold.status.callers or not hold.status.requested)
+    is_over = (progress.failure or eviction is None) and not (requests or is_called)
+    if progress.stage is EvictionStage.SUCCEEDED or is_over:
         return None
-    if requests and not any(map(wants_eviction, requests)):
-        return _with_hold(replace(entry, cause=queued_reason(requests[0])))
-    return _with_hold(_with_eviction_progress(replace(entry, eviction=eviction), progress))
+    if (requests or is_called) and not any(map(wants_eviction, requests)):
+        return _with_hold(
+            replace(entry, cause=queued_reason(requests[0]) if requests else ""), hold
+        )
+    return _with_hold(_with_eviction_progress(replace(entry, eviction=eviction), progress), hold)
 
 
-def _with_hold(entry: PodEviction) -> PodEviction:
-    hold = find_hold(entry.requests, entry.turn)
+def _with_hold(entry: PodEviction, record: EvictionHold | None) -> PodEviction:
+    hold = find_hold(record, entry.turn)
     if hold is None or entry.phase in (Phase.FAILED, Phase.WITHDRAWN):
         return entry
     if entry.is_terminating:

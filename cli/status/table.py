@@ -54,8 +54,8 @@ def _eviction_detail_lines(eviction: PodEviction, now: datetime) -> Iterator[str
         times = ", ".join(formatting.describe_turn_times(turn, now))
         yield f"{times}; next: {formatting.describe_next_responder(turn)}"
     facts = [f"on {eviction.node}"] if eviction.node else []
-    if eviction.requests:
-        facts.append(f"requested by {formatting.requesters(eviction, now)}")
+    if requesters := formatting.requesters(eviction, now):
+        facts.append(f"requested by {requesters}")
     if (deadline := eviction.deadline) is not None:
         is_ahead = deadline > now and eviction.phase is not Phase.FAILED
         due = formatting.format_due_time(deadline, now) if is_ahead else format_time(deadline)

@@ -88,7 +88,7 @@ class Writer:
         return True
 
     async def _apply(self, write: Write, document: Mapping[str, Any], manager: str) -> Encoded:
-        with self._write_as_leader(write.resource, write.subresource):
+        with self.write_as_leader(write.resource, write.subresource):
             return await self._cluster.apply(
                 BY_NAME[write.resource],
                 write.key,
@@ -99,19 +99,19 @@ class Writer:
 
     async def merge(self, resource: str, key: Key, patch: Mapping[str, Any]) -> None:
         """Send a merge patch and cache the result. Raises ClusterFailure and NotLeadingError."""
-        with self._write_as_leader(resource):
+        with self.write_as_leader(resource):
             response = await self._cluster.merge(BY_NAME[resource], key, patch)
         self._update_cache[resource](response)
 
     async def evict(self, pod: Key, uid: str, options: Mapping[str, Any] | None = None) -> None:
         """Call the eviction subresource. Raises ClusterFailure and NotLeadingError."""
-        with self._write_as_leader("pods", "eviction"):
+        with self.write_as_leader("pods", "eviction"):
             await self._cluster.evict(pod, uid, options)
 
     async def delete(self, resource: str, key: Key, metadata: ObjectMeta) -> None:
         """Delete an object, unless it has changed. Raises ClusterFailure and NotLeadingError."""
         version = metadata.resource_version
-        with self._write_as_leader(resource):
+        with self.write_as_leader(resource):
             await self._cluster.delete(BY_NAME[resource], key, metadata.uid, version)
         _log.info("deleted", resource=resource, namespace=key.namespace, name=key.name)
 
@@ -120,11 +120,11 @@ class Writer:
 
         Raises ClusterFailure and NotLeadingError.
         """
-        with self._write_as_leader("pods"):
+        with self.write_as_leader("pods"):
             await self._cluster.delete(PODS, pod, uid)
 
     @contextmanager
-    def _write_as_leader(self, resource: str, subresource: str = "") -> Iterator[None]:
+    def write_as_leader(self, resource: str, subresource: str = "") -> Iterator[None]:
         """Check leadership before a write, and count its result afterwards."""
         if not self._may_write():
             raise NotLeadingError

@@ -3,19 +3,21 @@
 from datetime import timedelta
 
 from cluster.resources import EVICTION_REQUESTS
-from cluster.store import Change
+from cluster.store import Change, decode_metadata
+from controller._hold.reconciler import GATE_HOLD, HoldReconciler
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.routing import target_uid
-from controller.gate._holds import GATE_HOLD, HoldReconciler
 from controller.gate.queue_reconciler import GATE_SLOTS, GateQueueReconciler
 from controller.gate.reconciler import GateReconciler
 from rules.api import Eviction, EvictionRequest
+from rules.decode import Encoded
 from rules.pdbs import DisruptionBudget
 
 
 class GateAddOn(AddOn):
     def __init__(self, patience: timedelta, core: AddOnContext) -> None:
+        self._core = core
         self._withdrawals = GateReconciler(
             patience,
             core.cluster,
@@ -27,7 +29,7 @@ class GateAddOn(AddOn):
             core.enqueue,
         )
         self._slots = GateQueueReconciler(patience, core, self._withdrawals.report_withdrawal)
-        self._holds = HoldReconciler(patience, core, self._withdrawals.report_withdrawal)
+        self._holds = HoldReconciler(patience, core, self._withdrawals.counter)
         self.handlers = {
             **self._withdrawals.handlers,
             GATE_SLOTS: self._slots.run,
@@ -41,17 +43,23 @@ class GateAddOn(AddOn):
     async def run(self) -> None:
         self._withdrawals.enqueue_all()
         self._slots.enqueue_all()
-        self._holds.enqueue_all()
+        await self._holds.enqueue_all()
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:
         self._withdrawals.request_changed(change)
         self._slots.request_changed(change)
-        if change.new is not None:
-            self._holds.enqueue(change.new)
+        if entry := change.new or change.old:
+            self._holds.enqueue_pod(entry.key.namespace, target_uid(entry.value))
 
     def eviction_changed(self, change: Change[Eviction]) -> None:
         if entry := change.new or change.old:
             self._holds.enqueue_pod(entry.key.namespace, target_uid(entry.value))
+
+    def on_pod_event(self, document: Encoded) -> None:
+        """Review a pod's hold. This sees annotations too, which the pod cache drops."""
+        if len(self._core.waits.holds.informer.store):
+            metadata = decode_metadata(document)
+            self._holds.enqueue_pod(metadata.namespace, metadata.uid)
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
         if change.old is not None:

@@ -18,7 +18,8 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
-from rules._holds import HOLD_ANNOTATIONS, WAIT_START_ANNOTATION
+from rules._hold.limits import NOT_HELD, WaitDecision
+from rules._hold.old_format import HOLD_ANNOTATIONS
 from rules._pdb_outlook import needs_always_allow
 from rules._slot_requests import (
     REFUSAL_ANNOTATIONS,
@@ -27,7 +28,6 @@ from rules._slot_requests import (
     is_backing_off,
     refusal_count,
 )
-from rules._wait import NOT_HELD, WaitDecision
 from rules.api import EvictionRequest, Intent
 from rules.disruption_slots import EvictionBlocker, EvictionCandidate, find_blocker
 from rules.node_drain import NodeDrainState
@@ -165,7 +165,7 @@ def plan_queue_updates(
             elif denial := _lasting_denial(held, state, now):
                 planned.append(_requeue_request(held.request, denial, now))
             elif held.waiting_since and pdbs_for_pod(held.pod.pod, state.budgets or ()):
-                planned.append(_yield_slot(held.request, held.waiting_since, now))
+                planned.append(_yield_slot(held.request, now))
         elif _is_request_abandoned(held, now, patience):
             planned.append(dequeue_request(held.request))
         else:
@@ -281,12 +281,7 @@ class _EvictionSlotAllocator:
 
 
 def _block_for_wait(held: GatedPod) -> Iterator[GateRequestUpdate]:
-    """Keep a waiting pod in the queue, with the clock that the wait responder continues."""
-    wanted = {
-        BLOCKER_ANNOTATION: held.wait.message,
-        OFFER_ANNOTATION: None,
-        WAIT_START_ANNOTATION: format_time(held.wait.start) if held.wait.start else None,
-    }
+    wanted = {BLOCKER_ANNOTATION: held.wait.message, OFFER_ANNOTATION: None}
     stored = held.request.metadata.annotations
     if any(stored.get(name) != value for name, value in wanted.items()):
         yield GateRequestUpdate(QueueAction.BLOCK, held.request, wanted)
@@ -321,13 +316,8 @@ def _requeue_request(
     return GateRequestUpdate(QueueAction.REQUEUE, request, changes)
 
 
-def _yield_slot(request: EvictionRequest, since: datetime, now: datetime) -> GateRequestUpdate:
-    start = time_from_annotation(request, WAIT_START_ANNOTATION) or since
-    changes = {
-        QUEUED_ANNOTATION: format_time(now),
-        BLOCKER_ANNOTATION: "a policy holds the pod",
-        WAIT_START_ANNOTATION: format_time(start),
-    }
+def _yield_slot(request: EvictionRequest, now: datetime) -> GateRequestUpdate:
+    changes = {QUEUED_ANNOTATION: format_time(now), BLOCKER_ANNOTATION: "a policy holds the pod"}
     return GateRequestUpdate(QueueAction.YIELD, request, changes)
 
 

@@ -67,7 +67,7 @@ class GateReconciler:
         self._writer = writer
         self._update_cache = learn
         self._record = record
-        self._withdrawals = withdrawals_counter(metrics.registry)
+        self.counter = withdrawals_counter(metrics.registry)
         self._enqueue = add
         self._nodes = NodeDrainCache(cluster)
 
@@ -151,7 +151,7 @@ class GateReconciler:
     def report_withdrawal(self, request: EvictionRequest, cause: WithdrawalCause) -> None:
         """Count and log a withdrawal, and record its Event."""
         namespace, pod = request.metadata.namespace, request.spec.target.pod or PodReference()
-        self._withdrawals.labels(cause).inc()
+        self.counter.labels(cause).inc()
         event = withdrawal_event(cause, request, self._idle_timeout)
         _log.info(event.message, namespace=namespace, pod=pod.name)
         evictions = self._cache.evictions_of(namespace, pod.uid)

@@ -5,7 +5,7 @@ from typing import Final
 
 from cachetools import LRUCache
 
-from cluster._wait_events import wait_expired_event
+from cluster._hold.events import wait_expired_event
 from cluster.key import Key
 from controller.add_on import AddOnContext
 from controller.eviction.planning.events import object_reference
@@ -25,7 +25,7 @@ class PodStates:
     def __init__(self, core: AddOnContext) -> None:
         self._core = core
         self._held: LRUCache[str, bool] = LRUCache(_MAX_HELD_PODS)
-        """The UIDs of the pods that a wait policy held at the last check."""
+        """The UIDs of the pods without a request that a policy held at the last check."""
 
     async def find_hold(self, pod: Key, uid: str, since: datetime | None = None) -> str:
         """Return why a wait policy holds the pod, or "". Report a hold that ``atMost`` ends.
@@ -33,7 +33,10 @@ class PodStates:
         ``since`` starts the clock of a pod whose eviction nobody requested.
         """
         waits = self._core.waits
-        decision = await (waits.check_since(pod, uid, since) if since else waits.check(pod, uid))
+        if since is None:
+            decision = await waits.check(pod, uid)
+            return decision.message if decision.holds else ""
+        decision = await waits.check_since(pod, uid, since)
         if decision.holds:
             self._held[uid] = True
             return decision.message

@@ -6,12 +6,14 @@ from typing import Final, NamedTuple
 
 from prometheus_client import Counter
 
+from cluster._hold.nodes import NodeReader
 from cluster._policy_cache import PolicyCache
-from cluster._wait_reader import WaitReader
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from rules import _wait
+from rules._hold import limits
+from rules._hold.conditions import WaitingPod
+from rules._hold.record import Clocks
 from rules.facts import PodToEvictLookup
 
 CACHE_SECONDS: Final = 30
@@ -27,15 +29,19 @@ class WaitDecision(NamedTuple):
 
 
 def decide_wait(
-    pod: _wait.WaitingPod | None, start: datetime, cap: timedelta, now: datetime
+    pod: WaitingPod | None, start: datetime, cap: timedelta, now: datetime
 ) -> WaitDecision:
-    return WaitDecision(*_wait.decide_wait(pod, start, cap, now)[:2])
+    if pod is None:
+        return WaitDecision("the pod is not running")
+    if not pod.is_node_ready:
+        return WaitDecision("the pod's node is not ready")
+    return WaitDecision(*limits.decide_wait(pod, Clocks(start, start), cap, now)[:2])
 
 
 def hold_pod_until_timeout(
     reason: str, start: datetime, limit: timedelta, now: datetime
 ) -> WaitDecision:
-    return WaitDecision(*_wait.hold_to_limit(reason, start, limit, now)[:2])
+    return WaitDecision(*limits.hold_to_limit(reason, start, limit, now)[:2])
 
 
 class RunningPod(NamedTuple):
@@ -55,7 +61,7 @@ class WaitPolicyReader:
     def _reset(self) -> None:
         # A cache that is not running lists directly.
         self._policies = PolicyCache(self._cluster, Counter("unused", "", registry=None))
-        self._nodes = WaitReader(self._cluster)
+        self._nodes = NodeReader(self._cluster)
 
     async def get_running_pod(self, key: Key, uid: str) -> RunningPod | None:
         lookup = PodToEvictLookup(*key)
@@ -64,9 +70,10 @@ class WaitPolicyReader:
             return None
         return RunningPod(key.namespace, pod.node, pod.created, pod.labels)
 
-    async def pod_with_policies(self, pod: RunningPod, *, refresh: bool) -> _wait.WaitingPod:
+    async def pod_with_policies(self, pod: RunningPod, *, refresh: bool) -> WaitingPod:
         if refresh:
             self._reset()
         policies = (await self._policies.read_wait_policies(pod.namespace)).selecting(pod.labels)
-        is_ready = await self._nodes.is_node_ready(pod.node)
-        return _wait.WaitingPod(pod.created, pod.labels, list(policies), is_ready)
+        node = await self._nodes.get(pod.node, self._cluster.time.now())
+        is_ready = not (node.not_ready_since or node.lost)
+        return WaitingPod(pod.created, pod.labels, list(policies), is_ready)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from rules._holds import PROBE_LIFETIME
+from rules._hold.record import PROBE_LIFETIME
 
 LAPSE_TIME: Final = PROBE_LIFETIME + timedelta(seconds=5)
 """How long after a yes the caches show an eviction that was admitted on it."""

@@ -1,13 +1,14 @@
-"""Probes the pods that wait only for ``until.httpGet``, and tells the gate their answers.
+"""Probes the pods that wait only for ``until.httpGet``, and records their answers.
 
 Each pod has a task of its own, so no endpoint can occupy a worker of the controller.
 """
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
+from functools import partial
 from typing import Any, Final, TypeAlias
 
 import aiohttp
@@ -16,28 +17,23 @@ import structlog
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from cluster.resources import EVICTION_REQUESTS, PODS
+from cluster.resources import PODS
 from cluster.store import Entry
-from controller._waits import is_open
 from controller.add_on import AddOnContext
 from controller.eviction.caches import PodCacheEntry, unpack_pod
 from controller.eviction.writer import NotLeadingError
 from controller.wait import _http_probe
 from controller.wait._probe_turns import LAPSE_TIME, WorkloadState, WorkloadTurn
-from rules._holds import PROBE_LIFETIME, PROBE_PASSED_ANNOTATION, PROBE_PROBLEM_ANNOTATION
-from rules._wait import NOT_PROBED, needed_probes
-from rules.api import EvictionRequest
+from rules._hold.conditions import NOT_PROBED
+from rules._hold.phases import needed_probes, record_probe
 from rules.decode import DecodeError
 from rules.disruption_slots import STUCK_TIME
 from rules.policies import HttpGet
-from rules.request_metadata import GATE_REQUESTER, time_from_annotation
-from rules.times import ZERO, format_time
+from rules.times import ZERO
 
 INTERVAL_SECONDS: Final = 2.0
 MAX_CONCURRENT: Final = 100
 """Calls in flight to endpoints that answer, and as many again to endpoints that timed out."""
-_RENEWAL: Final = timedelta(seconds=4)
-"""The age at which a stored yes is written again."""
 
 _Workload: TypeAlias = tuple[str, str]
 _log = structlog.get_logger()
@@ -50,31 +46,24 @@ class _ProbedPod:
     workload: _Workload
     """Its namespace and owner. A pod without an owner is a workload of its own."""
     document: Mapping[str, Any] | None = None
+    changes: int = 0
     problem: str = NOT_PROBED
     asked: datetime = ZERO
     has_timed_out: bool = False
 
 
 class Prober:
-    def __init__(self, core: AddOnContext, on_yes: Callable[[str, str], None]) -> None:
-        """Create a prober that calls ``on_yes`` with the namespace and UID of a pod that may go."""
+    def __init__(self, core: AddOnContext) -> None:
         self._core = core
-        self._on_yes = on_yes
         self._now = core.cluster.time.now
         self._pods: dict[str, _ProbedPod] = {}
         self._turns: dict[_Workload, WorkloadTurn] = {}
         self._prompt = asyncio.Semaphore(MAX_CONCURRENT)
         self._hanging = asyncio.Semaphore(MAX_CONCURRENT)
 
-    def problem(self, uid: str) -> str:
-        """Return why the pod's ``until.httpGet`` is not met, or "" if it is."""
-        if (pod := self._pods.get(uid)) is None:
-            return NOT_PROBED
-        return pod.problem or ("" if self._now() - pod.asked < PROBE_LIFETIME else NOT_PROBED)
-
     def pod_changed(self, uid: str) -> None:
         if pod := self._pods.get(uid):
-            pod.document = None
+            pod.document, pod.changes = None, pod.changes + 1
 
     async def run(self) -> None:
         await asyncio.sleep(LAPSE_TIME.total_seconds())  # the previous leader may have said yes
@@ -94,14 +83,11 @@ class Prober:
             self._turns.clear()
 
     async def _find_pods(self) -> dict[str, _ProbedPod]:
-        """Return, by UID, the running pods with an open request and a policy that has ``until``."""
+        """Return, by UID, the running pods with an open hold and a policy that has ``until``."""
         view, found = self._core.view, {}
-        for entry in view.requests:
-            request = entry.kept  # a request that has ended is compressed
-            if not isinstance(request, EvictionRequest) or not (target := request.spec.target.pod):
-                continue
-            pod = view.pods.get(Key(entry.key.namespace, target.name))
-            if pod and pod.uid == target.uid and is_open(request) and await self._has_probe(pod):
+        for hold in self._core.waits.holds:
+            pod = view.pods.get(Key(hold.metadata.namespace, hold.spec.pod.name))
+            if pod and pod.uid == hold.spec.pod.uid and hold.is_open and await self._has_probe(pod):
                 new = _ProbedPod(pod.key, pod.uid, _workload_of(pod))
                 found[pod.uid] = self._pods.get(pod.uid, new)
         return found
@@ -152,7 +138,12 @@ class Prober:
 
     async def _probe(self, session: aiohttp.ClientSession, pod: _ProbedPod) -> None:
         async with self._hanging if pod.has_timed_out else self._prompt:
-            document = pod.document = pod.document or await self._core.cluster.get(PODS, pod.key)
+            changes = pod.changes
+            document = pod.document or await self._core.cluster.get(PODS, pod.key)
+            if pod.changes != changes:  # the response may be older than the change
+                pod.problem = NOT_PROBED
+                return
+            pod.document = document
             turn, asked = self._turns[pod.workload], self._now()
             if not (probes := await self._needed_probes(pod, document)):
                 pod.problem = NOT_PROBED
@@ -164,20 +155,15 @@ class Prober:
         pod.problem, pod.asked = problem or turn.blocker(pod.uid, asked), asked
         if not pod.problem:
             turn.take(pod.key.name, pod.uid, asked)
-            self._on_yes(pod.key.namespace, pod.uid)
 
     async def _needed_probes(
         self, pod: _ProbedPod, document: Mapping[str, Any]
     ) -> tuple[HttpGet, ...]:
-        waits, namespace = self._core.waits, pod.key.namespace
-        target = LookupClient.decode_pod_to_evict(document)
-        if target.pod.uid != pod.uid or waits.has_disruption_started(namespace, pod.uid):
+        waits, target = self._core.waits, LookupClient.decode_pod_to_evict(document)
+        if target.pod.uid != pod.uid:
             return ()
-        waiting, start = (
-            await waits.with_policies(pod.key, target),
-            waits.start_time(namespace, pod.uid),
-        )
-        return needed_probes(waiting, start, waits.limit, self._now()) if waiting else ()
+        inputs = await waits.inputs(pod.key, target)
+        return needed_probes(waits.hold_of(pod.key, pod.uid), inputs, self._now())
 
     async def _ask(
         self,
@@ -201,20 +187,10 @@ class Prober:
         return ""
 
     async def _publish(self, pod: _ProbedPod) -> None:
-        """Store the answer on the gate's request, where every webhook replica sees it."""
-        for entry in self._core.view.requests_of(pod.key.namespace, pod.uid):
-            request = entry.value
-            if request.spec.requester != GATE_REQUESTER or not is_open(request):
-                continue
-            passed = time_from_annotation(request, PROBE_PASSED_ANNOTATION) or ZERO
-            stored = request.metadata.annotations.get(PROBE_PROBLEM_ANNOTATION)
-            if pod.problem != stored if pod.problem else pod.asked - passed >= _RENEWAL:
-                annotations = {
-                    PROBE_PASSED_ANNOTATION: None if pod.problem else format_time(pod.asked),
-                    PROBE_PROBLEM_ANNOTATION: pod.problem or None,
-                }
-                patch = {"metadata": {"annotations": annotations}}
-                await self._core.writer.merge(EVICTION_REQUESTS.name, entry.key, patch)
+        """Store the answer in the pod's record, where every webhook replica sees it."""
+        holds = self._core.waits.holds
+        if hold := holds.get(pod.key.namespace, pod.uid):
+            await holds.update(hold, partial(record_probe, problem=pod.problem, asked=pod.asked))
 
 
 def _workload_of(pod: Entry[PodCacheEntry]) -> _Workload:

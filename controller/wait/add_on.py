@@ -2,35 +2,32 @@
 
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Final, TypeAlias
+from typing import Final
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
-from cluster._wait_events import wait_expired_event
-from cluster.failures import ClusterFailure
+from cluster._hold.nodes import NodeReader
 from cluster.key import Key
 from cluster.store import Change, Entry, decode_metadata
 from controller.add_on import AddOn, AddOnContext
-from controller.eviction.planning.events import involved_objects
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import WorkItem, target_uid
 from controller.evictor.planning import responder_status_write, status_admission_request
 from controller.wait._prober import Prober
 from controller.wait.planning import next_responder_status
-from rules._holds import CLOCK_ERROR
-from rules._wait import DEFAULT_WAIT_LIMIT, WaitDecision
+from rules._hold.limits import DEFAULT_WAIT_LIMIT
+from rules._hold.node import RECLAIM_TAINTS
+from rules._hold.record import CLOCK_ERROR
 from rules.api import Eviction, ResponderStatus
 from rules.current_eviction import has_ended
-from rules.decode import DecodeError, Encoded
-from rules.facts import PodToEvict
+from rules.decode import Encoded
 from rules.policies import WAIT_RESPONDER
 from rules.turns import find_active_responder
 
 _WORK_ITEM_KIND: Final = "wait"
 _FIELD_MANAGER: Final = "usher-wait"
-_RECHECK: Final = timedelta(seconds=30)
+_RECHECK: Final = timedelta(seconds=10)
 """How soon a waiting pod sees a change of its policies or of its node."""
-_PodsByUid: TypeAlias = dict[str, PodToEvict | None]
 
 
 @dataclass(frozen=True)
@@ -39,6 +36,8 @@ class WaitSettings:
     """Caps every policy's ``atMost``, so that a tenant cannot hold a node indefinitely."""
     probes: bool = False
     """Whether to call the endpoints of ``until.httpGet``."""
+    reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
+    """No policy holds the pods of a node with one of these taints."""
 
 
 def waiting_pods_gauge(registry: CollectorRegistry) -> Gauge:
@@ -58,14 +57,13 @@ class WaitAddOn(AddOn):
         self.handlers = {_WORK_ITEM_KIND: self._reconcile}
         self._core = core
         self._waiting: set[WorkItem] = set()
-        self._pods: _PodsByUid = {}
-        """The waiting pods, each until it changes."""
-        self._prober = Prober(core, self._enqueue_pod) if settings.probes else None
+        self._prober = Prober(core) if settings.probes else None
         waiting_pods_gauge(core.metrics.registry).set_function(lambda: len(self._waiting))
         core.waits.count_expiry = _expired_waits_counter(core.metrics.registry).inc
         core.waits.limit = settings.limit
-        if self._prober:
-            core.waits.probe_problem = self._prober.problem
+        core.waits.has_probes = settings.probes
+        core.waits.nodes = NodeReader(core.cluster, settings.reclaim_taints)
+        core.waits.holds.listeners.append(lambda key: self._enqueue_pod(*key))
 
     async def run(self) -> None:
         for eviction in self._core.view.evictions:
@@ -75,7 +73,6 @@ class WaitAddOn(AddOn):
 
     def stop(self) -> None:
         self._waiting.clear()
-        self._pods.clear()
 
     def eviction_changed(self, change: Change[Eviction]) -> None:
         for eviction in filter(None, change):
@@ -83,12 +80,13 @@ class WaitAddOn(AddOn):
 
     def on_pod_event(self, document: Encoded) -> None:
         """Recheck a waiting pod. This sees annotations too, which the pod cache drops."""
-        if self._waiting or self._prober:
-            metadata = decode_metadata(document)
-            self._pods.pop(metadata.uid, None)
-            self._enqueue_pod(metadata.namespace, metadata.uid)
-            if self._prober:
-                self._prober.pod_changed(metadata.uid)
+        if not (self._waiting or self._prober or self._core.waits.has_cached_pods):
+            return
+        metadata = decode_metadata(document)
+        self._core.waits.forget_pod(metadata.uid)
+        self._enqueue_pod(metadata.namespace, metadata.uid)
+        if self._prober:
+            self._prober.pod_changed(metadata.uid)
 
     def _enqueue_pod(self, namespace: str, uid: str) -> None:
         for eviction in self._core.view.evictions_of(namespace, uid):
@@ -105,10 +103,9 @@ class WaitAddOn(AddOn):
         stored, target = _active_wait_status(eviction), eviction.spec.target.pod
         if not (stored and stored.start_time and target and target.uid == item.target):
             self._waiting.discard(item)
-            self._pods.pop(item.target, None)
             return None
         self._waiting.add(item)
-        decision = await self._decide(Key(item.key.namespace, target.name), target.uid)
+        decision = await self._core.waits.attempt(Key(item.key.namespace, target.name), target.uid)
         # No status may predate its turn.
         now = max(stored.start_time, self._core.cluster.time.now().replace(microsecond=0))
         end = decision.until or decision.limit
@@ -120,24 +117,7 @@ class WaitAddOn(AddOn):
             await self._core.writer.apply(
                 responder_status_write(item.key, report), request, _FIELD_MANAGER
             )
-        if decision.is_expired:
-            self._core.waits.count_expiry()
-            self._core.record(wait_expired_event(decision), involved_objects(eviction))
         return min(decision.until - now, _RECHECK) if decision.until else None
-
-    async def _decide(self, key: Key, uid: str) -> WaitDecision:
-        """Hold the pod on its cached copy, but release it only on an uncached read."""
-        waits = self._core.waits
-        try:
-            if (pod := self._pods.get(uid)) and (decision := await waits.decide(key, pod)).holds:
-                return decision
-            self._pods[uid] = None
-            pod = await waits.read_pod(key, uid)
-            if uid in self._pods:  # else it has changed during the read
-                self._pods[uid] = pod
-            return await waits.decide(key, pod)
-        except (ClusterFailure, DecodeError) as error:
-            return waits.hold_after_error(key, uid, error)
 
 
 def _active_wait_status(eviction: Eviction) -> ResponderStatus | None:

@@ -1,11 +1,11 @@
-"""Decides what the wait responder reports. :mod:`rules._wait` decides whether it holds a pod."""
+"""Decides what the wait responder reports. :mod:`rules._hold` decides whether it holds a pod."""
 
 from datetime import datetime, timedelta
 from typing import Final
 
 from msgspec.structs import replace
 
-from rules import _wait
+from rules._hold.limits import WaitDecision
 from rules.api import MAX_MESSAGE, ResponderStatus
 from rules.states import HEARTBEAT_DEADLINE
 
@@ -15,7 +15,7 @@ _MIN_WRITE_INTERVAL: Final = timedelta(minutes=5)
 
 
 def next_responder_status(
-    stored: ResponderStatus, decision: _wait.WaitDecision, now: datetime
+    stored: ResponderStatus, decision: WaitDecision, now: datetime
 ) -> ResponderStatus | None:
     """Return the wait responder's next status entry, or None if the stored one is recent."""
     message = decision.message[:MAX_MESSAGE]

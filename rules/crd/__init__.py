@@ -1,4 +1,4 @@
-"""Generates the CRDs for the eviction API and for Usher's policies.
+"""Generates the CRDs for the eviction API and for Usher's policies and holds.
 
 They are built from :mod:`rules.api` and :mod:`rules.policies`, so each limit is declared once. CEL
 rules enforce the basic behavior while the webhook is unavailable.
@@ -23,14 +23,15 @@ from typing import Final
 
 from msgspec import structs
 
+from rules._hold.record import HOLD_KIND, EvictionHold
 from rules.api import GROUP, ApiType, Eviction, EvictionRequest
 from rules.crd.cel import must_be_set, with_cel_rules
-from rules.crd.columns import EVICTION_COLUMNS, POLICY_COLUMNS, REQUEST_COLUMNS
+from rules.crd.columns import _HOLD_COLUMNS, EVICTION_COLUMNS, POLICY_COLUMNS, REQUEST_COLUMNS
 from rules.crd.descriptions import DESCRIPTIONS
 from rules.crd.schema import object_schema
 from rules.crd.type_hints import Schema
 from rules.decode import KIND_SCHEMAS
-from rules.policies import ClusterResponderPolicy, ResponderPolicy
+from rules.policies import POLICY_GROUP, POLICY_VERSION, ClusterResponderPolicy, ResponderPolicy
 
 APPROVAL: Final = "unapproved, installed by Usher where Kubernetes does not serve this group itself"
 """A CRD in a ``*.k8s.io`` group needs an approval annotation, which may start with "unapproved"."""
@@ -46,22 +47,25 @@ def definitions() -> list[Schema]:
 
 
 def policy_definitions() -> list[Schema]:
-    """The responder policy CRDs, needed even where Kubernetes serves the eviction API itself."""
+    """The CRDs in ``usher.dev``, needed even where Kubernetes serves the eviction API itself."""
     return [
         _build_crd(ResponderPolicy, "responderpolicies", POLICY_COLUMNS),
         _build_crd(ClusterResponderPolicy, "clusterresponderpolicies", POLICY_COLUMNS, "Cluster"),
+        _build_crd(EvictionHold, "evictionholds", _HOLD_COLUMNS),
     ]
 
 
 def _build_crd(
     model: type[ApiType], plural: str, columns: Sequence[Schema], scope: str = "Namespaced"
 ) -> Schema:
-    group, served, kind = next(key for key, schema in KIND_SCHEMAS.items() if schema.model is model)
+    kinds = (key for key, schema in KIND_SCHEMAS.items() if schema.model is model)
+    group, served, kind = next(kinds, (POLICY_GROUP, POLICY_VERSION, HOLD_KIND))
     version = {
         "name": served,
         "served": True,
         "storage": True,
-        "subresources": {"status": {}},
+        # A hold is created with its status, in one write.
+        **({} if model is EvictionHold else {"subresources": {"status": {}}}),
         "additionalPrinterColumns": [dict(column) for column in columns],
         "schema": {"openAPIV3Schema": _root_schema(model)},
     }

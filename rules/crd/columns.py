@@ -68,6 +68,15 @@ EVICTION_COLUMNS: Final = (
     ),
     _column("Responder Status Message", f"{_REPORT}.message", "The latest message.", wide=True),
 )
+_HOLD_COLUMNS: Final = (
+    _column("Pod", ".spec.pod.name", "The held pod."),
+    _column("Node", ".spec.node", "Its node."),
+    _column("Phase", ".status.phase", "Waiting, Responding, Released, Abandoned or Gone."),
+    # A column of the type date shows a time in the future as invalid.
+    _column("Limit", ".status.limitTime", "When the policies stop holding the pod at the latest."),
+    _column("Reason", ".status.reason", "Why the hold is in this phase."),
+    _AGE_COLUMN,
+)
 POLICY_COLUMNS: Final = (
     _column("Responder", ".spec.responders[0].name", "The first responder."),
     _column(

@@ -29,6 +29,7 @@ from rules.api import (
     TargetResponder,
 )
 from rules.constraints import RESERVED_PRIORITY_END
+from rules.crd._hold import HOLD_DESCRIPTIONS
 from rules.policies import (
     POLICY_API_VERSION,
     ClusterResponderPolicy,
@@ -68,6 +69,7 @@ _POLICY_SPEC: Final = {
 _KEY_FORM: Final = "of the form <domain>/<name>, such as db.acme.io/failover"
 
 DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
+    **HOLD_DESCRIPTIONS,
     EvictionRequest: {
         "": "Requests the graceful eviction of a pod. All requests for the same target share one "
         "Eviction; deleting a request withdraws it.",

@@ -11,7 +11,7 @@ from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import pod_evictions
-from rules._holds import (
+from rules._hold.old_format import (
     HELD_LABEL,
     WAIT_LIMIT_ANNOTATION,
     WAIT_REASON_ANNOTATION,

@@ -27,7 +27,7 @@ from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.measurements import REASONS, WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import WorkItem as RoutedItem
 from controller.metrics import MAX_OLDEST, Metrics, StateCollector
-from rules._holds import HELD_LABEL, WAIT_REASON_ANNOTATION
+from rules._hold.old_format import HELD_LABEL, WAIT_REASON_ANNOTATION
 from rules.api import EVICTOR, Eviction
 from rules.policies import WAIT_RESPONDER
 from rules.times import format_time

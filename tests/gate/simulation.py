@@ -25,7 +25,7 @@ from webhook.metrics import WebhookMetrics
 from webhook.review import decode
 from webhook.settings import WebhookSettings
 
-BUDGETS, POLICIES = "poddisruptionbudgets", "responderpolicies"
+BUDGETS, POLICIES, HOLDS = "poddisruptionbudgets", "responderpolicies", "evictionholds"
 LEASE = Key("usher-system", "usher-controller")
 
 
@@ -51,7 +51,9 @@ class StatefulWorld(World):
         """Whether the PDB has a ``minAvailable``, and so expects only the pods that exist."""
         self.cordoned = set()
         self.evictor_calls = 0
-        for resource in (BUDGETS, POLICIES):
+        self.recorded = []
+        """The Events."""
+        for resource in (BUDGETS, POLICIES, HOLDS):
             self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
 
     def later(self, delays, action, *arguments):
@@ -126,6 +128,34 @@ class StatefulWorld(World):
             store.requests[name] = merged(document, {"metadata": metadata | {"generation": 1}})
         return self.find("evictionrequests", name)
 
+    def write_hold(self, document):
+        """Create the EvictionHold, or replace it if the document has a resource version."""
+        metadata = dict(document["metadata"])
+        name, version = metadata["name"], metadata.pop("resourceVersion", None)
+        if version is None and name in self.store.stored[HOLDS]:
+            raise Conflict("already exists")
+        if version not in (None, version and self.find(HOLDS, name)["metadata"]["resourceVersion"]):
+            raise Conflict("the object has been modified")
+        metadata.setdefault("uid", objects.uid(10_000 + self.version))
+        with self.change() as store:
+            store.stored[HOLDS][name] = document | {"metadata": metadata}
+        return self.find(HOLDS, name)
+
+    def delete(self, resource, name, uid, version):
+        if resource != HOLDS:
+            return super().delete(resource, name, uid, version)
+        metadata = self.find(HOLDS, name)["metadata"]
+        if metadata["uid"] != uid or version not in ("", metadata["resourceVersion"]):
+            raise Conflict("the object has been modified")
+        with self.change() as store:
+            del store.stored[HOLDS][name]
+        return None
+
+    def is_backstopped(self, uid) -> bool:
+        """Whether the chart's admission policy denies a call that the gate has not admitted."""
+        hold = self.store.stored[HOLDS].get(uid, {"status": {"phase": ""}})
+        return hold["status"]["phase"] in ("Waiting", "Responding")
+
     def merge_request(self, name, patch):
         version = self.find("evictionrequests", name)["metadata"]["resourceVersion"]
         if patch["metadata"].get("resourceVersion", version) != version:
@@ -139,7 +169,7 @@ class StatefulWorld(World):
 class GateLink(Link):
     def __init__(self, world, loss):
         super().__init__(world, loss)
-        self.deaf_until |= {BUDGETS: 0.0, POLICIES: 0.0}
+        self.deaf_until |= {BUDGETS: 0.0, POLICIES: 0.0, HOLDS: 0.0}
 
     def encoded_pages(self, resource, *_, **__):
         return super().encoded_pages(resource)
@@ -153,8 +183,16 @@ class GateLink(Link):
         if resource == LEASES:
             return await super().create(resource, namespace, document)
         if resource == EVENTS:
+            self._world.recorded.append(document)
             return document
+        if resource.name == HOLDS:
+            return await self._call(lambda: self._world.write_hold(document))
         return await self._call(lambda: self._world.create_request(document))
+
+    async def replace(self, resource, key, document):
+        if resource.name == HOLDS:
+            return await self._call(lambda: self._world.write_hold(document))
+        return await super().replace(resource, key, document)
 
     async def merge(self, resource, key, patch, **_):
         if resource.name == POLICIES:  # its status

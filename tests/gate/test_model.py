@@ -18,7 +18,6 @@ from cluster.event import EventLevel
 from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
-from rules._holds import HELD_LABEL
 from rules.api import EVICTOR
 from rules.request_metadata import QUEUED_ANNOTATION
 from rules.times import format_time
@@ -221,9 +220,9 @@ class Model:
         return self._evict_admitted(pod)
 
     def _evict_without_webhook(self, pod) -> int:
-        """The webhook fails open, and the chart's admission policy selects the held requests."""
+        """The webhook fails open, and the chart's admission policy reads the holds."""
         uid = pod["metadata"]["uid"]
-        if HELD_LABEL in self.world.store.requests[f"gate-{uid}"]["metadata"]["labels"]:
+        if self.world.is_backstopped(uid):
             return 403
         self._check(uid in self.finished or not is_running(pod), f"a failed call evicted {uid}")
         return self._evict_admitted(pod)

@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from controller.wait.planning import next_responder_status
+from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from rules._wait import WaitingPod, decide_wait, longest_wait, needed_probes
-from rules._wait_annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from rules.api import ResponderStatus
 from rules.policies import WAIT_RESPONDER, HttpGet
 from tests.rules.test_wait_planning import BUSY, CAP, MINUTE, START, policy

@@ -12,7 +12,7 @@ from controller.wait.planning import (
     hold_pod_until_timeout,
     next_responder_status,
 )
-from rules._wait_windows import next_open_time
+from rules._hold.windows import next_open_time
 from rules.api import ResponderStatus
 from rules.decode import decode_model
 from rules.policies import (

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import yaml
 
-from rules._holds import HELD_LABEL, WAIT_START_ANNOTATION
 from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.controlplane.fake_kubelet import RUN_SECONDS
 from tests.e2e.waiting import eventually
@@ -72,16 +71,23 @@ def is_running(node, pod):
     return found is not None and "deletionTimestamp" not in found["metadata"]
 
 
-def request_metadata(node, pod):
-    return (node.gate_request(pod) or {}).get("metadata", {"labels": {}, "annotations": {}})
+def hold_path(node, pod):
+    holds = f"/apis/{POLICY_API_VERSION}/namespaces/{node.namespace}/evictionholds"
+    return f"{holds}/{pod['metadata']['uid']}"
+
+
+def hold_status(node, pod):
+    answer = node.cluster.api("GET", hold_path(node, pod))
+    return answer.body["status"] if answer.ok else {}
 
 
 def is_marked(node, pod):
-    return HELD_LABEL in request_metadata(node, pod)["labels"]
+    """Whether the chart's admission policy keeps the pod held."""
+    return hold_status(node, pod).get("phase") in ("Waiting", "Responding")
 
 
 def hold_start(node, pod):
-    return request_metadata(node, pod)["annotations"].get(WAIT_START_ANNOTATION)
+    return hold_status(node, pod).get("clocks", {}).get("startTime")
 
 
 def wait_report(node, field="heartbeatTime"):

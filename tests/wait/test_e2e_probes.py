@@ -17,7 +17,7 @@ from controller.metrics import Metrics
 from controller.settings import Settings
 from controller.wait import _http_probe, _prober
 from controller.wait.add_on import WaitSettings
-from rules._holds import PROBE_PROBLEM_ANNOTATION
+from rules._hold.old_format import PROBE_PROBLEM_ANNOTATION
 from tests.chart.registration import request_for
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually, eventually_reach

@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rules._holds import WAIT_START_ANNOTATION
-from rules._wait_annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from rules._hold.old_format import WAIT_START_ANNOTATION
 from rules.api import EVICTOR
 from rules.policies import WAIT_RESPONDER
 from tests.controller.program import states

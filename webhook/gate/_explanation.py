@@ -2,6 +2,7 @@
 
 from rules._absent_responders import absent_responder_message
 from rules.texts import printable
+from rules.times import format_duration
 from webhook.gate import messages
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._states import WaitState
@@ -18,7 +19,7 @@ def explain(call: EvictionCall, findings: Findings, decision: Decision) -> str:
     if call.is_dry_run_drain and (findings.is_held or findings.found.state is PodState.PAUSED):
         return f"pod {call.name} would be held: {_dry_run_reason(call, findings)}"
     if findings.wait_state is WaitState.HOLDS:
-        return f"pod {call.name} is evicted, as the gate only warns: {findings.wait.message}"
+        return f"pod {call.name} is evicted, as the gate only warns: {findings.wait.reason}"
     return messages.skipped_responders_warning(
         call.name, findings.found, findings.progress, call.now
     )
@@ -30,7 +31,7 @@ def _hold_message(call: EvictionCall, findings: Findings) -> str:
     if findings.shared_pdb and findings.progress.state is not EvictionState.QUEUED:
         return (
             f"the eviction is queued: other pods of PodDisruptionBudget {findings.shared_pdb} "
-            "have started their responders"
+            "have responders"
         )
     if call.is_read_only and findings.awaits_responders and not findings.progress.is_requested:
         return (
@@ -46,6 +47,9 @@ def _hold_message(call: EvictionCall, findings: Findings) -> str:
 
 
 def _dry_run_reason(call: EvictionCall, findings: Findings) -> str:
+    if (wait := findings.wait).is_provisional and wait.is_limit and wait.until:
+        longest = format_duration(wait.until - call.now.replace(microsecond=0))
+        return printable(f"{wait.reason}, for at most {longest}")
     if findings.wait_state is WaitState.HOLDS or findings.shared_pdb or findings.found.problem:
         return _hold_message(call, findings)
     if findings.progress.is_requested:

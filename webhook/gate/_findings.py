@@ -1,18 +1,13 @@
 """One ``pods/eviction`` call, and what the gate has found out about its pod."""
 
 from collections.abc import Iterable
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Final, NamedTuple
 
-from rules._holds import (
-    PROBE_LIFETIME,
-    WAIT_RETRY_WINDOW,
-    has_disruption_started,
-    is_recent,
-    may_disrupt,
-    wait_start_time,
-)
-from rules._wait import NOT_HELD, NOT_PROBED, WaitDecision
+from rules._hold.limits import NOT_HELD, WaitDecision
+from rules._hold.phases import HoldInputs
+from rules._hold.record import WAIT_RETRY_WINDOW, EvictionHold, caller_digest, is_recent
+from rules._hold.responders import has_disruption_started, may_disrupt
 from rules.api import PodReference
 from rules.delete_options import DeleteOptions
 from rules.facts import PodToEvict
@@ -26,7 +21,6 @@ HELD_STATES: Final = frozenset(
     {EvictionState.UNASKED, EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING}
 )
 """The states in which a pod's responders have not finished."""
-_IDLE_TIMEOUT: Final = timedelta(minutes=20)
 
 
 class EvictionCall(NamedTuple):
@@ -57,17 +51,28 @@ class Findings(NamedTuple):
     is_selected: bool = False
     """Whether a policy with a ``wait`` selects the pod."""
     shared_pdb: str = ""
-    """For a pod without responders, the PDB that it shares with a started pod."""
+    """For a pod without responders, the PDB that it shares with a pod that has some."""
     warning: str = ""
     """Why the pod's protection could not be checked."""
+    hold: EvictionHold | None = None
+    """Its record, stored or not. None if the pod needs none."""
+    inputs: HoldInputs = HoldInputs(None)
 
     @property
     def awaits_responders(self) -> bool:
-        return self.found.state is PodState.GUARDED and self.progress.state in HELD_STATES
+        is_guarded = self.found.state is PodState.GUARDED and self.progress.state in HELD_STATES
+        return is_guarded and self.wait_state is not WaitState.OVERRIDDEN
 
     @property
     def is_held(self) -> bool:
         return self.wait_state is WaitState.HOLDS or self.awaits_responders
+
+    @property
+    def is_wait_skipped(self) -> bool:
+        """Whether the eviction proceeds before a limit, although a condition is unmet."""
+        if self.awaits_responders and self.inputs.is_disrupted:
+            return False
+        return bool(self.wait.reason) and not (self.wait.holds or self.wait.is_expired)
 
     @property
     def is_protected(self) -> bool:
@@ -79,14 +84,6 @@ class Findings(NamedTuple):
         return self.progress.own.pod if self.progress.own else PodReference(name=name)
 
 
-def hold_start(progress: GateProgress, now: datetime, *, has_controller: bool = True) -> datetime:
-    """Return the time from which ``atMost`` counts. Only a controller withdraws a request."""
-    own = progress.own
-    is_current = own and (has_controller or is_recent(_IDLE_TIMEOUT, own.call_time, now))
-    stored = own.wait_start if own and own.is_open and is_current else None
-    return wait_start_time([stored], progress.eviction, now.replace(microsecond=0))
-
-
 def may_be_out_of_service(found: ClassifiedPod, progress: GateProgress) -> bool:
     """Whether a responder may have stopped the pod serving, so a hold would prolong an outage."""
     if progress.eviction is not None:
@@ -95,41 +92,52 @@ def may_be_out_of_service(found: ClassifiedPod, progress: GateProgress) -> bool:
     return has_failed and may_disrupt(each.name for each in found.responders)
 
 
-def probe_problem(own: GateEvictionRequest | None, now: datetime) -> str:
-    """Return why the controller's last probe does not release the pod, or "" if it does."""
-    if own is None or not own.is_open:
-        return NOT_PROBED
-    if is_recent(PROBE_LIFETIME, own.probe_passed, now):
-        return ""
-    return own.probe_problem or NOT_PROBED
+class EarlierCall(NamedTuple):
+    """A user's last recorded call for one of the pods that have had a name."""
+
+    uid: str
+    node: str
+    time: datetime
+    is_rarely_recorded: bool
+
+
+def earlier_calls(
+    user: str, requests: Iterable[GateEvictionRequest], holds: Iterable[EvictionHold]
+) -> list[EarlierCall]:
+    calls = {
+        hold.spec.pod.uid: EarlierCall(hold.spec.pod.uid, hold.spec.node, time, is_rarely_recorded=True)
+        for hold in holds
+        if (time := hold.status.callers.get(caller_digest(user)))
+    }
+    for own in requests:
+        time, known = own.last_eviction_call_time(user), calls.get(own.pod.uid)
+        if time and (known is None or known.time <= time):
+            calls[own.pod.uid] = EarlierCall(own.pod.uid, own.node, time, bool(own.wait_reason))
+    return list(calls.values())
 
 
 def predecessor(
-    call: EvictionCall, requests: Iterable[GateEvictionRequest], target: PodToEvict | None
-) -> GateEvictionRequest | None:
-    """Return the request for an earlier pod of this name, if the call may be a retry for it."""
-    user, uid = call.user.name, target.pod.uid if target else ""
-    called = [each for each in requests if each.last_eviction_call_time(user)]
-    if call.precondition_uid or any(each.pod.uid == uid for each in called):
+    call: EvictionCall, earlier: list[EarlierCall], target: PodToEvict | None
+) -> EarlierCall | None:
+    """Return the call for an earlier pod of this name, if this one may be a retry for it."""
+    if call.precondition_uid or (target and any(each.uid == target.pod.uid for each in earlier)):
         return None
     # Retries for a waiting pod are recorded rarely, so the successor's age bounds the time.
     is_new = target is None or is_recent(RETRY_WINDOW, target.created, call.now)
-    for request in called:
-        window = WAIT_RETRY_WINDOW if request.wait_reason and is_new else RETRY_WINDOW
-        if is_recent(window, request.last_eviction_call_time(user), call.now):
-            return request
+    for each in earlier:
+        window = WAIT_RETRY_WINDOW if each.is_rarely_recorded and is_new else RETRY_WINDOW
+        if is_recent(window, each.time, call.now):
+            return each
     return None
 
 
-def needs_uncached_read(
-    call: EvictionCall, findings: Findings, requests: list[GateEvictionRequest]
-) -> bool:
+def needs_uncached_read(call: EvictionCall, findings: Findings, earlier: list[EarlierCall]) -> bool:
     """Whether a stale copy of the pod could end its protection, or start or stop its responders."""
-    if predecessor(call, requests, findings.target):
+    if predecessor(call, earlier, findings.target):
         return True
     if findings.wait_state is WaitState.HOLDS:
         return findings.progress.is_requested
     if findings.awaits_responders and call.caller is not CallerKind.EVICTOR:
         may_start = findings.progress.state in (EvictionState.UNASKED, EvictionState.REQUESTED)
         return findings.is_selected and may_start
-    return findings.is_protected or bool(requests)
+    return findings.is_protected or bool(earlier) or findings.progress.own is not None

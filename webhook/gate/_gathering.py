@@ -6,30 +6,31 @@ pod is admitted, and its responders are started, only after an uncached read.
 
 from typing import Final
 
+from cluster._hold.nodes import NodeReader
 from cluster._policy_cache import PolicyCache
-from cluster._wait_reader import WaitReader
 from cluster.client import Cluster
-from cluster.facts import ClusterLookupError, ClusterStateFinder
+from cluster.facts import ClusterLookupError
 from cluster.failures import ClusterFailure, Forbidden
-from rules._holds import CLOCK_ERROR, has_disruption_started
-from rules._wait import PROBES_OFF, waiting_pod
+from rules._hold.conditions import is_at_work, waiting_pod
+from rules._hold.phases import HoldInputs, decide_hold
+from rules._hold.record import CLOCK_ERROR
+from rules._hold.responders import has_disruption_started
 from rules.api import PodReference
 from rules.decode import DecodeError
 from rules.facts import PodToEvict, PodToEvictLookup
 from rules.policies import WAIT_RESPONDER, AnyPolicy
-from rules.times import ZERO
 from webhook.gate import messages
 from webhook.gate._findings import (
     HELD_STATES,
+    EarlierCall,
     EvictionCall,
     Findings,
-    hold_start,
+    earlier_calls,
     may_be_out_of_service,
     needs_uncached_read,
     predecessor,
-    probe_problem,
 )
-from webhook.gate._started_pods import StartedPods
+from webhook.gate._shared_pdbs import SharedPdbs
 from webhook.gate._states import WaitState
 from webhook.gate.cache import GateCache
 from webhook.gate.calls import can_skip_pod_lookup
@@ -56,16 +57,17 @@ class Gatherer:
         self,
         settings: WebhookSettings,
         cluster: Cluster,
-        finder: ClusterStateFinder,
         cache: GateCache,
         policies: PolicyCache,
+        nodes: NodeReader,
+        pdbs: SharedPdbs,
     ) -> None:
         self._settings = settings
         self._cache = cache
         self._policies = policies
         self._uncached = UncachedReader(cluster, settings.leases)
-        self._waits = WaitReader(cluster)
-        self._started = StartedPods(cluster, finder, cache, settings.mode)
+        self._nodes = nodes
+        self._pdbs = pdbs
 
     def from_caches(self, call: EvictionCall) -> Findings | None:
         """Answer without the pod: for an evictor that no policy concerns, and for most retries."""
@@ -83,23 +85,25 @@ class Gatherer:
     def from_cached_pod(self, call: EvictionCall, target: PodToEvict | None) -> Findings | None:
         """Answer for a pod that nothing protects."""
         found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
-        if self._cache.requests(call.namespace, call.name):
+        key = call.namespace, call.name
+        if self._cache.requests(*key) or self._cache.holds.named(*key):
             return None
         if target is None or found.state in _ENDED_STATES:
             return Findings(found)
         policies = self._policies.wait_policies(call.namespace)
         if found.state is not PodState.PLAIN or policies is None:
             return None
-        if policies.selecting(target.labels) or self._cache.started_pods(call.namespace):
+        if policies.selecting(target.labels):
             return None
-        return Findings(found)
+        needs_no_slot = not self._is_queued(call) or self._pdbs.is_known_unshared(key[0], target)
+        return Findings(found) if needs_no_slot else None
 
     async def from_cluster(self, call: EvictionCall, cached: PodToEvict | None) -> Findings:
         """Answer for any pod. Raises ClusterLookupError."""
         try:
             findings = await self._assess(call, cached)
-            requests = self._cache.requests(call.namespace, call.name)
-            if is_enforced(call, self._settings) and needs_uncached_read(call, findings, requests):
+            earlier = self._earlier_calls(call)
+            if is_enforced(call, self._settings) and needs_uncached_read(call, findings, earlier):
                 return await self._read_uncached(call)
         except (ClusterFailure, DecodeError) as failure:
             raise ClusterLookupError(str(failure)) from failure
@@ -120,6 +124,15 @@ class Gatherer:
             found = ClassifiedPod(PodState.UNKNOWN, problem=messages.UNKNOWN)
         return Findings(found, wait_state=WaitState.UNKNOWN)
 
+    def _is_queued(self, call: EvictionCall) -> bool:
+        return self._settings.gate_slots and call.caller is not CallerKind.EVICTOR
+
+    def _earlier_calls(self, call: EvictionCall) -> list[EarlierCall]:
+        key = call.namespace, call.name
+        return earlier_calls(
+            call.user.name, self._cache.requests(*key), self._cache.holds.named(*key)
+        )
+
     def _may_wait(self, namespace: str) -> bool:
         policies = self._policies.wait_policies(namespace)
         return policies is None or bool(policies)
@@ -129,7 +142,8 @@ class Gatherer:
         cached = self._cache.eviction_in_progress(call.namespace, call.name, call.precondition_uid)
         if cached is None or call.is_from_descheduler or cached.own.has_offer:
             return None
-        is_held = cached.progress.state in HELD_STATES
+        hold = self._cache.holds.get(call.namespace, cached.own.pod.uid)
+        is_held = cached.progress.state in HELD_STATES and not (hold and hold.is_overridden)
         return Findings(ClassifiedPod(PodState.GUARDED), cached.progress) if is_held else None
 
     async def _read_uncached(self, call: EvictionCall) -> Findings:
@@ -137,8 +151,12 @@ class Gatherer:
         target = await self._uncached.get_pod(PodToEvictLookup(call.namespace, call.name))
         if await self._is_retry_for_replaced_pod(call, target):
             return Findings(ClassifiedPod(PodState.REPLACED))
-        findings = await self._assess(call, target)
-        is_stoppable = findings.is_protected and target is not None and target.is_running
+        findings = await self._assess(call, target, is_final=True)
+        is_stoppable = target is not None and (
+            is_at_work(target)
+            if findings.is_selected
+            else findings.is_protected and target.is_running
+        )
         if pause is not None and is_stoppable and not findings.is_held:
             paused = ClassifiedPod(PodState.PAUSED, problem=messages.paused_message(pause))
             return findings._replace(found=paused)
@@ -148,40 +166,44 @@ class Gatherer:
         self, call: EvictionCall, target: PodToEvict | None
     ) -> bool:
         """A missing pod counts too: by the time the API server looks, it may have a successor."""
-        earlier = predecessor(call, self._cache.requests(call.namespace, call.name), target)
+        earlier = predecessor(call, self._earlier_calls(call), target)
         if earlier is None or target is None or not target.node:
             return earlier is not None
         drained_since = await self._uncached.draining_since(target.node)
         if drained_since is None:
             return True
         # On a node that is being drained, only the drain that removed the predecessor skips it.
-        last_call = earlier.last_eviction_call_time(call.user.name) or ZERO
-        return target.node == earlier.node and drained_since - last_call <= CLOCK_ERROR
+        return target.node == earlier.node and drained_since - earlier.time <= CLOCK_ERROR
 
-    async def _assess(self, call: EvictionCall, target: PodToEvict | None) -> Findings:
+    async def _assess(
+        self, call: EvictionCall, target: PodToEvict | None, *, is_final: bool = False
+    ) -> Findings:
         found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
         if target is None or found.state in _ENDED_STATES:
             return Findings(found)
         policies, warning = await self._selecting_policies(call, target)
         findings = Findings(found, target=target, is_selected=bool(policies), warning=warning)
-        if not target.is_running:
+        if not is_at_work(target):
             return findings
         # The gate does the wait responder's work itself, if it can see the policies.
         if [each.name for each in found.responders] == [WAIT_RESPONDER] and not warning:
             found = found._replace(state=PodState.PLAIN)
         pdb = ""
-        is_queued_by_gate = self._settings.gate_slots and call.caller is not CallerKind.EVICTOR
-        if found.state is PodState.PLAIN and is_queued_by_gate:
-            pdb = await self._started.shared_pdb(call, target)
+        if found.state is PodState.PLAIN and target.is_running and self._is_queued(call):
+            pdb = await self._pdbs.shared_pdb(call, target)
             found = found._replace(state=PodState.GUARDED) if pdb else found
         if (found.state is PodState.GUARDED or policies) and (
             why := self._cache.not_ready_reason()
         ):
             raise ClusterLookupError(why)
         pod = PodReference(name=call.name, uid=target.pod.uid)
+        await self._cache.confirm_outcome(call.namespace, pod)
         progress = self._cache.progress(call.namespace, pod)
         findings = findings._replace(found=found, progress=progress, shared_pdb=pdb)
-        return await self._with_wait(call, findings, target, policies) if policies else findings
+        if policies and progress.state is EvictionState.UNSERVED:  # Usher is not fully installed
+            warning = "Usher's gate ignores policies: the cluster does not serve lifecycle.k8s.io"
+            return findings._replace(warning=warning)
+        return await self._with_hold(call, findings, target, policies, is_final=is_final)
 
     async def _selecting_policies(
         self, call: EvictionCall, target: PodToEvict
@@ -194,24 +216,40 @@ class Gatherer:
             return (), f"Usher's gate ignores policies: {denial.explanation}"
         return policies.selecting(target.labels), ""
 
-    async def _with_wait(
+    async def _with_hold(
         self,
         call: EvictionCall,
         findings: Findings,
         target: PodToEvict,
         policies: tuple[AnyPolicy, ...],
+        *,
+        is_final: bool,
     ) -> Findings:
-        progress, settings = findings.progress, self._settings
-        if progress.state is EvictionState.UNSERVED:  # there is nowhere to keep the clock
-            warning = "Usher's gate ignores policies: the cluster does not serve lifecycle.k8s.io"
-            return findings._replace(warning=warning)
-        is_too_late = may_be_out_of_service(findings.found, progress)
-        problem = probe_problem(progress.own, call.now) if settings.wait_probes else PROBES_OFF
-        pod = waiting_pod(target, policies, "" if is_too_late else problem)
-        start = hold_start(progress, call.now, has_controller=settings.gate_slots)
-        wait = await self._waits.decide(pod, target.node, start, settings.wait_limit, call.now)
-        state = WaitState.SKIPPED if is_too_late else WaitState.HOLDS
-        return findings._replace(wait=wait, wait_state=state if wait.holds else WaitState.CLEAR)
+        """Add the pod's record and what its policies say. ``is_final`` may release the pod."""
+        progress, settings, holds = findings.progress, self._settings, self._cache.holds
+        eviction = progress.eviction if policies else None
+        hold = self._cache.hold_of(call.namespace, findings.pod(call.name), target.node, eviction)
+        if policies and holds.is_stale:
+            hold = await holds.refresh(hold)
+        inputs = HoldInputs(
+            waiting_pod(target, policies),
+            cap=settings.wait_limit,
+            has_probes=settings.wait_probes,
+            is_disrupted=may_be_out_of_service(findings.found, progress),
+        )
+        wait = decide_hold(hold, inputs, call.now)
+        if policies and (wait.reason or hold.is_stored):
+            inputs = inputs._replace(node=await self._nodes.get(target.node, call.now))
+            if is_final and not decide_hold(hold, inputs, call.now).holds:
+                hold = await holds.refresh(hold)  # `--withdraw` may have cleared its clock
+            wait = decide_hold(hold, inputs, call.now)
+        if hold.is_overridden:
+            state = WaitState.OVERRIDDEN
+        elif wait.holds:
+            state = WaitState.HOLDS
+        else:
+            state = WaitState.SKIPPED if wait.reason and not wait.is_expired else WaitState.CLEAR
+        return findings._replace(hold=hold, inputs=inputs, wait=wait, wait_state=state)
 
 
 def is_enforced(call: EvictionCall, settings: WebhookSettings) -> bool:

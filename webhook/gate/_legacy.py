@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from rules._holds import is_recent
+from rules._hold.record import is_recent
 from rules.request_metadata import RETRY_WINDOW
 from webhook.gate.calls import HeldEvictionCall
 from webhook.gate.progress import GateEvictionRequest

@@ -1,11 +1,11 @@
-"""Records ``pods/eviction`` calls in EvictionRequests, Events and metrics."""
+"""Records ``pods/eviction`` calls in EvictionRequests and Events."""
 
 from collections.abc import Awaitable, Callable
 from functools import partial
 
 import structlog
 
-from cluster._wait_events import wait_expired_event, wait_skipped_event
+from cluster._hold.events import wait_skipped_event
 from cluster.client import Cluster
 from cluster.event import Event, pod_reference
 from cluster.facts import ClusterStateFinder
@@ -14,12 +14,11 @@ from rules.facts import NO_FACTS, CordonLookup, PodToEvictLookup
 from webhook.gate import messages
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._gathering import is_enforced
-from webhook.gate._recording import Record, build_write, ends_at_limit, plan_record
+from webhook.gate._recording import Record, build_write, plan_record
 from webhook.gate._states import WaitState
 from webhook.gate.cache import GateCache
-from webhook.gate.decision import PodState
+from webhook.gate.decision import CallerKind, PodState
 from webhook.gate.holds import HoldTracker
-from webhook.gate.metrics import GateMetrics
 from webhook.gate.requests import WRITE_RETRY_SECONDS, BackgroundWrites, write
 from webhook.settings import WebhookSettings
 
@@ -35,7 +34,6 @@ class CallWriter:
         cache: GateCache,
         holds: HoldTracker,
         recorder: EventRecorder,
-        metrics: GateMetrics,
     ) -> None:
         self._settings = settings
         self._cluster = cluster
@@ -43,7 +41,6 @@ class CallWriter:
         self._cache = cache
         self._holds = holds
         self._recorder = recorder
-        self._metrics = metrics
         self._writes = BackgroundWrites()
 
     def record(
@@ -54,11 +51,15 @@ class CallWriter:
             event = Event("RespondersUnreadable", findings.found.problem, is_warning=True)
             self._emit(call, findings, event)
         if not is_enforced(call, self._settings):
+            if findings.wait.holds:
+                is_exempt = call.caller is CallerKind.BREAK_GLASS
+                cause = "a break-glass group evicts it" if is_exempt else "the gate only warns"
+                self._emit(call, findings, wait_skipped_event(findings.wait.released(cause)))
             return None
         if findings.wait_state is WaitState.UNKNOWN:
             message = f"The eviction of pod {call.name} is held: {findings.found.problem}"
             self._emit(call, findings, Event("EvictionGateError", message, is_warning=True))
-        elif findings.wait_state is WaitState.SKIPPED and not findings.is_held:
+        elif findings.is_wait_skipped:
             self._emit(call, findings, wait_skipped_event(findings.wait))
         pod = findings.pod(call.name)
         if findings.target is not None:
@@ -74,7 +75,9 @@ class CallWriter:
             return
         own = findings.progress.own
         # If the node cannot be read in time, the controller records the cordon later.
-        node = findings.target.node if findings.target and not (own and own.is_open) else ""
+        node = (
+            findings.target.node if findings.target and not findings.progress.is_requested else ""
+        )
         cordon = CordonLookup(node)
         facts = await self._finder.find(call.user, {cordon: False}) if node else NO_FACTS
         document, patch = build_write(
@@ -86,7 +89,12 @@ class CallWriter:
         )
         learn, places = self._cache.cache_response, self._writes.places
         await write(self._cluster, document, learn, places, patch, exists=own is not None)
-        self._report(record, call, findings)
+        if record is Record.REQUEST and not findings.progress.is_requested:
+            names = [each.name for each in findings.found.responders]
+            text = messages.held_event_message(names)
+            self._holds.start_hold(call.namespace, findings.pod(call.name), text)
+            fields = {"user": call.user.name, "namespace": call.namespace, "name": call.name}
+            _log.info("held", responders=names, **fields)
 
     async def _is_same_pod(self, call: EvictionCall, findings: Findings) -> bool:
         """Whether a retry that the caches held was for the pod that has this name now."""
@@ -94,26 +102,6 @@ class CallWriter:
         facts = await self._finder.find(call.user, {lookup: True}, WRITE_RETRY_SECONDS)
         target = facts.pod_to_evict(lookup)
         return target is not None and target.pod.uid == findings.pod(call.name).uid
-
-    def _report(self, record: Record, call: EvictionCall, findings: Findings) -> None:
-        """Emit the Events for a write that has begun or ended a hold."""
-        own, names = findings.progress.own, [each.name for each in findings.found.responders]
-        was_waiting = own is not None and own.is_waiting
-        log = _log.bind(user=call.user.name, namespace=call.namespace, name=call.name)
-        if ends_at_limit(findings):
-            self._metrics.waits_expired.inc()
-            self._emit(call, findings, wait_expired_event(findings.wait))
-        elif record is Record.PASS and was_waiting:
-            text = f"The wait has ended: {findings.wait.message}."
-            self._emit(call, findings, Event("EvictionAdmitted", text))
-        if record is Record.WAIT and not was_waiting:
-            text = f"The eviction is held: {findings.wait.message}."
-            self._emit(call, findings, Event("EvictionHeld", text))
-            log.info("held", reason=findings.wait.message)
-        elif record is Record.REQUEST and not findings.progress.is_requested:
-            text = messages.held_event_message(names)
-            self._holds.start_hold(call.namespace, findings.pod(call.name), text)
-            log.info("held", responders=names)
 
     def _emit(self, call: EvictionCall, findings: Findings, event: Event) -> None:
         if not call.is_read_only:

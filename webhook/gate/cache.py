@@ -1,4 +1,4 @@
-"""The gate's informer caches: unfinished Evictions and its own EvictionRequests."""
+"""The gate's informer caches: unfinished Evictions, its own EvictionRequests and holds."""
 
 import asyncio
 from collections.abc import Callable
@@ -7,15 +7,19 @@ from typing import Any, NamedTuple, TypeAlias
 from msgspec.structs import replace
 from prometheus_client import Counter
 
+from cluster._hold.store import HoldStore
 from cluster.client import Cluster
 from cluster.informer import Informer
+from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
 from cluster.store import Change, Entry, Index, Store
-from rules._holds import may_disrupt
+from rules._hold.record import EvictionHold
+from rules._hold.requests import first_hold, has_old_hold
+from rules._hold.responders import may_disrupt
 from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
 from rules.current_eviction import has_ended, relevant_eviction
 from rules.decode import Encoded, decode
-from rules.request_metadata import GATE_LABEL
+from rules.request_metadata import GATE_LABEL, GATE_REQUESTER
 from webhook.gate.decision import EvictionState
 from webhook.gate.progress import (
     GateEvictionRequest,
@@ -38,7 +42,12 @@ class GateCache:
 
     def __init__(self, cluster: Cluster, failures: Counter, changed: Changed) -> None:
         """Create the informers, counting their errors in ``failures`` by resource and kind."""
+        self._cluster = cluster
         self._on_change = changed
+        self.holds = HoldStore(cluster, failures)
+        """Not part of readiness: without its CRD or permissions, the gate still holds pods."""
+        self._old_holds: dict[Key, EvictionRequest] = {}
+        """The requests on which Usher 0.3 keeps a hold."""
         self._outcome_versions: dict[str, int] = {}
         """By request UID, the version since which it has had its outcome. Later writes to its
         metadata must not make the gate wait for the Eviction watch again."""
@@ -53,7 +62,7 @@ class GateCache:
         self._requests: Informer[GateEvictionRequest] = Informer(
             cluster,
             EVICTION_REQUESTS,
-            lambda document: read_gate_request(decode(EvictionRequest, document)),
+            self._read_request,
             Store(
                 name=Index(lambda entry: (entry.key.namespace, entry.value.pod.name)),
                 started=Index(_namespace_if_started),
@@ -68,7 +77,7 @@ class GateCache:
 
     async def run(self) -> None:
         async with asyncio.TaskGroup() as group:
-            for informer in self._informers:
+            for informer in (*self._informers, self.holds.informer):
                 group.create_task(informer.run())
 
     def not_ready_reason(self) -> str | None:
@@ -108,13 +117,35 @@ class GateCache:
         return pods + [each.value.pod for each in self._requests.store.find("started", namespace)]
 
     def count_waiting_pods(self) -> int:
-        return sum(each.value.is_waiting for each in self._requests.store)
+        return sum(each.is_waiting and bool(each.status.callers) for each in self.holds)
+
+    def hold_of(
+        self, namespace: str, pod: PodReference, node: str, eviction: Eviction | None
+    ) -> EvictionHold:
+        """Return the pod's record, or the one that it would start with."""
+        old = self._old_holds.get(Key(namespace, f"gate-{pod.uid}"))
+        stored = self.holds.get(namespace, pod.uid)
+        return stored or first_hold(namespace, pod, node, [old] if old else [], eviction)
+
+    async def confirm_outcome(self, namespace: str, pod: PodReference) -> None:
+        """List Evictions if the request has failed, but their watch has not caught up with that.
+
+        On a quiet cluster, only a bookmark would advance the watch. Raises ClusterFailure.
+        """
+        entry, progress = self._find_request(namespace, pod), self.progress(namespace, pod)
+        if entry is None or progress.state is gate_progress(progress.eviction, progress.own).state:
+            return
+        version = self._outcome_versions.get(entry.uid)
+        pages = self._cluster.encoded_pages(EVICTIONS, namespace)
+        listed = [_read_eviction(each) async for page in pages for each in page.items]
+        is_open = any(each and each.spec.target.pod == pod for each in listed)
+        if version is not None and self._outcome_versions.get(entry.uid) == version and not is_open:
+            self._outcome_versions[entry.uid] = 0
 
     def progress(self, namespace: str, pod: PodReference) -> GateProgress:
         if not self._is_api_served:
             return GateProgress(EvictionState.UNSERVED)
-        named = self._requests.store.find("name", (namespace, pod.name))
-        entry = next((each for each in named if each.value.pod.uid == pod.uid), None)
+        entry = self._find_request(namespace, pod)
         return gate_progress(
             self._find_eviction(namespace, pod.uid),
             entry.value if entry is not None else None,
@@ -122,6 +153,20 @@ class GateCache:
             or self._outcome_versions.get(entry.uid, entry.version)
             <= self._evictions.store.synced_version,
         )
+
+    def _read_request(self, document: Encoded) -> GateEvictionRequest:
+        request = decode(EvictionRequest, document)
+        if request.spec.requester != GATE_REQUESTER:  # any requester can set the gate's label
+            return GateEvictionRequest(PodReference(), stands=False, call_time=None)
+        key = Key(request.metadata.namespace, request.metadata.name)
+        self._old_holds.pop(key, None)
+        if has_old_hold(request):
+            self._old_holds[key] = request
+        return read_gate_request(request)
+
+    def _find_request(self, namespace: str, pod: PodReference) -> Entry[GateEvictionRequest] | None:
+        named = self._requests.store.find("name", (namespace, pod.name))
+        return next((each for each in named if each.value.pod.uid == pod.uid), None)
 
     def _find_eviction(self, namespace: str, uid: str) -> Eviction | None:
         found = self._evictions.store.find("target", (namespace, uid))
@@ -138,6 +183,7 @@ class GateCache:
         old, new = change
         if old and not new:
             self._outcome_versions.pop(old.uid, None)
+            self._old_holds.pop(old.key, None)
         elif new and not (old and _outcome(old.value) == _outcome(new.value)):
             self._outcome_versions[new.uid] = new.version
         if entry := new or old:

@@ -1,13 +1,10 @@
-"""Record the ``pods/eviction`` calls that the gate holds (429) in the pod's EvictionRequest.
-
-The request is the only state that webhook replicas share.
-"""
+"""Record the ``pods/eviction`` calls that wait for responders in the pod's EvictionRequest."""
 
 from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
-from rules._holds import WAIT_RETRY_WINDOW, is_recent
+from rules._hold.record import is_recent
 from rules.api import API_VERSION, Intent, PodReference
 from rules.delete_options import DeleteOptions, encode_options
 from rules.request_metadata import (
@@ -106,16 +103,14 @@ def _annotation_changes(
     call: HeldEvictionCall, own: GateEvictionRequest | None
 ) -> dict[str, str | None]:
     time = format_time(call.time)
-    window = WAIT_RETRY_WINDOW if own and own.wait_reason else RETRY_WINDOW
     changes: dict[str, str | None] = {
         name: None
         for name, called in (own.callers.items() if own else ())
-        if not is_recent(window, called, call.time)
+        if not is_recent(RETRY_WINDOW, called, call.time)
     }
     changes[call_time_annotation(call.user)] = time
-    if own is None or not own.is_open:
-        changes |= dict.fromkeys((CORDONED_NODE_ANNOTATION, AUTOSCALER_ANNOTATION))
     if own is None or not own.is_active_or_queued:
+        changes |= dict.fromkeys((CORDONED_NODE_ANNOTATION, AUTOSCALER_ANNOTATION))
         changes[QUEUED_ANNOTATION] = time
     if own is None or not own.is_active_or_queued or own.has_offer:
         changes |= dict.fromkeys(

@@ -149,6 +149,8 @@ def decide(
         return Decision(Answer.ADMIT, mode)
     if wait is WaitState.HOLDS:
         answer, reason = Answer.HOLD, str(wait)
+    elif wait is WaitState.OVERRIDDEN and pod is PodState.GUARDED:
+        return Decision(Answer.ADMIT, wait)
     elif caller is CallerKind.EVICTOR and wait is not WaitState.UNKNOWN:
         return Decision(Answer.ADMIT, caller)
     elif pod is PodState.GUARDED:

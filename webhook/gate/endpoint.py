@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 import structlog
 
+from cluster._hold.nodes import NodeReader
 from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.event import EventLevel
@@ -22,7 +23,9 @@ from rules.facts import Facts, PodToEvict, PodToEvictLookup
 from webhook.endpoints import PendingReview, Work, review_log_fields
 from webhook.gate._explanation import explain
 from webhook.gate._findings import EvictionCall, Findings
-from webhook.gate._gathering import Gatherer
+from webhook.gate._gathering import Gatherer, is_enforced
+from webhook.gate._hold_writer import HoldWriter
+from webhook.gate._shared_pdbs import SharedPdbs
 from webhook.gate._writer import CallWriter
 from webhook.gate.answer import encode
 from webhook.gate.cache import GateCache
@@ -93,8 +96,8 @@ class DisabledGate:
 class _Outcome(NamedTuple):
     findings: Findings
     decision: Decision
-    write: Work | None
-    """Awaits the write that records the call."""
+    writes: list[Work]
+    """Each awaits a write that records the call."""
 
 
 class Gate:
@@ -108,7 +111,7 @@ class Gate:
         finder: ClusterStateFinder,
         metrics: WebhookMetrics,
     ) -> None:
-        self._mode = settings.gate
+        self._settings = settings
         self._policy = policy
         self._metrics = metrics
         self._now = cluster.time.now
@@ -119,8 +122,11 @@ class Gate:
         self._cache = cache = GateCache(cluster, own.reading_failures, self._on_eviction_change)
         self._policies = PolicyCache(cluster, own.reading_failures)
         self._holds = HoldTracker(cache.progress, own, recorder.record, self._now)
-        self._gatherer = Gatherer(settings, cluster, finder, cache, self._policies)
-        self._writer = CallWriter(settings, cluster, finder, cache, self._holds, recorder, own)
+        self._pdbs = SharedPdbs(cluster, own.reading_failures, cache, settings.mode)
+        nodes = NodeReader(cluster, settings.reclaim_taints)
+        self._gatherer = Gatherer(settings, cluster, cache, self._policies, nodes, self._pdbs)
+        self._writer = CallWriter(settings, cluster, finder, cache, self._holds, recorder)
+        self._hold_writer = HoldWriter(cache.holds, nodes, recorder.record, own)
         own.waiting.set_function(cache.count_waiting_pods)
 
     async def run(self) -> None:
@@ -130,6 +136,7 @@ class Gate:
                 async with asyncio.TaskGroup() as group:
                     for part in (self._cache, self._policies, self._recorder):
                         group.create_task(part.run())
+                    group.create_task(self._pdbs.run())
             except ExceptionGroup:  # a bug; without a restart the caches would go stale
                 _log.exception("the gate's informers failed; restarting them")
                 await asyncio.sleep(_RESTART_SECONDS)
@@ -180,16 +187,19 @@ class Gate:
             findings.found.state,
             findings.progress.state,
             call.caller,
-            self._mode,
+            self._settings.gate,
             findings.wait_state,
             is_dry_run=call.is_dry_run_drain,
         )
-        return _Outcome(findings, decision, self._writer.record(call, findings))
+        writes = [self._writer.record(call, findings)]
+        if is_enforced(call, self._settings):
+            writes.append(self._hold_writer.record(call, findings))
+        return _Outcome(findings, decision, list(filter(None, writes)))
 
     def _respond(
         self, review: Review, began: float, call: EvictionCall, outcome: _Outcome
     ) -> bytes:
-        findings, decision, _ = outcome
+        findings, decision = self._hold_writer.as_stored(call, outcome.findings), outcome.decision
         text, turn = explain(call, findings, decision), findings.progress.turn
         if decision.answer is Answer.WARN and not call.is_dry_run_drain:
             _log.warning(
@@ -228,9 +238,9 @@ class _PodLookup:
         self.outcome = outcome = self._conclude(
             await self._gatherer.from_cluster(self._call, cached)
         )
-        # Only a 429 waits for its write, so that it can report a failure.
-        if outcome.write is not None and outcome.decision.answer is Answer.HOLD:
-            await outcome.write()
+        # Only a 429 waits for its writes, so that it can report a failure.
+        if outcome.writes and outcome.decision.answer is Answer.HOLD:
+            await asyncio.gather(*(write() for write in outcome.writes))
 
     def fail(self, failure: Exception) -> bool:
         self.outcome = self._conclude(self._gatherer.after_failure(self._call, failure))

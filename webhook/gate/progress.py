@@ -2,11 +2,10 @@
 
 from collections.abc import Mapping
 from datetime import datetime
-from hashlib import sha256
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from rules._holds import (
+from rules._hold.old_format import (
     HELD_LABEL,
     PROBE_PASSED_ANNOTATION,
     PROBE_PROBLEM_ANNOTATION,
@@ -15,6 +14,7 @@ from rules._holds import (
     WAIT_START_ANNOTATION,
     is_in_wait_phase,
 )
+from rules._hold.record import caller_digest
 from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
 from rules.progress import EvictionStage, classify_eviction
 from rules.request_metadata import (
@@ -37,7 +37,7 @@ from webhook.gate.decision import EvictionState
 
 def call_time_annotation(user: str) -> str:
     """Return the annotation key that stores when ``user`` last called ``pods/eviction``."""
-    return CALLER_PREFIX + sha256(user.encode()).hexdigest()[:16]  # per user: no write conflicts
+    return CALLER_PREFIX + caller_digest(user)  # per user: no write conflicts
 
 
 class GateEvictionRequest(NamedTuple):
@@ -62,9 +62,8 @@ class GateEvictionRequest(NamedTuple):
     node: str = ""
     """The pod's node, if it was being drained."""
     is_held: bool = False
-    """Whether it has the held label."""
+    """This field and the following ones describe a hold that Usher 0.3 stored on the request."""
     wait_reason: str = ""
-    """Set in its wait phase."""
     wait_start: datetime | None = None
     wait_limit: datetime | None = None
     probe_passed: datetime | None = None

@@ -72,6 +72,15 @@ patches:
       - poddisruptionbudgets
       verbs:
       - list
+      - watch
+    - apiGroups:
+      - usher.dev
+      resources:
+      - evictionholds
+      verbs:
+      - get
+      - list
+      - watch
     - apiGroups:
       - lifecycle.k8s.io
       resources:
@@ -125,6 +134,17 @@ patches:
       - clusterresponderpolicies/status
       verbs:
       - patch
+    - apiGroups:
+      - usher.dev
+      resources:
+      - evictionholds
+      verbs:
+      - get
+      - list
+      - watch
+      - create
+      - update
+      - delete
     - apiGroups:
       - ''
       resources:
@@ -297,6 +317,9 @@ patches:
             - --mutations=register-responders
             - --no-pod-policies
             - --port=9443
+            - --reclaim-taint=aws-node-termination-handler/spot-itn
+            - --reclaim-taint=cloud.google.com/impending-node-termination
+            - --reclaim-taint=node.kubernetes.io/out-of-service
             - --response-budget=5
             - --tls-cert=/certs/tls.crt
             - --tls-key=/certs/tls.key
@@ -327,6 +350,9 @@ patches:
             - --mode=auto
             - --orphan-ttl=3600
             - --no-pod-policies
+            - --reclaim-taint=aws-node-termination-handler/spot-itn
+            - --reclaim-taint=cloud.google.com/impending-node-termination
+            - --reclaim-taint=node.kubernetes.io/out-of-service
             - --request-ttl=86400
             - --stand-down
             - --wait-limit=86400

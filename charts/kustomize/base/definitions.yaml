@@ -377,6 +377,190 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  name: evictionholds.usher.dev
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.4.0
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  group: usher.dev
+  names:
+    kind: EvictionHold
+    listKind: EvictionHoldList
+    plural: evictionholds
+    singular: evictionhold
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - description: The held pod.
+      jsonPath: .spec.pod.name
+      name: Pod
+      type: string
+    - description: Its node.
+      jsonPath: .spec.node
+      name: Node
+      type: string
+    - description: Waiting, Responding, Released, Abandoned or Gone.
+      jsonPath: .status.phase
+      name: Phase
+      type: string
+    - description: When the policies stop holding the pod at the latest.
+      jsonPath: .status.limitTime
+      name: Limit
+      type: string
+    - description: Why the hold is in this phase.
+      jsonPath: .status.reason
+      name: Reason
+      type: string
+    - description: Time since the object was created.
+      jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: Usher's record of a pod whose eviction it delays, named after the pod's UID. Only Usher writes it. The
+          annotation usher.dev/release=true overrides the hold.
+        properties:
+          apiVersion:
+            description: The API group and version, usher.dev/v1alpha1.
+            type: string
+          kind:
+            description: Always EvictionHold.
+            type: string
+          metadata:
+            type: object
+          spec:
+            description: The held pod.
+            properties:
+              node:
+                description: The name of its node.
+                type: string
+              pod:
+                description: Its name and UID.
+                properties:
+                  name:
+                    description: Name of the pod.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                  uid:
+                    description: metadata.uid of the pod, in lower case.
+                    pattern: ^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$
+                    type: string
+                required:
+                - name
+                - uid
+                type: object
+                x-kubernetes-validations:
+                - message: field is immutable (rule immutable-fields)
+                  reason: FieldValueInvalid
+                  rule: self == oldSelf
+            required:
+            - pod
+            type: object
+          status:
+            default: {}
+            description: The state of the hold.
+            properties:
+              autoscaler:
+                description: Whether cluster-autoscaler drained the node.
+                type: boolean
+              callers:
+                additionalProperties:
+                  format: date-time
+                  pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                  type: string
+                description: The last recorded call of each user, by a digest of the name.
+                type: object
+              clocks:
+                description: The times from which the limits count.
+                properties:
+                  attemptTime:
+                    description: When the current drain began. For probes, the cap counts from here.
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                    type: string
+                  policies:
+                    description: When each policy's atMost starts, for each kind of condition that it has.
+                    items:
+                      description: One policy's clock.
+                      properties:
+                        condition:
+                          description: Time, Work or Probe.
+                          type: string
+                        policy:
+                          description: The policy's kind and name.
+                          type: string
+                        startTime:
+                          description: It is in the future while another policy holds the pod by an earlier kind.
+                          format: date-time
+                          pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                          type: string
+                      required:
+                      - startTime
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  startTime:
+                    description: When the maintenance began. The administrator's cap counts from here.
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                    type: string
+                type: object
+              cordoned:
+                description: Whether the node has been cordoned since the last attempt.
+                type: boolean
+              expired:
+                description: Whether that limit has released the pod.
+                type: boolean
+              lastCallTime:
+                description: The last recorded attempt. Retries are recorded at least every 5 minutes.
+                format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                type: string
+              lastCaller:
+                description: The user who made the last recorded pods/eviction call.
+                type: string
+              limitTime:
+                description: When the policies stop holding the pod at the latest.
+                format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                type: string
+              phase:
+                description: Waiting for a policy, Responding, Released, Abandoned or Gone.
+                type: string
+              probePassedTime:
+                description: When the pod last answered 200 while it had its workload's turn.
+                format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                type: string
+              probeProblem:
+                description: Why until.httpGet is not met.
+                type: string
+              reason:
+                description: Why the hold is in this phase.
+                type: string
+              requested:
+                description: Whether an EvictionRequest stands for the caller, who need not retry.
+                type: boolean
+            type: object
+        type: object
+        x-kubernetes-validations:
+        - fieldPath: .spec
+          message: spec must be set (rule required-fields)
+          optionalOldSelf: true
+          reason: FieldValueRequired
+          rule: has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))
+    served: true
+    storage: true
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
   name: evictionrequests.lifecycle.k8s.io
   labels:
     app.kubernetes.io/instance: usher
@@ -1352,78 +1536,3 @@ spec:
     storage: true
     subresources:
       status: {}
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: usher-gate
-  labels:
-    app.kubernetes.io/instance: usher
-    app.kubernetes.io/name: usher
-    app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.4.0
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-spec:
-  failurePolicy: Ignore
-  paramKind:
-    apiVersion: lifecycle.k8s.io/v1alpha1
-    kind: EvictionRequest
-  matchConstraints:
-    matchPolicy: Equivalent
-    namespaceSelector:
-      matchExpressions:
-      - key: kubernetes.io/metadata.name
-        operator: NotIn
-        values:
-        - kube-system
-        - usher-system
-    objectSelector:
-      matchExpressions:
-      - key: usher.dev/admitted
-        operator: DoesNotExist
-    resourceRules:
-    - apiGroups:
-      - ''
-      apiVersions:
-      - v1
-      operations:
-      - CREATE
-      resources:
-      - pods/eviction
-      scope: Namespaced
-  matchConditions:
-  - name: request-holds-this-pod
-    expression: params.spec.target.pod.name == request.name && params.spec.requester == "gate.usher.dev/eviction" && object.?deleteOptions.?preconditions.?uid.orValue(params.spec.target.pod.uid)
-      == params.spec.target.pod.uid && !params.?status.?conditions.orValue([]).exists(each, each.type == "TargetEvicted" &&
-      each.status == "True")
-  validations:
-  - expression: 'false'
-    reason: Forbidden
-    messageExpression: '"pod " + request.name + " is still held, and Usher did not answer. Run the drain again." + " To override
-      the hold: kubectl delete evictionrequest -n " + request.namespace + " " + params.metadata.name'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: usher-gate-cache
-  labels:
-    app.kubernetes.io/instance: usher
-    app.kubernetes.io/name: usher
-    app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.4.0
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-spec:
-  policyName: usher-gate
-  validationActions:
-  - Audit
-  matchResources:
-    matchPolicy: Equivalent
-    namespaceSelector: {}
-    objectSelector:
-      matchLabels:
-        usher.dev/admitted: never
-  paramRef:
-    name: none
-    parameterNotFoundAction: Allow

@@ -83,6 +83,17 @@ rules:
   - poddisruptionbudgets
   verbs:
   - list
+  - watch
+- apiGroups:
+  - usher.dev
+  resources:
+  - evictionholds
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
 - apiGroups:
   - lifecycle.k8s.io
   resources:
@@ -143,6 +154,17 @@ rules:
   - clusterresponderpolicies/status
   verbs:
   - patch
+- apiGroups:
+  - usher.dev
+  resources:
+  - evictionholds
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
+  - delete
 - apiGroups:
   - ''
   resources:
@@ -251,6 +273,7 @@ rules:
   resources:
   - responderpolicies
   - clusterresponderpolicies
+  - evictionholds
   verbs:
   - get
   - list
@@ -319,6 +342,16 @@ rules:
   - patch
   - watch
 - apiGroups:
+  - usher.dev
+  resources:
+  - evictionholds
+  verbs:
+  - get
+  - list
+  - watch
+  - patch
+  - delete
+- apiGroups:
   - lifecycle.k8s.io
   resources:
   - evictionrequesters
@@ -377,6 +410,7 @@ rules:
   resources:
   - responderpolicies
   - clusterresponderpolicies
+  - evictionholds
   verbs:
   - list
 - apiGroups:

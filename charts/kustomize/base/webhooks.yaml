@@ -423,6 +423,86 @@ spec:
       == "Ignore" && new.clientConfig[?"service"][?"path"].orValue("").matches("^/gate/[a-z0-9]{32,128}$"))))
 ---
 apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: usher-gate
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.4.0
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: usher.dev/v1alpha1
+    kind: EvictionHold
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+      - key: kubernetes.io/metadata.name
+        operator: NotIn
+        values:
+        - kube-system
+        - usher-system
+    objectSelector:
+      matchExpressions:
+      - key: usher.dev/admitted
+        operator: DoesNotExist
+    resourceRules:
+    - apiGroups:
+      - ''
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - pods/eviction
+      scope: Namespaced
+  matchConditions:
+  - name: holds-this-pod
+    expression: params.spec.pod.name == request.name && params.?status.?phase.orValue("") in ["Waiting", "Responding"] &&
+      object.?deleteOptions.?preconditions.?uid.orValue(params.spec.pod.uid) == params.spec.pod.uid && params.metadata.?annotations[?"usher.dev/release"].orValue("")
+      != "true"
+  validations:
+  - expression: 'false'
+    reason: Forbidden
+    messageExpression: '"pod " + request.name + " is still held, and Usher did not answer. Run the drain again." + " To override
+      the hold: kubectl annotate evictionhold -n " + request.namespace + " " + params.metadata.name + " usher.dev/release=true
+      --overwrite"'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: usher-holds
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.4.0
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - usher.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - evictionholds
+      scope: Namespaced
+  validations:
+  - message: only Usher writes an EvictionHold; to override it, annotate it usher.dev/release=true
+    reason: Forbidden
+    expression: (oldObject != null && object.spec == oldObject.spec && object.?status == oldObject.?status) || authorizer.group("usher.dev").resource("evictionholds").check("create").allowed()
+---
+apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: usher-only-bundles
@@ -450,7 +530,19 @@ spec:
   validationActions:
   - Deny
   paramRef:
-    selector:
-      matchLabels:
-        usher.dev/held: 'true'
+    selector: {}
     parameterNotFoundAction: Allow
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: usher-holds
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.4.0
+spec:
+  policyName: usher-holds
+  validationActions:
+  - Deny

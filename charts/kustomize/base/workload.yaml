@@ -214,6 +214,9 @@ spec:
         - --mutations=register-responders
         - --no-pod-policies
         - --port=9443
+        - --reclaim-taint=aws-node-termination-handler/spot-itn
+        - --reclaim-taint=cloud.google.com/impending-node-termination
+        - --reclaim-taint=node.kubernetes.io/out-of-service
         - --response-budget=5
         - --tls-cert=/certs/tls.crt
         - --tls-key=/certs/tls.key
@@ -290,6 +293,9 @@ spec:
         - --mode=auto
         - --orphan-ttl=3600
         - --no-pod-policies
+        - --reclaim-taint=aws-node-termination-handler/spot-itn
+        - --reclaim-taint=cloud.google.com/impending-node-termination
+        - --reclaim-taint=node.kubernetes.io/out-of-service
         - --request-ttl=86400
         - --stand-down
         - --wait-limit=86400

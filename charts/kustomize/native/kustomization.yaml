@@ -61,6 +61,9 @@ patches:
             - --mutations=register-responders
             - --no-pod-policies
             - --port=9443
+            - --reclaim-taint=aws-node-termination-handler/spot-itn
+            - --reclaim-taint=cloud.google.com/impending-node-termination
+            - --reclaim-taint=node.kubernetes.io/out-of-service
             - --response-budget=5
             - --tls-cert=/certs/tls.crt
             - --tls-key=/certs/tls.key
@@ -91,6 +94,9 @@ patches:
             - --mode=native
             - --orphan-ttl=3600
             - --no-pod-policies
+            - --reclaim-taint=aws-node-termination-handler/spot-itn
+            - --reclaim-taint=cloud.google.com/impending-node-termination
+            - --reclaim-taint=node.kubernetes.io/out-of-service
             - --request-ttl=86400
             - --stand-down
             - --wait-limit=86400

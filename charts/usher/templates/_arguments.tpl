@@ -46,6 +46,7 @@
   "gate-slots" $v.controller.enabled
   "wait-limit" $v.controller.waitLimit
   "wait-probes" $v.controller.waitProbes
+  "reclaim-taint" (default (list "") $v.controller.reclaimTaints)
   "pod-policies" (not (empty (include "usher.registersResponders" .)))
   "lease" (printf "%s/%s-controller" .Release.Namespace (include "usher.fullname" .))
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
@@ -81,6 +82,7 @@
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "wait-limit" $v.waitLimit
   "wait-probes" $v.waitProbes
+  "reclaim-taint" (default (list "") $v.reclaimTaints)
   "pod-policies" (not (empty (include "usher.registersResponders" .)))
 ) }}
 {{- with $v.nodeHealth }}

@@ -59,16 +59,20 @@
 - apiGroups: [""]
   resources: [events]
   verbs: [create]
-# It checks whether a pod's node is cordoned, and whether the pod shares a PDB with a started pod.
+# It checks whether a pod's node is cordoned, and whether the pod shares a PDB with responders.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
-  verbs: [list]
+  verbs: [list, watch]
+# The record of each held pod.
+- apiGroups: [usher.dev]
+  resources: [evictionholds]
+  verbs: [get, list, watch{{ if eq $gate "hold" }}, create, update{{ end }}]
 {{- end }}
 {{- if eq $gate "hold" }}
-# The gate records each hold in an EvictionRequest.
+# The gate starts responders with an EvictionRequest.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequests]
   verbs: [create, patch]
@@ -102,6 +106,9 @@
 - apiGroups: [usher.dev]
   resources: [responderpolicies/status, clusterresponderpolicies/status]
   verbs: [patch]
+- apiGroups: [usher.dev]
+  resources: [evictionholds]
+  verbs: [get, list, watch, create, update, delete]
 {{- if .Values.controller.evictor }}
 - apiGroups: [""]
   resources: [pods/eviction]

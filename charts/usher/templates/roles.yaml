@@ -10,7 +10,7 @@ rules:
     resources: [evictions, evictionrequests]
     verbs: [get, list, watch]
   - apiGroups: [usher.dev]
-    resources: [responderpolicies, clusterresponderpolicies]
+    resources: [responderpolicies, clusterresponderpolicies, evictionholds]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -39,6 +39,10 @@ rules:
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionrequests]
     verbs: [create, list, patch, watch]
+  # To override a hold, and to clear its clock with --withdraw.
+  - apiGroups: [usher.dev]
+    resources: [evictionholds]
+    verbs: [get, list, watch, patch, delete]
   # The identity guards check these two permissions. --withdraw also uses the gate's name.
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionrequesters]
@@ -58,7 +62,10 @@ kind: ClusterRole
 {{ include "usher.metadata" (dict "root" . "suffix" "-checker" "labels" $roles.checker.labels "clusterWide" true) }}
 rules:
   - apiGroups: [""]
-    resources: [pods, namespaces]
+    resources: [pods, namespaces, persistentvolumes]
+    verbs: [list]
+  - apiGroups: [apps]
+    resources: [deployments]
     verbs: [list]
   - apiGroups: [""]
     resources: [nodes]
@@ -67,7 +74,7 @@ rules:
     resources: [poddisruptionbudgets]
     verbs: [list]
   - apiGroups: [usher.dev]
-    resources: [responderpolicies, clusterresponderpolicies]
+    resources: [responderpolicies, clusterresponderpolicies, evictionholds]
     verbs: [list]
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions]

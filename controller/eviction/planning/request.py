@@ -20,7 +20,6 @@ from controller.eviction.planning.writes import (
     owner_reference,
     request_status_write,
 )
-from rules._holds import WAIT_REASON_ANNOTATION, is_waiting
 from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
 from rules.current_eviction import has_ended, has_succeeded, new_eviction_name, relevant_eviction
 from rules.request_metadata import is_queued, queued_reason, wants_eviction
@@ -48,16 +47,13 @@ def plan_request(key: Key, snapshot: Snapshot, now: datetime) -> Plan:
     message = _invalid_target_reason(target, evictions, now)
     if message is not None:
         return _plan_status(key, request, conditions.invalid_target_outcome(message), now)
-    if (is_queued(request) or is_waiting(request)) and not target.is_evicted:
-        return _plan_held_status(key, request, now)
+    if is_queued(request) and not target.is_evicted:
+        return _plan_queued_status(key, request, now)
     return _sync_with_eviction(key, request, pod, snapshot, now)
 
 
-def _plan_held_status(key: Key, request: EvictionRequest, now: datetime) -> Plan:
-    """Plan a status update that says why a waiting or queued request has not started."""
-    if not is_queued(request):
-        reason = request.metadata.annotations[WAIT_REASON_ANNOTATION]
-        return _plan_status(key, request, conditions.in_progress_outcome(f"Held: {reason}."), now)
+def _plan_queued_status(key: Key, request: EvictionRequest, now: datetime) -> Plan:
+    """Plan a status update that says why a queued request has not started."""
     if not (blocker := queued_reason(request)):
         return Plan()  # a write now would race with the patch that grants the slot
     return _plan_status(key, request, conditions.in_progress_outcome(f"Queued: {blocker}."), now)

@@ -13,7 +13,8 @@ from cluster.resources import (
     NODES,
     POLICIES,
 )
-from rules._holds import (
+from rules._hold.annotations import DO_NOT_DISRUPT
+from rules._hold.old_format import (
     HELD_LABEL,
     HOLD_ANNOTATIONS,
     PROBE_PASSED_ANNOTATION,
@@ -21,7 +22,6 @@ from rules._holds import (
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
 )
-from rules._wait_annotations import DO_NOT_DISRUPT
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
 from rules.policies import WAIT_RESPONDER

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from msgspec import Raw
 
+from cluster._hold.store import HOLDS
 from cluster.client import Page, WatchEvent
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Unreachable
 from cluster.key import Key
@@ -114,6 +115,20 @@ class World:
         """All EvictionRequests."""
         return [doc for (name, _), doc in self._objects.items() if name == "evictionrequests"]
 
+    def holds(self) -> list[Json]:
+        return [doc for (name, _), doc in self._objects.items() if name == HOLDS.name]
+
+    def patch_hold(self, **patch: Json) -> None:
+        """Change the only EvictionHold, as the controller or a user would."""
+        (hold,) = self.holds()
+        self.put(HOLDS, merged(hold, patch))
+
+    def delete(self, resource: Resource, document: Json) -> None:
+        metadata = document["metadata"]
+        del self._objects[resource.name, Key(metadata["namespace"], metadata["name"])]
+        version = {"metadata": {"resourceVersion": str(len(self._events) + 1)}}
+        self._events.append(("DELETED", resource.name, merged(document, version)))
+
     def patch_request(self, annotations: Json, **spec: str) -> None:
         """Change the only request, as the controller would."""
         (request,) = self.requests()
@@ -148,8 +163,18 @@ class World:
         self.put(resource, merged(self._objects[resource.name, key], patch))
         return self._objects[resource.name, key]
 
+    async def replace(self, resource: Resource, key: Key, document: Json) -> Json:
+        await self._before_write()
+        if (stored := self._objects.get((resource.name, key))) is None:
+            raise NotFound("not found")
+        if stored["metadata"]["resourceVersion"] != document["metadata"]["resourceVersion"]:
+            raise Conflict("the object has been modified")
+        self.asked.append(f"replace {resource.name}/{key.name}")
+        self.put(resource, document)
+        return document
+
     async def create(self, resource: Resource, namespace: str, document: Json) -> Json:
-        if resource is not EVICTION_REQUESTS:
+        if resource not in (EVICTION_REQUESTS, HOLDS):
             self.asked.append(f"create {resource.name} {document['reason']}")
             return document
         await self._before_write()
@@ -170,6 +195,13 @@ class World:
     async def encoded_pages(
         self, resource: Resource, namespace: str = "", selector: str = "", **options: Any
     ) -> AsyncGenerator[Page[Raw], None]:
+        if resource is PODS and namespace:
+            self.asked.append(f"list pods {selector}")
+            labels = dict(term.split("=") for term in selector.split(",")).items()
+            pods = (doc for (name, _), doc in self._objects.items() if name == PODS.name)
+            found = [each for each in pods if labels <= each["metadata"].get("labels", {}).items()]
+            yield Page([Raw(json.dumps(each).encode()) for each in found], "")
+            return
         if resource is PODS:
             self.asked.append("list pods")
             assert options == {"fields": "spec.nodeName=node-0", "is_cache_enough": True}
@@ -179,7 +211,7 @@ class World:
             raise Forbidden("forbidden", f"list {resource.name}")
         elif not self.served:
             raise NotFound("the server could not find the requested resource")
-        if resource is DISRUPTION_BUDGETS:
+        if resource is DISRUPTION_BUDGETS and namespace:
             self.asked.append(f"list {resource.name}")
         assert namespace == "" or resource in (DISRUPTION_BUDGETS, POLICIES)
         assert selector == (GATE_LABEL if resource is EVICTION_REQUESTS else "")

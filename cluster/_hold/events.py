@@ -1,7 +1,7 @@
-"""The Warning Events for a pod that goes although a policy's ``wait`` would still hold it."""
+"""The Warning Events for a pod that goes although a condition of its policy is unmet."""
 
 from cluster.event import Event
-from rules._wait import WaitDecision
+from rules._hold.limits import WaitDecision
 
 
 def wait_expired_event(decision: WaitDecision) -> Event:
@@ -10,8 +10,5 @@ def wait_expired_event(decision: WaitDecision) -> Event:
 
 
 def wait_skipped_event(decision: WaitDecision) -> Event:
-    message = (
-        "The pod is evicted despite its policy, because a responder may already have taken it out "
-        f"of service ({decision.message})."
-    )
+    message = f"The pod is evicted despite its policy, because {decision.message}."
     return Event("EvictionWaitSkipped", message, is_warning=True)

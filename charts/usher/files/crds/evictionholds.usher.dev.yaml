@@ -1,0 +1,178 @@
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: evictionholds.usher.dev
+spec:
+  group: usher.dev
+  scope: Namespaced
+  names:
+    kind: EvictionHold
+    listKind: EvictionHoldList
+    plural: evictionholds
+    singular: evictionhold
+  versions:
+  - name: v1alpha1
+    served: true
+    storage: true
+    additionalPrinterColumns:
+    - name: Pod
+      type: string
+      description: The held pod.
+      jsonPath: .spec.pod.name
+    - name: Node
+      type: string
+      description: Its node.
+      jsonPath: .spec.node
+    - name: Phase
+      type: string
+      description: Waiting, Responding, Released, Abandoned or Gone.
+      jsonPath: .status.phase
+    - name: Limit
+      type: string
+      description: When the policies stop holding the pod at the latest.
+      jsonPath: .status.limitTime
+    - name: Reason
+      type: string
+      description: Why the hold is in this phase.
+      jsonPath: .status.reason
+    - name: Age
+      type: date
+      description: Time since the object was created.
+      jsonPath: .metadata.creationTimestamp
+    schema:
+      openAPIV3Schema:
+        type: object
+        description: Usher's record of a pod whose eviction it delays, named after the pod's UID. Only
+          Usher writes it. The annotation usher.dev/release=true overrides the hold.
+        properties:
+          apiVersion:
+            type: string
+            description: The API group and version, usher.dev/v1alpha1.
+          kind:
+            type: string
+            description: Always EvictionHold.
+          metadata:
+            type: object
+          spec:
+            type: object
+            description: The held pod.
+            required:
+            - pod
+            properties:
+              pod:
+                type: object
+                description: Its name and UID.
+                required:
+                - name
+                - uid
+                properties:
+                  name:
+                    type: string
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    description: Name of the pod.
+                  uid:
+                    type: string
+                    pattern: ^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$
+                    description: metadata.uid of the pod, in lower case.
+                x-kubernetes-validations:
+                - rule: self == oldSelf
+                  message: field is immutable (rule immutable-fields)
+                  reason: FieldValueInvalid
+              node:
+                type: string
+                description: The name of its node.
+          status:
+            type: object
+            description: The state of the hold.
+            properties:
+              phase:
+                type: string
+                description: Waiting for a policy, Responding, Released, Abandoned or Gone.
+              reason:
+                type: string
+                description: Why the hold is in this phase.
+              limitTime:
+                type: string
+                format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                description: When the policies stop holding the pod at the latest.
+              expired:
+                type: boolean
+                description: Whether that limit has released the pod.
+              clocks:
+                type: object
+                description: The times from which the limits count.
+                properties:
+                  startTime:
+                    type: string
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                    description: When the maintenance began. The administrator's cap counts from here.
+                  attemptTime:
+                    type: string
+                    format: date-time
+                    pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                    description: When the current drain began. For probes, the cap counts from here.
+                  policies:
+                    type: array
+                    items:
+                      type: object
+                      description: One policy's clock.
+                      required:
+                      - startTime
+                      properties:
+                        policy:
+                          type: string
+                          description: The policy's kind and name.
+                        condition:
+                          type: string
+                          description: Time, Work or Probe.
+                        startTime:
+                          type: string
+                          format: date-time
+                          pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                          description: It is in the future while another policy holds the pod by an earlier
+                            kind.
+                    x-kubernetes-list-type: atomic
+                    description: When each policy's atMost starts, for each kind of condition that it
+                      has.
+              lastCallTime:
+                type: string
+                format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                description: The last recorded attempt. Retries are recorded at least every 5 minutes.
+              lastCaller:
+                type: string
+                description: The user who made the last recorded pods/eviction call.
+              callers:
+                type: object
+                additionalProperties:
+                  type: string
+                  format: date-time
+                  pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                description: The last recorded call of each user, by a digest of the name.
+              requested:
+                type: boolean
+                description: Whether an EvictionRequest stands for the caller, who need not retry.
+              cordoned:
+                type: boolean
+                description: Whether the node has been cordoned since the last attempt.
+              autoscaler:
+                type: boolean
+                description: Whether cluster-autoscaler drained the node.
+              probePassedTime:
+                type: string
+                format: date-time
+                pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                description: When the pod last answered 200 while it had its workload's turn.
+              probeProblem:
+                type: string
+                description: Why until.httpGet is not met.
+            default: {}
+        x-kubernetes-validations:
+        - rule: has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))
+          message: spec must be set (rule required-fields)
+          reason: FieldValueRequired
+          fieldPath: .spec
+          optionalOldSelf: true

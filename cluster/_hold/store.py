@@ -1,0 +1,125 @@
+"""The watched cache of EvictionHolds, and the only code that writes them."""
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, nullcontext
+from functools import partial
+from typing import Final, TypeAlias
+
+import msgspec
+from prometheus_client import Counter
+
+from cluster.client import Cluster
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
+from cluster.informer import Informer
+from cluster.key import Key
+from cluster.resources import Resource
+from cluster.store import Change, Index, Store
+from rules._hold.record import EvictionHold, new_hold
+from rules.decode import decode
+from rules.policies import POLICY_GROUP, POLICY_VERSION
+
+HOLDS: Final = Resource(POLICY_GROUP, POLICY_VERSION, "evictionholds")
+_MAX_CONFLICTS: Final = 3
+
+HoldChange: TypeAlias = Callable[[EvictionHold], EvictionHold]
+"""A pure function that returns its argument if there is nothing to write."""
+
+
+class HoldStore:
+    """Every write carries the record's resourceVersion, so no writer undoes another's change."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        failures: Counter,
+        writing: Callable[[], AbstractContextManager[None]] = nullcontext,
+    ) -> None:
+        """Create the informer. Each write happens in the context ``writing()``."""
+        self._cluster = cluster
+        self._writing = writing
+        self.listeners: list[Callable[[Key], None]] = []
+        """Called with the key of each record that has changed."""
+        by_pod: Store[EvictionHold] = Store(
+            pod=Index(lambda entry: (entry.key.namespace, entry.value.spec.pod.name))
+        )
+        self.informer: Informer[EvictionHold] = Informer(
+            cluster, HOLDS, partial(decode, EvictionHold), by_pod, self._changed, failures
+        )
+
+    def __iter__(self) -> Iterator[EvictionHold]:
+        return (entry.value for entry in self.informer.store)
+
+    def get(self, namespace: str, uid: str) -> EvictionHold | None:
+        entry = self.informer.store.get(Key(namespace, uid))
+        return entry.value if entry else None
+
+    def named(self, namespace: str, name: str) -> list[EvictionHold]:
+        """Return the records of all pods that have had this name."""
+        return [entry.value for entry in self.informer.store.find("pod", (namespace, name))]
+
+    @property
+    def is_stale(self) -> bool:
+        return self.informer.not_ready_reason is not None
+
+    async def refresh(self, hold: EvictionHold) -> EvictionHold:
+        """Read the record uncached. Raises ClusterFailure and DecodeError."""
+        try:
+            document = await self._cluster.get(HOLDS, _key(hold))
+        except Forbidden:  # a role written for an earlier release; the write names the cause
+            return hold
+        except NotFound:
+            is_deleted, spec = hold.is_stored, hold.spec
+            return new_hold(hold.metadata.namespace, spec.pod, spec.node) if is_deleted else hold
+        self.informer.cache_response(document)
+        return decode(EvictionHold, document)
+
+    async def update(
+        self, hold: EvictionHold, change: HoldChange
+    ) -> tuple[EvictionHold, EvictionHold]:
+        """Apply ``change`` to the latest record, and return it before and after.
+
+        Raises ClusterFailure and DecodeError.
+        """
+        conflicts = 0
+        while (new := change(hold)) is not hold:
+            try:
+                return hold, await self.write(new)
+            except (Conflict, NotFound) as failure:
+                conflicts += 1
+                is_unserved = isinstance(failure, NotFound) and not hold.is_stored
+                if is_unserved or conflicts > _MAX_CONFLICTS:
+                    raise
+            hold = await self.refresh(hold)
+        return hold, hold
+
+    async def write(self, hold: EvictionHold) -> EvictionHold:
+        """Store a changed copy of a record. Raises Conflict if the original is out of date."""
+        document = msgspec.to_builtins(hold)
+        with self._writing():
+            if hold.is_stored:
+                document = await self._cluster.replace(HOLDS, _key(hold), document)
+            else:
+                document = await self._cluster.create(HOLDS, hold.metadata.namespace, document)
+        self.informer.cache_response(document)
+        return decode(EvictionHold, document)
+
+    async def delete(self, hold: EvictionHold) -> None:
+        metadata = hold.metadata
+        with self._writing():
+            await self._cluster.delete(HOLDS, _key(hold), metadata.uid, metadata.resource_version)
+
+    def _changed(self, change: Change[EvictionHold]) -> None:
+        for listener in self.listeners:
+            listener(next(entry.key for entry in change if entry))
+
+
+def write_problem(failure: ClusterFailure) -> str:
+    """Say why a record was not stored."""
+    cause = failure.explanation if isinstance(failure, Forbidden) else str(failure)
+    if isinstance(failure, NotFound):
+        cause = "its CRD is not installed (usher crds | kubectl apply -f -)"
+    return f"cannot write the pod's EvictionHold: {cause}"
+
+
+def _key(hold: EvictionHold) -> Key:
+    return Key(hold.metadata.namespace, hold.metadata.name)

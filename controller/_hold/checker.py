@@ -1,0 +1,243 @@
+"""Tells the controller's reconcilers whether a policy holds a pod, and records that they asked."""
+
+from contextlib import suppress
+from datetime import datetime, timedelta
+from functools import partial
+from time import monotonic
+from typing import Final
+
+from cachetools import TTLCache
+
+from cluster._hold.events import wait_expired_event, wait_skipped_event
+from cluster._hold.nodes import NodeReader
+from cluster._hold.store import HoldStore, write_problem
+from cluster._policy_cache import PolicyCache
+from cluster.client import Cluster
+from cluster.event import Event, pod_reference
+from cluster.failures import ClusterFailure, Forbidden, NotFound
+from cluster.key import Key
+from cluster.lookups import LookupClient
+from cluster.recorder import Record
+from cluster.resources import EVICTION_REQUESTS
+from controller.eviction.caches import InformerCaches
+from controller.eviction.planning.deadline import has_request_expired
+from controller.eviction.planning.events import involved_objects
+from controller.eviction.planning.request import is_done
+from rules._hold.conditions import waiting_pod
+from rules._hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
+from rules._hold.phases import Attempt, HoldInputs, Step, decide_hold, record_attempt
+from rules._hold.record import EvictionHold, new_hold
+from rules._hold.requests import first_hold, is_open
+from rules._hold.responders import has_disruption_started
+from rules.api import Eviction, EvictionRequest, PodReference
+from rules.current_eviction import has_ended, relevant_eviction
+from rules.decode import DecodeError, decode
+from rules.facts import PodToEvict, PodToEvictLookup
+from rules.request_metadata import GATE_REQUESTER, is_descheduler_request
+
+_CONTROLLER: Final = "usher-controller"
+_MAX_PODS: Final = 20_000
+_POD_SECONDS: Final = 900.0
+
+
+class WaitChecker:
+    """Runs the hold's planner on the controller's caches. The wait add-on configures it.
+
+    Methods that read may raise ClusterFailure and DecodeError, unless they return a decision.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        view: InformerCaches,
+        policies: PolicyCache,
+        holds: HoldStore,
+        record: Record,
+    ) -> None:
+        self._cluster = cluster
+        self._view = view
+        self._policies = policies
+        self._record = record
+        self._pods: TTLCache[str, object] = TTLCache(_MAX_PODS, _POD_SECONDS, monotonic)
+        """By UID, a pod until it changes, or the token of a read that is under way."""
+        self.holds = holds
+        self.nodes = NodeReader(cluster)
+        self.limit: timedelta = DEFAULT_WAIT_LIMIT
+        self.has_probes = False
+        self.count_expiry = lambda: None
+
+    async def selects(self, key: Key) -> bool:
+        """Whether a wait policy selects the cached pod."""
+        try:
+            policies = await self._policies.read_wait_policies(key.namespace)
+        except Forbidden:  # the informer has logged it; evictions must go on
+            return False
+        entry = self._view.pods.get(key) if policies else None
+        return entry is not None and bool(policies.selecting(dict(entry.value.labels)))
+
+    async def check(self, key: Key, uid: str, caller: str = "") -> WaitDecision:
+        """Like :meth:`attempt`, but read nothing for a pod that no policy concerns."""
+        with suppress(ClusterFailure, DecodeError):
+            if not self.holds.get(key.namespace, uid) and not await self.selects(key):
+                return NOT_HELD
+        return await self.attempt(key, uid, caller)
+
+    async def attempt(self, key: Key, uid: str, caller: str = "") -> WaitDecision:
+        """Decide for the pod's open requests, or for ``caller``, and record that in its hold.
+
+        A pod is released only on uncached reads. If they fail, it is held. Raises NotLeadingError.
+        """
+        hold = self.hold_of(key, uid)
+        try:
+            hold, inputs = await self._gather(key, hold)
+            now = self._cluster.time.now()
+            attempt = self._attempt_for(hold, inputs, caller)
+            if attempt is None or record_attempt(hold, attempt, now) is hold:
+                return self._report(hold, decide_hold(hold, inputs, now))
+            if not (hold.is_stored or caller or await self.is_still_requested(hold)):
+                return decide_hold(hold, inputs, now)
+        except (ClusterFailure, DecodeError) as error:
+            return self._hold_after_error(hold, error)
+        try:
+            change = partial(record_attempt, attempt=attempt, now=now)
+            hold, stored = await self.holds.update(hold, change)
+        except ClusterFailure as failure:
+            decision = decide_hold(hold, inputs, now).without_limit(write_problem(failure))
+            return self._report(hold, decision)
+        return self._report(hold, decide_hold(stored, inputs, now))
+
+    async def check_since(self, key: Key, uid: str, since: datetime) -> WaitDecision:
+        """Decide for a pod that nobody asked to evict, and store nothing.
+
+        ``atMost`` counts from ``since``, unless the pod has a hold of its own.
+        """
+        hold = self.holds.get(key.namespace, uid)
+        if hold is None or not hold.status.clocks.policies:
+            hold = new_hold(key.namespace, PodReference(name=key.name, uid=uid), "", since)
+        try:
+            if not await self.selects(key):
+                return NOT_HELD
+            hold, inputs = await self._gather(key, hold)
+        except (ClusterFailure, DecodeError) as error:
+            return self._hold_after_error(hold, error)
+        return decide_hold(hold, inputs, self._cluster.time.now())
+
+    def hold_of(self, key: Key, uid: str) -> EvictionHold:
+        """Return the pod's cached record, or the one that it would start with."""
+        namespace, entry = key.namespace, self._view.pods.get(key)
+        return self.holds.get(namespace, uid) or first_hold(
+            namespace,
+            PodReference(name=key.name, uid=uid),
+            entry.value.health.node if entry else "",
+            (each.value for each in self._view.requests_of(namespace, uid)),
+            self.unfinished_eviction(namespace, uid),
+        )
+
+    async def inputs(self, key: Key, pod: PodToEvict | None) -> HoldInputs:
+        if pod is None:
+            return HoldInputs(None)
+        policies = (await self._policies.read_wait_policies(key.namespace)).selecting(pod.labels)
+        inputs = HoldInputs(
+            waiting_pod(pod, policies),
+            cap=self.limit,
+            has_probes=self.has_probes,
+            is_disrupted=self.has_disruption_started(key.namespace, pod.pod.uid),
+        )
+        if not policies:
+            return inputs
+        return inputs._replace(node=await self.nodes.get(pod.node, self._cluster.time.now()))
+
+    async def cached_pod(self, key: Key, uid: str) -> PodToEvict | None:
+        pod = self._pods.get(uid)
+        return pod if isinstance(pod, PodToEvict) else await self.read_pod(key, uid)
+
+    async def read_pod(self, key: Key, uid: str) -> PodToEvict | None:
+        """Read the pod uncached; None if it is gone."""
+        token = self._pods[uid] = object()
+        lookup = PodToEvictLookup(*key)
+        pod = await LookupClient(self._cluster).get_pod_to_evict(lookup, is_cache_enough=False)
+        pod = pod if pod is not None and pod.pod.uid == uid else None
+        if self._pods.get(uid) is token:  # else it has changed during the read
+            self._pods[uid] = pod
+        return pod
+
+    @property
+    def has_cached_pods(self) -> bool:
+        return bool(self._pods)
+
+    def forget_pod(self, uid: str) -> None:
+        self._pods.pop(uid, None)
+
+    def open_requests(self, namespace: str, uid: str) -> list[EvictionRequest]:
+        now = self._cluster.time.now()
+        requests = (entry.value for entry in self._view.requests_of(namespace, uid))
+        return [
+            r for r in requests if is_open(r) and not (is_done(r) or has_request_expired(r, now))
+        ]
+
+    def has_disruption_started(self, namespace: str, uid: str) -> bool:
+        eviction = self.unfinished_eviction(namespace, uid)
+        return eviction is not None and has_disruption_started(eviction)
+
+    def unfinished_eviction(self, namespace: str, uid: str) -> Eviction | None:
+        eviction = relevant_eviction(each.value for each in self._view.evictions_of(namespace, uid))
+        return eviction if eviction is not None and not has_ended(eviction) else None
+
+    async def _gather(self, key: Key, hold: EvictionHold) -> tuple[EvictionHold, HoldInputs]:
+        uid, now = hold.spec.pod.uid, self._cluster.time.now
+        if isinstance(pod := self._pods.get(uid), PodToEvict) and not self.holds.is_stale:
+            inputs = await self.inputs(key, pod)
+            if decide_hold(hold, inputs, now()).holds:
+                return hold, inputs
+        inputs = await self.inputs(key, await self.read_pod(key, uid))
+        decision = decide_hold(hold, inputs, now())
+        rests_on_record = not decision.holds and (hold.is_stored or decision.reason)
+        if (decision.clocks and self.holds.is_stale) or rests_on_record:
+            hold = await self.holds.refresh(hold)
+        return hold, inputs
+
+    def _attempt_for(self, hold: EvictionHold, inputs: HoldInputs, caller: str) -> Attempt | None:
+        requests = self.open_requests(hold.metadata.namespace, hold.spec.pod.uid)
+        if any(map(needs_no_retry, requests)):
+            return Attempt(Step.PROCEED, inputs)
+        if not (caller or requests):
+            return None
+        return Attempt(Step.PROCEED, inputs, caller or _CONTROLLER, has_gate_request=bool(requests))
+
+    async def is_still_requested(self, hold: EvictionHold) -> bool:
+        """``--withdraw`` deletes the record last, and a stale request must not bring it back."""
+        namespace = hold.metadata.namespace
+        for cached in self.open_requests(namespace, hold.spec.pod.uid):
+            with suppress(NotFound):
+                key = Key(namespace, cached.metadata.name)
+                if is_open(
+                    decode(EvictionRequest, await self._cluster.get(EVICTION_REQUESTS, key))
+                ):
+                    return True
+        return False
+
+    def _hold_after_error(self, hold: EvictionHold, error: Exception) -> WaitDecision:
+        reason, now = "cannot read the pod's wait conditions", self._cluster.time.now()
+        clocks = hold.status.clocks
+        start = clocks.start_time or clocks.attempt_time or now
+        return hold_to_limit(f"{reason}: {error}", start, self.limit, now).without_limit(reason)
+
+    def _report(self, before: EvictionHold, decision: WaitDecision) -> WaitDecision:
+        """Record the Event for a pod that goes with an unmet condition."""
+        namespace, pod = before.metadata.namespace, before.spec.pod
+        event: Event | None = None
+        if decision.is_expired and not before.status.expired:
+            self.count_expiry()
+            event = wait_expired_event(decision)
+        elif decision.reason and not (decision.holds or decision.is_expired):
+            event = wait_skipped_event(decision)
+        if event is not None:
+            eviction = self.unfinished_eviction(namespace, pod.uid)
+            objects = involved_objects(eviction) if eviction else [pod_reference(namespace, pod)]
+            self._record(event, objects)
+        return decision
+
+
+def needs_no_retry(request: EvictionRequest) -> bool:
+    """Whether the controller evicts the pod for this request, and not a caller's retry."""
+    return request.spec.requester != GATE_REQUESTER or is_descheduler_request(request)

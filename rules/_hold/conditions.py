@@ -1,0 +1,186 @@
+"""Which conditions of a policy's ``wait`` a pod does not meet. Limits do not count here."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime, timedelta
+from types import MappingProxyType
+from typing import Final, NamedTuple
+
+from rules._durations import policy_duration
+from rules._hold.annotations import holding_annotations
+from rules._hold.record import ConditionKind
+from rules._hold.windows import next_open_time
+from rules.api import ApiType
+from rules.facts import PodToEvict
+from rules.field import FieldError
+from rules.field_validation import validate_fields
+from rules.pod_parts import StatusWithPhase
+from rules.policies import AnyPolicy, LabelSelector, WaitSpec, selector_matches
+from rules.policy.wait import WAIT_FIELD, validate_wait
+from rules.times import add_duration, format_time
+
+NOT_PROBED: Final = "no recent answer"
+PROBES_OFF: Final = "probes are off; see the chart value controller.waitProbes"
+
+
+class WaitingPod(NamedTuple):
+    """A pod that has started and not ended, with the policies that select it."""
+
+    created: datetime
+    labels: Mapping[str, str]
+    policies: Sequence[AnyPolicy]
+    is_node_ready: bool = True
+    """Only for the released ``decide_wait``. See :class:`rules._hold.node.NodeState`."""
+    annotations: Mapping[str, str] = MappingProxyType({})
+    start_time: datetime | None = None
+    """Its ``status.startTime``."""
+    probe_problem: str = NOT_PROBED
+    """Why ``until.httpGet`` is not met, or "" if the pod has just answered 200."""
+
+
+class _ContainerState(ApiType):
+    running: ApiType | None = None
+    terminated: ApiType | None = None
+
+
+class _ContainerStatus(ApiType):
+    state: _ContainerState = _ContainerState()
+    last_state: _ContainerState = _ContainerState()
+
+
+class StatusWithInitContainers(StatusWithPhase):
+    init_container_statuses: tuple[_ContainerStatus, ...] = ()
+
+    @property
+    def is_initializing(self) -> bool:
+        """Whether the pod is Pending, but has started an init container."""
+        states = (each for c in self.init_container_statuses for each in (c.state, c.last_state))
+        return self.phase == "Pending" and any(each != _ContainerState() for each in states)
+
+
+class InitializingPod(PodToEvict):
+    """Marks a Pending pod that has started a container. The released tuple has no field for it."""
+
+    __slots__ = ()
+
+
+def is_at_work(pod: PodToEvict) -> bool:
+    return pod.is_running or (isinstance(pod, InitializingPod) and not pod.is_terminating)
+
+
+def waiting_pod(pod: PodToEvict, policies: Sequence[AnyPolicy]) -> WaitingPod | None:
+    """Return the planner's view of a pod, or None if it has no work to protect."""
+    if not is_at_work(pod):
+        return None
+    return WaitingPod(
+        pod.created, pod.labels, policies, annotations=pod.annotations, start_time=pod.start_time
+    )
+
+
+class Unmet(NamedTuple):
+    reason: str
+    ends: datetime | None = None
+    """When the condition will be met, if that is known."""
+
+
+class PolicyWait(NamedTuple):
+    """One policy's ``wait``. An invalid one holds the pod up to the cap."""
+
+    name: str
+    spec: WaitSpec
+    error: FieldError | None
+
+    @property
+    def at_most(self) -> timedelta:
+        return timedelta.max if self.error else policy_duration(self.spec.at_most)
+
+    def has(self, kind: ConditionKind) -> bool:
+        spec = self.spec
+        if self.error or not (
+            spec.while_ or spec.min_age or spec.windows or spec.while_annotated or spec.until
+        ):
+            return kind is ConditionKind.WORK
+        if kind is ConditionKind.TIME:
+            return bool(spec.min_age or spec.windows or spec.while_annotated)
+        return bool(
+            spec.until if kind is ConditionKind.PROBE else spec.while_ or spec.while_annotated
+        )
+
+    def unmet(self, kind: ConditionKind, pod: WaitingPod, now: datetime) -> Unmet | None:
+        """Return the unmet condition of a kind that the policy :meth:`has`."""
+        if self.error:
+            return Unmet(f"{self.name} is invalid: {self.error}")
+        found = _CHECKS[kind](self.spec, pod, now)
+        return found and Unmet(f"{self.name} holds the pod {found.reason}", found.ends)
+
+
+def policy_waits(policies: Iterable[AnyPolicy]) -> Iterator[PolicyWait]:
+    for policy in policies:
+        if (wait := policy.spec.wait) is not None:
+            errors = (
+                each.error for each in validate_fields(WAIT_FIELD, wait, None, updating=False)
+            )
+            error = next(errors, None) or next(validate_wait(wait), None)
+            yield PolicyWait(f"{type(policy).__name__} {policy.metadata.name}", wait, error)
+
+
+def busy_policies(pod: WaitingPod, now: datetime) -> frozenset[str]:
+    """Return the names of the policies with an unmet condition other than a probe."""
+    return frozenset(
+        wait.name
+        for wait in policy_waits(pod.policies)
+        for kind in (ConditionKind.TIME, ConditionKind.WORK)
+        if wait.has(kind) and wait.unmet(kind, pod, now)
+    )
+
+
+def _unmet_time(wait: WaitSpec, pod: WaitingPod, now: datetime) -> Unmet | None:
+    """Return the condition that ends last: an annotation, ``minAge`` or a window."""
+    last, ends = None, now
+    for annotation, expiry in _annotations(wait, pod, now):
+        if expiry is not None:
+            ends = expiry
+            last = f"until its annotation {annotation} expires at {format_time(ends)}"
+    if (old_enough := add_duration(pod.created, policy_duration(wait.min_age))) > ends:
+        ends = old_enough
+        last = f"until it is {wait.min_age} old at {format_time(ends)}"
+    if (opens := next_open_time(wait.windows, ends)) > ends:
+        ends = opens
+        last = f"until a maintenance window opens at {format_time(ends)}"
+    return Unmet(last, ends) if last else None
+
+
+def _unmet_work(wait: WaitSpec, pod: WaitingPod, now: datetime) -> Unmet | None:
+    if wait.while_ == LabelSelector() or not (wait.while_ or wait.while_annotated):
+        return Unmet("until it ends")
+    if wait.while_ and selector_matches(wait.while_, pod.labels):
+        return Unmet(f"while its labels match {_format_selector(wait.while_)}")
+    lasting = (name for name, expiry in _annotations(wait, pod, now) if expiry is None)
+    return next((Unmet(f"while it is annotated {name}") for name in lasting), None)
+
+
+def _unmet_probe(wait: WaitSpec, pod: WaitingPod, _now: datetime) -> Unmet | None:
+    if not (wait.until and (probe := wait.until.http_get) and pod.probe_problem):
+        return None
+    endpoint = f"GET {probe.path or '/'} on port {probe.port}"
+    return Unmet(f"until {endpoint} answers 200 ({pod.probe_problem})")
+
+
+_CHECKS: Final = {
+    ConditionKind.TIME: _unmet_time,
+    ConditionKind.WORK: _unmet_work,
+    ConditionKind.PROBE: _unmet_probe,
+}
+
+
+def _annotations(
+    wait: WaitSpec, pod: WaitingPod, now: datetime
+) -> Iterable[tuple[str, datetime | None]]:
+    return holding_annotations(pod.annotations, pod.start_time, now) if wait.while_annotated else ()
+
+
+def _format_selector(selector: LabelSelector) -> str:
+    terms = [f"{key}={value}" for key, value in selector.match_labels.items()]
+    for each in selector.match_expressions:
+        values = f" ({','.join(each.values)})" if each.values else ""
+        terms.append(f"{each.key} {each.operator}{values}")
+    return ",".join(terms)

@@ -1,0 +1,197 @@
+"""Decide how long the ``wait`` of its policies holds a pod.
+
+No policy uses up another's time: a policy's clock for one :class:`ConditionKind` starts when no
+other policy holds the pod by an earlier kind. The administrator's cap bounds the total.
+"""
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from rules._hold.conditions import PolicyWait, Unmet, WaitingPod, policy_waits
+from rules._hold.record import CLOCK_ERROR, Clocks, ConditionKind, PolicyClock
+from rules.policies import AnyPolicy, HttpGet
+from rules.times import add_duration, format_duration, format_time
+
+DEFAULT_WAIT_LIMIT: Final = timedelta(hours=24)
+"""The default of the administrator's cap on ``atMost``."""
+
+
+class WaitDecision(NamedTuple):
+    """Whether to hold a pod, and the reason to show to users."""
+
+    message: str
+    until: datetime | None = None
+    """When the hold ends at the latest, as things stand; None releases the pod."""
+    limit: datetime | None = None
+    """When ``atMost`` ends the hold, or has ended it."""
+    reason: str = ""
+    """The unmet conditions, without the limit. A released pod may have some too."""
+    clocks: Clocks | None = None
+    """The clocks to store. None leaves them as they are."""
+    is_provisional: bool = False
+    """Whether a clock starts now, so that the limit moves unless it is stored."""
+    probes: tuple[HttpGet, ...] = ()
+    """The endpoints to ask, if only they hold the pod."""
+
+    @property
+    def holds(self) -> bool:
+        return self.until is not None
+
+    @property
+    def is_expired(self) -> bool:
+        """Whether the pod is released only because the limit has passed."""
+        return self.until is None and self.limit is not None
+
+    @property
+    def is_limit(self) -> bool:
+        """Whether ``until`` is only a limit, and not a time at which the conditions will be met."""
+        return self.holds and self.until == self.limit
+
+    def released(self, cause: str) -> "WaitDecision":
+        """Return the decision for a pod that goes for ``cause``, although a condition is unmet."""
+        return WaitDecision(f"{cause} ({self.reason})", reason=self.reason) if self.holds else self
+
+    def without_limit(self, cause: str) -> "WaitDecision":
+        """Return the decision to show if its clocks were not stored, for ``cause``."""
+        if not (self.is_provisional and self.is_limit):
+            return self
+        return self._replace(message=f"{self.reason}; no limit is running: {cause}")
+
+
+NOT_HELD: Final = WaitDecision("no policy holds the pod")
+
+
+class _Claim(NamedTuple):
+    """One unmet condition, with the time that it gets."""
+
+    policy: PolicyWait
+    kind: ConditionKind
+    unmet: Unmet
+    start: datetime
+    limit: datetime
+
+    @property
+    def end(self) -> datetime:
+        return min(self.unmet.ends or self.limit, self.limit)
+
+
+def decide_wait(pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime) -> WaitDecision:
+    """Hold the pod as long as any policy does, so that no policy can weaken another."""
+    if not (waits := list(policy_waits(pod.policies))):
+        return NOT_HELD
+    claims, clocks = _claims(waits, pod, stored, cap, now)
+    if not (holding := [each for each in claims if each.end > now]):
+        last = max(claims, key=lambda each: each.limit, default=None)
+        return (
+            _expired(last, cap)._replace(clocks=clocks)
+            if last
+            else NOT_HELD._replace(clocks=clocks)
+        )
+    # A window may close before another policy lets go, so look ahead until nothing holds the pod.
+    until, later, ahead = now, claims, clocks
+    while (end := max((each.end for each in later), default=until)) > until:
+        until = end
+        later, ahead = _claims(waits, pod, ahead, cap, until)
+    reason = _reason(holding, cap, now)
+    return WaitDecision(
+        f"{reason}; waiting until {format_time(until)} at most" if later else reason,
+        until,
+        until if later else max(until, *(each.limit for each in holding)),
+        reason,
+        clocks,
+        is_provisional=any(
+            each.start_time == now for each in {*clocks.policies} - {*stored.policies}
+        ),
+        probes=_probes(holding),
+    )
+
+
+def hold_to_limit(reason: str, start: datetime, limit: timedelta, now: datetime) -> WaitDecision:
+    """Hold the pod for ``reason``, unless the hold has already lasted for ``limit``."""
+    deadline = add_duration(start, limit)
+    if now >= deadline:
+        message = f"stopped waiting at the limit of {format_duration(limit)} ({reason})"
+        return WaitDecision(message, None, deadline, reason)
+    message = f"{reason}; waiting until {format_time(deadline)} at most"
+    return WaitDecision(message, deadline, deadline, reason, is_provisional=start == now)
+
+
+def longest_wait(policies: Iterable[AnyPolicy], cap: timedelta) -> timedelta:
+    """Return the longest hold that ``policies`` allow, whether or not a condition holds now."""
+    waits, ends = list(policy_waits(policies)), list[tuple[str, timedelta]]()
+    for kind in ConditionKind:
+        ahead = tuple(ends)
+        for wait in (each for each in waits if each.has(kind)):
+            start = max((end for name, end in ahead if name != wait.name), default=timedelta())
+            ends.append((wait.name, start + min(wait.at_most, cap)))
+    return min(cap, max((end for _, end in ends), default=timedelta()))
+
+
+def _claims(
+    waits: Sequence[PolicyWait], pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime
+) -> tuple[list[_Claim], Clocks]:
+    """Return the unmet conditions at ``now``, earliest kind first, and the clocks that follow."""
+    start, attempt = _started(stored.start_time, now), _started(stored.attempt_time, now)
+    known = {(each.policy, each.condition): each.start_time for each in stored.policies}
+    claims: list[_Claim] = []
+    clocks: list[PolicyClock] = []
+    for kind in ConditionKind:
+        origin = attempt if kind is ConditionKind.PROBE else start
+        ahead = [each for each in claims if each.end > now]
+        for wait in (each for each in waits if each.has(kind)):
+            own = _started(known.get((wait.name, kind)), now) if known else origin
+            own = max((own, *(each.end for each in ahead if each.policy is not wait)))
+            clocks.append(PolicyClock(wait.name, kind.value, own))
+            if unmet := wait.unmet(kind, pod, now):
+                limit = min(add_duration(own, wait.at_most), add_duration(origin, cap))
+                claims.append(_Claim(wait, kind, unmet, own, limit))
+    has_start = stored.start_time or any(c.condition != ConditionKind.PROBE for c in clocks)
+    clocks.sort(key=lambda each: each.policy)  # caches list policies in any order
+    return claims, Clocks(start if has_start else None, attempt, tuple(clocks))
+
+
+def _started(stored: datetime | None, now: datetime) -> datetime:
+    """Return when a clock that nothing defers has started: now, unless it was running."""
+    return stored if stored and stored <= now + CLOCK_ERROR else now
+
+
+def _expired(claim: _Claim, cap: timedelta) -> WaitDecision:
+    length = cap if _is_capped(claim) else claim.policy.at_most
+    reason = _describe(claim, cap)
+    message = f"stopped waiting at the limit of {format_duration(length)} ({reason})"
+    return WaitDecision(message, None, claim.limit, reason)
+
+
+def _reason(holding: Sequence[_Claim], cap: timedelta, now: datetime) -> str:
+    """Name the condition that holds the pod now, and another policy's that outlasts it."""
+
+    def rank(claim: _Claim) -> tuple[datetime, bool]:
+        return claim.end, claim.kind is ConditionKind.WORK
+
+    # A probe is asked last, and a deferred clock has not started.
+    current = [
+        each for each in holding if each.start <= now and each.kind is not ConditionKind.PROBE
+    ]
+    first, last = max(current or holding, key=rank), max(holding, key=rank)
+    shown = [first, last] if last.end > first.end and last.policy is not first.policy else [first]
+    return "; then ".join(_describe(each, cap) for each in shown)
+
+
+def _probes(holding: Sequence[_Claim]) -> tuple[HttpGet, ...]:
+    if any(each.kind is not ConditionKind.PROBE for each in holding):
+        return ()
+    questions = filter(None, (each.policy.spec.until for each in holding))
+    return tuple(dict.fromkeys(filter(None, (each.http_get for each in questions))))
+
+
+def _is_capped(claim: _Claim) -> bool:
+    return claim.limit < add_duration(claim.start, claim.policy.at_most)
+
+
+def _describe(claim: _Claim, cap: timedelta) -> str:
+    if _is_capped(claim) and claim.end == claim.limit and not claim.policy.error:
+        return (
+            f"{claim.unmet.reason} (controller.waitLimit caps its atMost at {format_duration(cap)})"
+        )
+    return claim.unmet.reason

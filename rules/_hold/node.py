@@ -1,0 +1,48 @@
+"""What a pod's node means for its hold."""
+
+from collections.abc import Collection, Mapping
+from datetime import datetime, timedelta
+from typing import Any, Final, NamedTuple
+
+from rules.node_drain import NodeDrainState, node_drain_state
+from rules.times import ZERO, format_duration, parse_time
+
+RECLAIM_TAINTS: Final = (
+    "aws-node-termination-handler/spot-itn",
+    "cloud.google.com/impending-node-termination",
+    "node.kubernetes.io/out-of-service",
+)
+"""The default taints of a node that is about to go, whatever its pods do. Sources: the flag
+``--taint-node`` of aws-node-termination-handler and of GKE's k8s-node-termination-handler, and
+Kubernetes' non-graceful node shutdown."""
+NOT_READY_TIME: Final = timedelta(minutes=5)
+"""A kubelet restart is shorter. Kubernetes' default tolerations wait as long."""
+
+
+class NodeState(NamedTuple):
+    """The defaults describe a node that cannot be read: it releases no pod and ends no drain."""
+
+    drain: NodeDrainState | None = None
+    not_ready_since: datetime | None = None
+    lost: str = ""
+    """Why its pods cannot stay."""
+
+    def release_cause(self, now: datetime) -> str:
+        """Return why no policy holds this node's pods, or ""."""
+        if self.not_ready_since and now - self.not_ready_since >= NOT_READY_TIME:
+            return f"its node has not been ready for {format_duration(NOT_READY_TIME)}"
+        return self.lost
+
+
+DELETED_NODE: Final = NodeState(NodeDrainState.CORDONED, lost="its node no longer exists")
+
+
+def node_state(node: Mapping[str, Any], reclaim_taints: Collection[str]) -> NodeState:
+    keys = (taint["key"] for taint in node.get("spec", {}).get("taints", ()))
+    taint = next((key for key in keys if key in reclaim_taints), "")
+    since = None
+    for each in node.get("status", {}).get("conditions", ()):
+        if each["type"] == "Ready" and each["status"] != "True":
+            since = parse_time(time) if (time := each.get("lastTransitionTime")) else ZERO
+    lost = f"its node is about to be reclaimed (taint {taint})" if taint else ""
+    return NodeState(node_drain_state(node), since, lost)

@@ -1,0 +1,134 @@
+"""The EvictionHold: the one record of a held pod, named after the pod's UID.
+
+Only :mod:`rules._hold.phases` changes it. Timestamps are by the API server's clock.
+"""
+
+from datetime import datetime, timedelta
+from enum import StrEnum
+from hashlib import sha256
+from typing import Annotated, Final
+
+from rules.api import ApiType, ObjectMeta, PodReference, Time
+from rules.constraints import Immutable, Required
+from rules.policies import POLICY_API_VERSION
+
+HOLD_KIND: Final = "EvictionHold"
+RELEASE_ANNOTATION: Final = "usher.dev/release"
+"""``true`` overrides the hold. It is the only part of the record that users write."""
+
+PROBE_LIFETIME: Final = timedelta(seconds=10)
+"""How long an answer of 200 is valid. kubectl retries every 5 seconds."""
+CLOCK_ERROR: Final = timedelta(seconds=2)
+"""How far two processes' estimates of the API server's time may differ."""
+WAIT_RETRY_WINDOW: Final = timedelta(minutes=7)
+"""The caller for a waiting pod counts as retrying for this long after a recorded call."""
+
+
+class Phase(StrEnum):
+    """The chart's admission policy denies failed calls for a pod that is Waiting or Responding."""
+
+    NONE = ""
+    """The record has not been stored."""
+    WAITING = "Waiting"
+    """A policy held the pod at the last attempt."""
+    RESPONDING = "Responding"
+    """The pod waits for a slot or for its responders."""
+    RELEASED = "Released"
+    """Usher lets the pod go. The clocks stay, because a PDB may still refuse the eviction."""
+    ABANDONED = "Abandoned"
+    """The drain was given up. The clocks stay for its return."""
+    GONE = "Gone"
+    """The pod has left. The calls stay, to keep a retry from evicting its successor."""
+
+
+class ConditionKind(StrEnum):
+    """The kinds of condition, in the order in which policies get their time."""
+
+    TIME = "Time"
+    """It has a known end: ``minAge``, a window, or an annotation with a duration."""
+    WORK = "Work"
+    """Labels, other annotations, and "until it ends"."""
+    PROBE = "Probe"
+
+
+class PolicyClock(ApiType):
+    policy: str = ""
+    condition: str = ""
+    start_time: Annotated[Time | None, Required()] = None
+
+
+class Clocks(ApiType):
+    start_time: Time | None = None
+    attempt_time: Time | None = None
+    policies: tuple[PolicyClock, ...] = ()
+    """While this is empty, every policy counts from the two times above."""
+
+
+class HoldSpec(ApiType):
+    pod: Annotated[PodReference, Required(), Immutable()] = PodReference()
+    node: str = ""
+
+
+class HoldStatus(ApiType):
+    """See :mod:`rules.crd._hold` for each field's description."""
+
+    phase: str = ""
+    reason: str = ""
+    limit_time: Time | None = None
+    expired: bool = False
+    clocks: Clocks = Clocks()
+    last_call_time: Time | None = None
+    last_caller: str = ""
+    callers: dict[str, Time] = {}
+    requested: bool = False
+    cordoned: bool = False
+    autoscaler: bool = False
+    probe_passed_time: Time | None = None
+    probe_problem: str = ""
+
+
+class EvictionHold(ApiType):
+    api_version: str = ""
+    kind: str = ""
+    metadata: ObjectMeta = ObjectMeta()
+    spec: HoldSpec = HoldSpec()
+    status: HoldStatus = HoldStatus()
+
+    @property
+    def is_stored(self) -> bool:
+        return bool(self.metadata.resource_version)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it belongs to a drain that goes on."""
+        return self.status.phase in (Phase.WAITING, Phase.RESPONDING, Phase.RELEASED)
+
+    @property
+    def is_waiting(self) -> bool:
+        return self.status.phase == Phase.WAITING
+
+    @property
+    def is_overridden(self) -> bool:
+        return self.metadata.annotations.get(RELEASE_ANNOTATION) == "true"
+
+
+def new_hold(
+    namespace: str, pod: PodReference, node: str, start: datetime | None = None
+) -> EvictionHold:
+    """Return the record of a pod that has none. ``start`` is the time of an earlier attempt."""
+    return EvictionHold(
+        POLICY_API_VERSION,
+        HOLD_KIND,
+        ObjectMeta(name=pod.uid, namespace=namespace),
+        HoldSpec(pod, node),
+        HoldStatus(clocks=Clocks(start, start)),
+    )
+
+
+def caller_digest(user: str) -> str:
+    return sha256(user.encode()).hexdigest()[:16]
+
+
+def is_recent(span: timedelta, time: datetime | None, now: datetime) -> bool:
+    """Whether ``time`` is within ``span`` of ``now``. It may be ahead after a clock change."""
+    return time is not None and abs(now - time) < span

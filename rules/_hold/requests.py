@@ -1,0 +1,92 @@
+"""What a pod's EvictionRequests and its Eviction mean for its hold."""
+
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from rules._hold import old_format
+from rules._hold.record import EvictionHold, Phase, new_hold
+from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
+from rules.request_metadata import (
+    AUTOSCALER_ANNOTATION,
+    CALLER_ANNOTATION,
+    CALLER_PREFIX,
+    CORDONED_NODE_ANNOTATION,
+    DRAIN_REQUESTER,
+    GATE_REQUESTER,
+    is_queued,
+    last_eviction_call_time,
+    time_from_annotation,
+    wants_eviction,
+)
+from rules.states import CANCELED, condition_of
+from rules.turns import find_active_responder
+
+
+def is_open(request: EvictionRequest) -> bool:
+    """Whether the request is active or queued for a slot."""
+    return wants_eviction(request) or is_queued(request)
+
+
+def awaits_responders(request: EvictionRequest, eviction: Eviction | None) -> bool:
+    """Whether an open request waits for a slot or a responder. ``eviction`` is unfinished."""
+    if is_queued(request):
+        return True
+    if eviction is not None:
+        turn = find_active_responder(eviction.status)
+        return turn is None or not turn.is_evictor
+    failed = condition_of(request.status.conditions, ConditionType.FAILED)
+    is_current = request.status.observed_generation == request.metadata.generation
+    has_failed = failed and failed.status == ConditionStatus.TRUE and failed.reason != CANCELED
+    return not (is_current and has_failed)
+
+
+def has_old_hold(request: EvictionRequest) -> bool:
+    """Whether Usher 0.3 keeps a hold on this request. Anyone can annotate other requests."""
+    has_clock = old_format.WAIT_START_ANNOTATION in request.metadata.annotations
+    return request.spec.requester in (GATE_REQUESTER, DRAIN_REQUESTER) and (
+        old_format.is_in_wait_phase(request) or (has_clock and is_open(request))
+    )
+
+
+def first_hold(
+    namespace: str,
+    pod: PodReference,
+    node: str,
+    requests: Iterable[EvictionRequest],
+    eviction: Eviction | None,
+) -> EvictionHold:
+    """Return the record of a pod that has none, with the clock of any attempt that is under way.
+
+    ``eviction`` is its unfinished Eviction. A hold of Usher 0.3 comes with its phase and its calls.
+    """
+    old = [each for each in requests if has_old_hold(each)]
+    starts = [time_from_annotation(each, old_format.WAIT_START_ANNOTATION) for each in old]
+    starts.append(eviction.metadata.creation_timestamp if eviction else None)
+    hold = new_hold(namespace, pod, node, min(filter(None, starts), default=None))
+    for request in sorted(old, key=lambda each: each.spec.requester == GATE_REQUESTER):
+        hold = _with_old_state(hold, request)
+    return hold
+
+
+def _with_old_state(hold: EvictionHold, request: EvictionRequest) -> EvictionHold:
+    annotations, is_gate = request.metadata.annotations, request.spec.requester == GATE_REQUESTER
+    phase = Phase.WAITING if old_format.HELD_LABEL in request.metadata.labels else Phase.RELEASED
+    callers = {
+        name.removeprefix(CALLER_PREFIX): time
+        for name in annotations
+        if name.startswith(CALLER_PREFIX) and (time := time_from_annotation(request, name))
+    }
+    status = replace(
+        hold.status,
+        phase=Phase.RESPONDING if is_open(request) else phase,
+        reason=annotations.get(old_format.WAIT_REASON_ANNOTATION, ""),
+        limit_time=time_from_annotation(request, old_format.WAIT_LIMIT_ANNOTATION),
+        last_call_time=last_eviction_call_time(request),
+        last_caller=annotations.get(CALLER_ANNOTATION, ""),
+        callers=callers,
+        requested=hold.status.requested or not is_gate,
+        cordoned=CORDONED_NODE_ANNOTATION in annotations,
+        autoscaler=AUTOSCALER_ANNOTATION in annotations,
+    )
+    return replace(hold, status=status)

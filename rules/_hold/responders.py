@@ -1,0 +1,24 @@
+"""Which responders may take their pod out of service. Once one has started, no wait applies."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from rules.api import EVICTOR, Eviction, ResponderState
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+
+_HARMLESS_RESPONDERS: Final = frozenset({WAIT_RESPONDER, SURGE_RESPONDER, EVICTOR})
+
+
+def may_disrupt(responders: Iterable[str]) -> bool:
+    """Whether any of these responders may take its pod out of service."""
+    return not _HARMLESS_RESPONDERS.issuperset(responders)
+
+
+def started_responders(eviction: Eviction) -> list[str]:
+    """Return the responders that have had or have their turn."""
+    responders = eviction.status.target_responders
+    return [each.name for each in responders if each.state != ResponderState.INACTIVE]
+
+
+def has_disruption_started(eviction: Eviction) -> bool:
+    return may_disrupt(started_responders(eviction))

@@ -1,0 +1,52 @@
+"""The field descriptions of the EvictionHold CRD."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from rules._hold.record import (
+    RELEASE_ANNOTATION,
+    Clocks,
+    EvictionHold,
+    HoldSpec,
+    HoldStatus,
+    PolicyClock,
+)
+from rules.api import ApiType
+
+HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
+    EvictionHold: {
+        "": "Usher's record of a pod whose eviction it delays, named after the pod's UID. Only "
+        f"Usher writes it. The annotation {RELEASE_ANNOTATION}=true overrides the hold.",
+        "apiVersion": "The API group and version, usher.dev/v1alpha1.",
+        "kind": "Always EvictionHold.",
+    },
+    HoldSpec: {"": "The held pod.", "pod": "Its name and UID.", "node": "The name of its node."},
+    HoldStatus: {
+        "": "The state of the hold.",
+        "phase": "Waiting for a policy, Responding, Released, Abandoned or Gone.",
+        "reason": "Why the hold is in this phase.",
+        "limitTime": "When the policies stop holding the pod at the latest.",
+        "expired": "Whether that limit has released the pod.",
+        "clocks": "The times from which the limits count.",
+        "lastCallTime": "The last recorded attempt. Retries are recorded at least every 5 minutes.",
+        "lastCaller": "The user who made the last recorded pods/eviction call.",
+        "callers": "The last recorded call of each user, by a digest of the name.",
+        "requested": "Whether an EvictionRequest stands for the caller, who need not retry.",
+        "cordoned": "Whether the node has been cordoned since the last attempt.",
+        "autoscaler": "Whether cluster-autoscaler drained the node.",
+        "probePassedTime": "When the pod last answered 200 while it had its workload's turn.",
+        "probeProblem": "Why until.httpGet is not met.",
+    },
+    Clocks: {
+        "": "The clocks of one maintenance.",
+        "startTime": "When the maintenance began. The administrator's cap counts from here.",
+        "attemptTime": "When the current drain began. For probes, the cap counts from here.",
+        "policies": "When each policy's atMost starts, for each kind of condition that it has.",
+    },
+    PolicyClock: {
+        "": "One policy's clock.",
+        "policy": "The policy's kind and name.",
+        "condition": "Time, Work or Probe.",
+        "startTime": "It is in the future while another policy holds the pod by an earlier kind.",
+    },
+}

@@ -1,0 +1,112 @@
+"""Records ``pods/eviction`` calls in the pod's EvictionHold, and reports how a wait ends."""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from time import monotonic
+from typing import Final
+
+import structlog
+from cachetools import TTLCache
+
+from cluster._hold.events import wait_expired_event
+from cluster._hold.nodes import NodeReader
+from cluster._hold.store import HoldStore, write_problem
+from cluster.event import Event, pod_reference
+from cluster.failures import ClusterFailure
+from cluster.recorder import Record
+from rules._hold.phases import Attempt, Step, decide_hold, record_attempt
+from rules._hold.record import EvictionHold
+from webhook.gate._findings import EvictionCall, Findings
+from webhook.gate._states import WaitState
+from webhook.gate.decision import CallerKind
+from webhook.gate.metrics import GateMetrics
+from webhook.gate.requests import WRITE_RETRY_SECONDS, BackgroundWrites
+
+_MAX_PROBLEMS: Final = 5000
+_READ_ONLY: Final = "a dry run or a call without the gate's secret starts none"
+_PENDING: Final = "the hold is still being recorded"
+
+_log = structlog.get_logger()
+
+
+class HoldWriter:
+    def __init__(
+        self, holds: HoldStore, nodes: NodeReader, record: Record, metrics: GateMetrics
+    ) -> None:
+        self._holds = holds
+        self._nodes = nodes
+        self._record = record
+        self._metrics = metrics
+        self._writes = BackgroundWrites()
+        self._problems: TTLCache[str, str] = TTLCache(_MAX_PROBLEMS, WRITE_RETRY_SECONDS, monotonic)
+        """By pod UID, why its last write failed."""
+
+    def record(
+        self, call: EvictionCall, findings: Findings
+    ) -> Callable[[], Awaitable[None]] | None:
+        """Start the call's write, if it needs one. Return a function that briefly awaits it."""
+        if (hold := findings.hold) is None or call.is_read_only:
+            return None
+        is_evictor = call.caller is CallerKind.EVICTOR
+        awaits = findings.awaits_responders and not is_evictor
+        attempt = Attempt(
+            Step.AWAIT if awaits else Step.ADMIT,
+            findings.inputs,
+            "" if is_evictor else call.user.name,
+            has_gate_request=awaits or findings.progress.is_requested,
+        )
+        if record_attempt(hold, attempt, call.now) is hold:
+            self._report(call, findings, hold)
+            return None
+        # Concurrent retries share one write.
+        key = f"{hold.metadata.name}/{attempt.caller}/{attempt.step.name}/{findings.wait.holds}"
+        return self._writes.launch(key, partial(self._write, call, findings, hold, attempt))
+
+    def as_stored(self, call: EvictionCall, findings: Findings) -> Findings:
+        """Return the findings to show: with the limit that is stored, and no other."""
+        hold, wait = findings.hold, findings.wait
+        if hold is None or findings.wait_state is not WaitState.HOLDS or not wait.is_provisional:
+            return findings
+        stored = self._holds.get(call.namespace, hold.metadata.name) or hold
+        if (decision := decide_hold(stored, findings.inputs, call.now)).holds:
+            wait = decision
+        problem = _READ_ONLY if call.is_read_only else self._problems.get(hold.metadata.name)
+        return findings._replace(wait=wait.without_limit(problem or _PENDING))
+
+    async def _write(
+        self, call: EvictionCall, findings: Findings, hold: EvictionHold, attempt: Attempt
+    ) -> None:
+        uid = hold.metadata.name
+        if not hold.is_open:  # an uncordon ends the drain only if this sees the cordon
+            node = await self._nodes.read(hold.spec.node)
+            attempt = attempt._replace(inputs=attempt.inputs._replace(node=node))
+        try:
+            async with self._writes.places:
+                change = partial(record_attempt, attempt=attempt, now=call.now)
+                hold, _ = await self._holds.update(hold, change)
+        except ClusterFailure as failure:
+            problem = self._problems[uid] = write_problem(failure)
+            message = f"The hold of pod {call.name} ends if Usher stops answering: {problem}"
+            if findings.is_held and not hold.is_open:
+                self._emit(hold, Event("EvictionGateError", message, is_warning=True))
+            if findings.is_held:
+                return
+        else:
+            self._problems.pop(uid, None)
+        self._report(call, findings, hold)
+
+    def _report(self, call: EvictionCall, findings: Findings, before: EvictionHold) -> None:
+        """Emit the Event for a call that has begun or ended a wait."""
+        wait = findings.wait
+        if wait.is_expired and not before.status.expired:
+            self._metrics.waits_expired.inc()
+            self._emit(before, wait_expired_event(wait))
+        elif wait.holds and not before.is_waiting:
+            self._emit(before, Event("EvictionHeld", f"The eviction is held: {wait.message}."))
+            fields = {"user": call.user.name, "namespace": call.namespace, "name": call.name}
+            _log.info("held", reason=wait.message, **fields)
+        elif before.is_waiting and not (findings.is_held or wait.reason):
+            self._emit(before, Event("EvictionAdmitted", f"The wait has ended: {wait.message}."))
+
+    def _emit(self, hold: EvictionHold, event: Event) -> None:
+        self._record(event, [pod_reference(hold.metadata.namespace, hold.spec.pod)])
