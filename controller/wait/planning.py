@@ -5,7 +5,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from rules._hold.limits import WaitDecision
+from rules._hold import limits
 from rules.api import MAX_MESSAGE, ResponderStatus
 from rules.states import HEARTBEAT_DEADLINE
 
@@ -15,7 +15,7 @@ _MIN_WRITE_INTERVAL: Final = timedelta(minutes=5)
 
 
 def next_responder_status(
-    stored: ResponderStatus, decision: WaitDecision, now: datetime
+    stored: ResponderStatus, decision: limits.WaitDecision, now: datetime
 ) -> ResponderStatus | None:
     """Return the wait responder's next status entry, or None if the stored one is recent."""
     message = decision.message[:MAX_MESSAGE]

@@ -105,7 +105,9 @@ def earlier_calls(
     user: str, requests: Iterable[GateEvictionRequest], holds: Iterable[EvictionHold]
 ) -> list[EarlierCall]:
     calls = {
-        hold.spec.pod.uid: EarlierCall(hold.spec.pod.uid, hold.spec.node, time, is_rarely_recorded=True)
+        hold.spec.pod.uid: EarlierCall(
+            hold.spec.pod.uid, hold.spec.node, time, is_rarely_recorded=True
+        )
         for hold in holds
         if (time := hold.status.callers.get(caller_digest(user)))
     }

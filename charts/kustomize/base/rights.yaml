@@ -390,6 +390,13 @@ rules:
   resources:
   - pods
   - namespaces
+  - persistentvolumes
+  verbs:
+  - list
+- apiGroups:
+  - apps
+  resources:
+  - deployments
   verbs:
   - list
 - apiGroups:
