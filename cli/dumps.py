@@ -13,7 +13,7 @@ from rules.decode import DecodeError, decode_model
 from rules.policies import POLICY_GROUP
 from rules.texts import printable
 
-COMMAND: Final = "kubectl get pods,evictions,evictionrequests -o yaml"
+COMMAND: Final = "kubectl get pods,evictions,evictionrequests,evictionholds -o yaml"
 """The command that produces a dump."""
 _LISTS: Final = {
     ("", "Pod"): "pods",

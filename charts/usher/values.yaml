@@ -63,8 +63,7 @@ mode: auto
 crds:
   # Install the CRDs of `usher.dev` and, unless `mode` is `native`, of `lifecycle.k8s.io`.
   enabled: true
-  # Keep the CRDs and their objects on `helm uninstall`, and when Argo CD prunes or deletes. From
-  # Kubernetes 1.37, this also keeps an inactive admission policy that a reinstallation needs.
+  # Keep the CRDs and their objects on `helm uninstall`, and when Argo CD prunes or deletes.
   keep: true
 
 # -- Webhook registration

@@ -84,13 +84,13 @@ class SharedDrainOptions(LeaseOptions):
     deadline: Annotated[
         timedelta | None,
         Option(
-            "Fail the evictions that are still waiting for a responder or a PDB after this long.",
+            "Fail the evictions that still wait for a policy, responder or PDB after this long.",
             type=Duration("1s"),
         ),
     ] = None
     then_evict: Annotated[
         bool,
-        Option("After the deadline, skip the responders and evict the pods. PDBs still apply."),
+        Option("After the deadline, evict despite policies and responders. PDBs still apply."),
     ] = False
     requester: Annotated[
         str, Option("The requester name. You need the RBAC verb 'request' for it.", metavar="NAME")
@@ -134,7 +134,7 @@ class DrainOptions(SharedDrainOptions, ClusterOptions):
     ] = 1
     withdraw: Annotated[
         bool,
-        Option("Withdraw the drain's and the gate's EvictionRequests, and uncordon the nodes."),
+        Option("Withdraw the drain's and the gate's EvictionRequests, clear clocks, and uncordon."),
     ] = False
 
     def flag_conflicts(self) -> Iterator[str]:
@@ -153,5 +153,5 @@ class DrainOptions(SharedDrainOptions, ClusterOptions):
 class EvictOptions(SharedDrainOptions, NamespaceOptions):
     pods: tuple[str, ...] = ()
     withdraw: Annotated[
-        bool, Option("Withdraw this command's and the gate's EvictionRequests.")
+        bool, Option("Withdraw this command's and the gate's EvictionRequests, and clear clocks.")
     ] = False

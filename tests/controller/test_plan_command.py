@@ -212,7 +212,7 @@ def test_a_dump_shows_when_the_evictor_tries_again(usher: Usher) -> None:
 def test_a_dump_without_anything_to_plan(usher: Usher) -> None:
     run = usher("plan", "-", stdin='{"apiVersion": "v1", "kind": "List", "items": []}')
     assert run.exit_code == 2
-    assert "kubectl get pods,evictions,evictionrequests -o yaml" in run.stderr
+    assert "kubectl get pods,evictions,evictionrequests,evictionholds -o yaml" in run.stderr
 
 
 def test_a_misspelt_key_plans_nothing(usher: Usher) -> None:
