@@ -18,7 +18,8 @@ from tests.examples.shell import ROOT, page
 PAGES: Final = [*sorted((ROOT / "docs").glob("*.md")), ROOT / "README.md"]
 VALUES: Final[dict[str, Any]] = yaml.safe_load((ROOT / "charts/usher/values.yaml").read_bytes())
 MAKEFILE: Final = (ROOT / "Makefile").read_text(encoding="utf-8")
-_CONTEXT: Final = click.Context(usher)
+# click caches each command's help option, so other tests would lose -h without these settings.
+_CONTEXT: Final = click.Context(usher, **usher.context_settings)
 # Values that pages name with a dot.
 _GROUPS: Final = {name for name, value in VALUES.items() if isinstance(value, dict)}
 
