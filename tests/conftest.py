@@ -51,6 +51,8 @@ _LONGEST_FIRST = (
     "chart/test_e2e_gate_secret.py",
     "chart/test_e2e_backstop.py",
     "cli/check/test_e2e_check.py",
+    "cli/check/test_e2e_random.py",
+    "cli/check/test_e2e_remedies.py",
     "docs/test_e2e_rollout.py",
     "gate/test_e2e_kubectl.py",
     "gate/test_e2e_tools.py",

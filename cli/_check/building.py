@@ -33,11 +33,10 @@ def build_report(
         if not (declared := check_pod(pod, context)).is_skipped:
             forecast = forecast_pod(declared, context, state)
             found += pod_problems(declared, forecast, context, state)
-            if (stranding := strandings.get(pod.key)) and forecast.outcome is not Outcome.BLOCKED:
-                forecast = forecast._replace(
-                    outcome=worst_outcome((forecast.outcome, stranding[0]))
-                )
+            if (stranding := strandings.get(pod.key)) and forecast.waits_for_replacements:
                 found += replacement_problems(forecast, stranding)
+                outcome = worst_outcome((forecast.outcome, stranding[0]))
+                forecast = forecast._replace(outcome=outcome)
             forecasts.append(forecast)
     by_node = pods_by_node(forecasts, nodes)
     if limit is not None:
@@ -66,15 +65,15 @@ def _pods_with_context(
         (each.metadata.namespace, each.spec.pod_selector, each) for each in context.policies or ()
     )
     for pod in sorted(state.pods, key=lambda pod: pod.key):
-        is_selected = state.namespace in ("", pod.key.namespace) and (
-            not nodes or pod.spec.node_name in nodes
-        )
+        is_selected = not nodes or pod.spec.node_name in nodes
+        is_selected &= state.namespace in ("", pod.key.namespace)
         if is_selected and pod.status.phase == "Running" and not pod.is_terminating:
             where = pod.metadata.namespace, pod.metadata.labels
             own_policies = context.policies and policies.candidates(*where)
             own = replace(context, budgets=budgets.candidates(*where), policies=own_policies)
-            cause = strandings.get(pod.key, ("", ""))[1]
-            obstacle = cause and f"no other node fits, due to {cause}; a new node may solve that"
+            outcome, cause = strandings.get(pod.key, (None, ""))
+            obstacle = f"no other node fits, due to {cause}; a new node may solve that"
+            obstacle = obstacle if cause and outcome is Outcome.BLOCKED else ""
             if obstacle := "the gate skips it" if state.is_excluded(where[0]) else obstacle:
                 own = replace(own, surge_obstacles={Key(where[0], pod.workload): obstacle})
             yield pod, own

@@ -12,7 +12,7 @@ from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
 from rules.api import RESPONDERS_ANNOTATION
-from rules.policies import WAIT_RESPONDER
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 _PDB_DENIALS: Final = ("several-budgets", "spent-budget")
 
@@ -41,6 +41,13 @@ class PodForecast(NamedTuple):
     @property
     def grace(self) -> timedelta:
         return timedelta(seconds=min(self.pod.spec.termination_grace_period_seconds, 2**31))
+
+    @property
+    def waits_for_replacements(self) -> bool:
+        """False if it is blocked anyway, or if a switchover gets it past a PDB that allows 0."""
+        is_open = not has_finding(self.result, "spent-budget")
+        can_surge = SURGE_RESPONDER in self.result.responders
+        return self.outcome is not Outcome.BLOCKED and (is_open or can_surge)
 
     @property
     def protections(self) -> list[Protection]:

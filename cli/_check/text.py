@@ -3,6 +3,7 @@
 import textwrap
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from typing import Final
 
 from rich.text import Text
@@ -16,6 +17,8 @@ _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}
 _NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "no-leader")
 _MAX_SUBJECTS: Final = 5
 """The most subjects named per message. JSON output lists them all."""
+_split: Final = partial(textwrap.wrap, break_long_words=False, break_on_hyphens=False)
+_Row = tuple[str, WorkloadReport | NodeReport, Sequence[str]]
 
 
 def render(report: Report, width: int = 80) -> Text:
@@ -30,10 +33,7 @@ def render(report: Report, width: int = 80) -> Text:
     workloads = [(f"{w.namespace}/{w.name}", w, _protections(w)) for w in report.workloads]
     lines += _table("WORKLOAD", "PROTECTED BY", workloads, width)
     lines += _table("NODE", "HELD BY", [(n.name, n, n.causes) for n in report.nodes], width)
-    lines += [
-        Text(),
-        *_wrap("Free capacity is not simulated: replacements may wait for it.", width),
-    ]
+    lines += [Text(), Text("Free capacity on the other nodes is not simulated.")]
     count, other = len({each.name for each in problems}), "" if report.is_installed else " else"
     summary = f"{pluralize(count, 'problem')} to fix." if count else f"Nothing{other} to fix."
     return Text("\n").join([*lines, Text(summary, "bold red" if count else "bold green")])
@@ -41,12 +41,8 @@ def render(report: Report, width: int = 80) -> Text:
 
 def _wrap(text: str, width: int, first: str = "", rest: str = "  ") -> list[Text]:
     """Also escape text from the cluster, which must be neither markup nor a control sequence."""
-    wrapper = textwrap.TextWrapper(
-        width, first, rest, break_long_words=False, break_on_hyphens=False
-    )
-    return [
-        Text(line.lstrip() if len(line) > width else line) for line in wrapper.wrap(printable(text))
-    ]
+    lines = _split(printable(text), width, initial_indent=first, subsequent_indent=rest)
+    return [Text(line.lstrip() if len(line) > width else line) for line in lines]
 
 
 def _findings(kind: str, style: str, found: Iterable[Problem], width: int) -> Iterator[Text]:
@@ -72,32 +68,19 @@ def _protections(workload: WorkloadReport) -> list[str]:
     ]
 
 
-def _table(
-    title: str,
-    last: str,
-    rows: Sequence[tuple[str, WorkloadReport | NodeReport, Sequence[str]]],
-    width: int,
-) -> Iterator[Text]:
+def _table(title: str, last: str, rows: Sequence[_Row], width: int) -> Iterator[Text]:
     """A name or a last column that does not fit its row gets lines of its own."""
     heading = f"  PODS  DRAIN      UP TO   {last}"
-    room = max((len(r[0]) for r in rows if len(r[0]) + len(heading) <= width), default=0)
-    room = max(room, len(title))
+    room = max([len(title), *(len(name) for name, _, _ in rows if len(name + heading) <= width)])
     yield from (Text(), Text(title.ljust(room) + heading, "bold")) if rows else ()
     for name, row, details in rows:
-        is_limited = row.longest_hold and row.outcome is not Outcome.BLOCKED
-        hold = format_duration(row.longest_hold) if is_limited else "-"
-        if len(shown := printable(name)) > room:
+        is_blocked, shown = row.outcome is Outcome.BLOCKED, printable(name)
+        hold = format_duration(row.longest_hold) if row.longest_hold and not is_blocked else "-"
+        if len(shown) > room:
             yield Text(shown)
-        start = f"{shown * (len(shown) <= room):{room}}  {row.pods:<4}  {row.outcome:9}  {hold:6}  "
-        is_inline = all(len(start + each) <= width for each in details)
-        for number, each in enumerate(
-            map(printable, (details or "-") if is_inline else ("", *details))
-        ):
-            indent = (
-                start
-                if not number
-                else " " * len(start)
-                if is_inline
-                else "  "[: width - len(each)]
-            )
-            yield Text((indent + each).rstrip(), "yellow" * (row.outcome is Outcome.BLOCKED))
+            shown = ""
+        line = f"{shown:{room}}  {row.pods:<4}  {row.outcome:9}  {hold:6}"
+        rest = printable(", ".join(details)) or "-"
+        fits = len(f"{line}  {rest}") <= width
+        yield Text(f"{line}  {rest}" if fits else line.rstrip(), "yellow" if is_blocked else "")
+        yield from () if fits else _wrap(rest, width, "  ")

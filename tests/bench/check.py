@@ -1,7 +1,8 @@
-"""Time usher check for ten times the pods and PDBs: python -m tests.bench.check
+"""Time usher check for ten times the pods, nodes and PDBs: python -m tests.bench.check
 
 Each size is one namespace on a real API server, which is the worst case for matching selectors. The
-time covers reading, checking and rendering, but not Python's start.
+time covers reading, checking and rendering, but not Python's start. It is taken for each node in
+turn, and for half of the nodes together.
 """
 
 import argparse
@@ -24,26 +25,41 @@ from rules.api import RESPONDERS_ANNOTATION
 from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.times import ago
+from tools.generate.check_scene import HOSTNAME, apart
 
-TARGET = 12
+TARGET = 15
 PODS_PER_PDB = 5
-PODS_PER_NODE = 50
+PODS_PER_NODE = 10
+ZONE = "topology.kubernetes.io/zone"
 _RESPONDERS = {RESPONDERS_ANNOTATION: json.dumps([{"name": "acme.io/drain", "priority": 5000}])}
+
+
+def constraints(workload: int, node: int) -> dict[str, object]:
+    """Of each five workloads, one is pinned to its nodes, and one to their zones."""
+    app = f"web-{workload}"
+    pinned = {"nodeSelector": {HOSTNAME: f"node-{node}"}}
+    zonal = {"nodeSelector": {ZONE: f"zone-{node % PODS_PER_PDB}"}} | apart(app)
+    return ({}, apart(app), apart(app, ZONE), pinned, zonal)[workload % 5]
 
 
 def fill(cluster: Cluster, pods: int) -> str:
     """Store running pods in a new namespace. Every workload has a PDB and a responder."""
     namespace = cluster.new_namespace()
+    for number in range(pods // PODS_PER_NODE):
+        labels = {HOSTNAME: f"node-{number}", ZONE: f"zone-{number % PODS_PER_PDB}"}
+        metadata = {"name": f"node-{number}", "labels": labels}
+        cluster.etcd.put("minions", {"apiVersion": "v1", "kind": "Node", "metadata": metadata})
     for number in range(pods):
         app = f"web-{number // PODS_PER_PDB}"
         labels = {"team": "shop", "app": app}
         common = {"namespace": namespace, "labels": labels, "creationTimestamp": ago(hours=1)}
         owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": app, "controller": True}
         own = {"name": f"pod-{number}", "annotations": _RESPONDERS, "ownerReferences": [owner]}
-        node = f"node-{number % (pods // PODS_PER_NODE)}"
+        node = number % (pods // PODS_PER_NODE)
+        spec = {"nodeName": f"node-{node}", "containers": [{"name": "c", "image": "c"}]}
         pod = {
             "metadata": common | own,
-            "spec": {"nodeName": node, "containers": [{"name": "c", "image": "c"}]},
+            "spec": spec | constraints(number // PODS_PER_PDB, node),
             "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
         }
         cluster.etcd.put("pods", {"apiVersion": "v1", "kind": "Pod", **pod})
@@ -68,9 +84,12 @@ async def measure(kubeconfig: Path, namespace: str, pods: int) -> tuple[float, f
     found = find_kubeconfig(kubeconfig, "", {})
     async with CheckClient(found, "bench", observe=lambda *call: calls.append(call)) as client:
         state = await client.read_state(namespace, [Key("kube-system", "usher-controller")])
-    report = build_report(state)
-    Console(file=StringIO(), width=80).print(render(report))
-    assert sum(workload.pods for workload in report.workloads) == pods
+    half = [node.metadata.name for node in state.nodes[::2]]
+    for nodes, count in (((), pods), (half, pods // 2)):
+        report = build_report(state, nodes)
+        Console(file=StringIO(), width=80, soft_wrap=True).print(render(report))
+        assert sum(workload.pods for workload in report.workloads) == count
+        assert "unschedulable-replacement" in {each.name for each in report.problems}
     return time.monotonic() - start, time.process_time() - cpu, len(calls)
 
 
@@ -80,21 +99,20 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3, help="the fastest one counts")
     options = parser.parse_args()
     sizes = (options.pods, 10 * options.pods)
-    with running_cluster(Mode.CRD_1_30) as cluster:
-        namespaces = {pods: fill(cluster, pods) for pods in sizes}
-        kubeconfig = cluster.plane.kubeconfig()
-        rounds = [
-            {pods: asyncio.run(measure(kubeconfig, namespaces[pods], pods)) for pods in sizes}
-            for _ in range(options.rounds)
-        ]
-    best = {pods: [*map(min, zip(*(each[pods] for each in rounds), strict=True))] for pods in sizes}
-    print("  pods   PDBs  seconds  CPU seconds  API calls  without further pages")
+    best = {}
+    for pods in sizes:
+        with running_cluster(Mode.CRD_1_30) as cluster:
+            arguments = (cluster.plane.kubeconfig(), fill(cluster, pods), pods)
+            rounds = [asyncio.run(measure(*arguments)) for _ in range(options.rounds)]
+        best[pods] = [*map(min, zip(*rounds, strict=True))]
+    print("  pods  nodes   PDBs  seconds  CPU seconds  API calls  without further pages")
     for pods, (seconds, cpu, calls) in best.items():
-        pdbs = pods // PODS_PER_PDB
-        pages = sum(math.ceil(count / PAGE_SIZE) - 1 for count in (pods, pdbs))
-        print(f"{pods:6} {pdbs:6} {seconds:8.2f} {cpu:12.2f} {calls:10} {calls - pages:22}")
+        nodes, pdbs = pods // PODS_PER_NODE, pods // PODS_PER_PDB
+        pages = sum(math.ceil(count / PAGE_SIZE) - 1 for count in (pods, nodes, pdbs))
+        sizes_text = f"{pods:6} {nodes:6} {pdbs:6}"
+        print(f"{sizes_text} {seconds:8.2f} {cpu:12.2f} {calls:10} {calls - pages:22}")
     (seconds, cpu, _), (more_seconds, more_cpu, _) = best.values()
-    print(f"ratio {more_seconds / seconds:15.1f} {more_cpu / cpu:12.1f} (target: at most {TARGET})")
+    print(f"ratio {more_seconds / seconds:23.1f} {more_cpu / cpu:12.1f} (target: at most {TARGET})")
 
 
 if __name__ == "__main__":

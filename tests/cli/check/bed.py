@@ -23,7 +23,7 @@ SECRET = "s3cret" * 6
 LABELS = {"app": "web"}
 REGISTRATION = "/apis/admissionregistration.k8s.io/v1"
 _KINDS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
-_VALUES = {
+VALUES = {
     "registration": {"gate": {"secret": SECRET}, "pods": {"policies": True}},
     "serviceAccount": {"name": CONTROLLER.rpartition(":")[2]},
     "surge": {"enabled": True},
@@ -36,13 +36,14 @@ class Bed:
     def __init__(self, cluster, webhook):
         self.cluster = cluster
         self.webhook = webhook
-        rendered = render(_VALUES | {"webhook": {"url": f"https://localhost:{webhook.port}"}})
+        rendered = render(VALUES | {"webhook": {"url": f"https://localhost:{webhook.port}"}})
         self.configurations = [each for kind in _KINDS for each in rendered.all(kind)]
         bundle = base64.b64encode(webhook.authority.pem_key_pair.certificate).decode()
         for configuration in self.configurations:
             for hook in configuration["webhooks"]:
                 hook["clientConfig"]["caBundle"] = bundle
             path = f"{REGISTRATION}/{configuration['kind'].lower()}s"
+            cluster.api("DELETE", f"{path}/{configuration['metadata']['name']}")
             assert cluster.api("POST", path, configuration).ok
 
     def register(self, change=lambda _kind, hook: hook):
@@ -66,7 +67,7 @@ def without_usher():
 @contextmanager
 def installed(cluster, folder, *flags):
     cluster.install_definitions()
-    grant(cluster, _VALUES)
+    grant(cluster, VALUES)
     with serving(cluster, folder / "webhook", "--gate-mutating") as webhook:
         bed = Bed(cluster, webhook)
         with controlled(cluster, folder / "controller", "--surge", *_WAIT_LIMIT, *flags):

@@ -1,6 +1,7 @@
 """Small clusters that share one control plane: a namespace, and nodes that only it tolerates."""
 
 import json
+from types import SimpleNamespace
 
 from rules.api import RESPONDERS_ANNOTATION
 from tests.e2e.api import MERGE_PATCH
@@ -48,6 +49,14 @@ class Pool:
     def pods(self, app=""):
         query = f"?labelSelector=app%3D{app}" if app else ""
         return self.call("GET", self.path("pods") + query)["items"]
+
+    def patch_pods(self, app, metadata):
+        for pod in self.pods(app):
+            self.call("PATCH", self.path("pods", pod["metadata"]["name"]), {"metadata": metadata})
+
+    def node(self, number):
+        """A node as the drain tools take it."""
+        return SimpleNamespace(name=self.nodes[number], cluster=self.cluster)
 
     def zone(self, letter):
         return f"{self.namespace}-{letter}"

@@ -348,6 +348,7 @@ def test_pause_and_missing_leader_are_reported(usher, bed, check):
         assert problems(check("-n", "default")) == ["paused"]
     finally:
         usher("resume", *kubeconfig)
+    assert problems(check("-n", "default")) == []
 
 
 def test_nodes_are_selected_by_name_or_label(usher, bed, check):
@@ -384,4 +385,5 @@ def test_chart_role_is_enough_and_missing_permissions_are_named(bed, check):
     assert " clusterresponderpolicies" in text
     assert "spent-budget" in problems(report)
     rbac.grant_everywhere(bed.cluster, STRANGER, *rules)
-    assert problems(missing()[1]) == ["spent-budget"]
+    _, report = missing()
+    assert (problems(report), report["notes"]) == (["spent-budget"], [])

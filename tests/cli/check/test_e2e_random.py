@@ -9,7 +9,6 @@ import random
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from types import SimpleNamespace
 
 import pytest
 
@@ -126,8 +125,7 @@ def drain(pool, nodes, outcomes, flags, folder):
     for node in nodes:
         pool.change_node(node, unschedulable=True)
     # One kubectl would not reach the second node while the first one hangs.
-    targets = (SimpleNamespace(name=node, cluster=pool.cluster) for node in nodes)
-    drains = [KubectlDrain(each, folder, *flags) for each in targets]
+    drains = [KubectlDrain(pool.node(pool.nodes.index(each)), folder, *flags) for each in nodes]
     try:
         eventually(lambda: not remaining("evicted", "held"), f"{pool.namespace}: {outcomes}")
         before = {pod["uid"]: refusals(pod) for pod in remaining("blocked")}

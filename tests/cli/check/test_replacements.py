@@ -5,6 +5,7 @@ import pytest
 from cli._check.building import build_report
 from rules.policies import SURGE_RESPONDER
 from tools.generate.check_scene import HOSTNAME, REQUIRED, apart, cluster, node, pdb, pod
+from tools.generate.status_scene import FAILOVER
 
 WEB, DB, OTHER = "shop/Deployment/web", "shop/StatefulSet/db", "other/Deployment/proxy"
 ZONE = "topology.kubernetes.io/zone"
@@ -146,3 +147,15 @@ def test_surge_needs_room_beside_the_old_pod(zone, outcome):
     assert all(f"anti-affinity on {ZONE}; a new node" in p.message for p in report.problems)
     (problem,) = build_report(cluster(*nodes, pod(WEB, spec=spec), pdb(WEB, 1, 1))).problems
     assert ("use surge" in problem.remedy) == (outcome == "held")
+
+
+def test_primary_needs_no_replacement_to_pass_its_pdb():
+    primary = pod(DB, 0, FAILOVER, spec={"nodeSelector": {"disk": "ssd"}})
+    objects = (OLD, node("node-2"), primary, pod(DB, 1, node="node-2", labels={}), pdb(DB, 1, 1))
+    assert verdict(*objects, workload=DB) == ("held", [])
+
+
+def test_surges_that_race_for_one_node_may_block():
+    objects = [pod(each, 0, SURGE_RESPONDER, spec=port()) for each in (WEB, OTHER)]
+    outcome, _ = verdict(OLD, node("node-2"), *objects, pdb(WEB, 1, 1))
+    assert outcome == "may-block"

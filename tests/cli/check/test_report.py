@@ -193,7 +193,7 @@ def test_problem_of_many_workloads_is_reported_once():
     assert "and 2 more: each has responders" in " ".join(printed(report).split())
 
 
-@pytest.mark.parametrize("length", range(1, 48, 3))
+@pytest.mark.parametrize("length", range(3, 46, 3))
 def test_report_fits_80_columns_and_breaks_no_name(length):
     long = "monitoring-production/StatefulSet/" + ("kube-prometheus-stack-" * 3)[:length]
     node = "gke-production-europe-west4-default-pool-5f7c9d8b-x2v8"
@@ -201,7 +201,7 @@ def test_report_fits_80_columns_and_breaks_no_name(length):
     pods = (pod(long, 0, FAILOVER, node=node), pod(dns, node=node))
     text = printed(build_report(cluster(*pods, pdb(long, 1, 1), pdb(dns, 1, 1))))
     assert max(map(len, text.splitlines())) <= 80
-    words = text.split()
+    words = text.replace(",", " ").split()
     # Each workload is in its problem, in its row, and among the node's blockers.
     assert [words.count(each) for each in (long, dns, node, FAILOVER)] == [3, 3, 1, 1]
     assert text.startswith("Problem: spent-budget\n")

@@ -1,0 +1,324 @@
+"""Apply each remedy that ``usher check`` prints on a real cluster, and check again.
+
+test_e2e_check.py does the same for faulty registrations, a pause and missing permissions.
+"""
+
+import json
+import re
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from typing import NamedTuple
+
+import pytest
+
+from cli._check.catalog import MEANINGS, NOTES
+from rules.api import RESPONDERS_ANNOTATION
+from rules.policies import SURGE_RESPONDER
+from tests.chart.registration import grant
+from tests.cli.check.bed import VALUES, Bed, ranked, serving, without_usher
+from tests.cli.check.pools import Pool
+from tests.cli.check.test_e2e_check import run
+from tests.e2e.waiting import eventually
+from tests.gate.scene import FIRST, controlled
+from tests.gate.tools import KubectlDrain, UsherDrain
+from tools.generate.check_scene import apart
+
+pytestmark = pytest.mark.e2e
+
+DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+SSD = {"nodeSelector": {"disk": "ssd"}}
+SURGE = {"labels": {"usher.dev/surge": "true"}}
+PROBE = {"atMost": "1m", "until": {"httpGet": {"port": 80}}}
+NIGHT = [{"from": "01:00", "for": "2h"}]
+LIMIT = ("--limit", "70m")
+
+
+def web(replicas=1, pod=None, *, pdb=None, policy=None, metadata=None, **options):
+    def build(pool):
+        pool.deploy("web", replicas, pod, **options)
+        if metadata:
+            pool.patch_pods("web", metadata)
+        if pdb is not None:
+            pool.budget("web", **pdb)
+        if policy is not None:
+            pool.policy("web", **policy)
+
+    return build
+
+
+def job(**pdb):
+    def build(pool):
+        spec = {"nodeName": pool.nodes[0], "restartPolicy": "Never"}
+        spec["containers"] = [{"name": "c", "image": "c"}]
+        metadata = {"labels": {"app": "web"}, "annotations": {"test.usher.dev/run-seconds": "inf"}}
+        body = {"template": {"metadata": metadata, "spec": spec}}
+        pool.call("POST", pool.path("jobs"), {"metadata": {"name": "web"}, "spec": body})
+        eventually(lambda: "Running" in str(pool.pods()), "the Job runs")
+        pool.budget("web", **pdb)
+
+    return build
+
+
+def patch(resource, **spec):
+    return lambda pool, *_: pool.call("PATCH", pool.path(resource, "web"), {"spec": spec})
+
+
+def set_pdb(**spec):
+    return patch("poddisruptionbudgets", **{"minAvailable": None, "maxUnavailable": None} | spec)
+
+
+def set_policy(**spec):
+    return patch("responderpolicies", **spec)
+
+
+def set_template(**template):
+    return patch("deployments", template=template)
+
+
+def scale(pool, replicas):
+    patch("deployments", replicas=int(replicas))(pool)
+
+
+def with_policy_for_pdb(pool):
+    pool.call("DELETE", pool.path("poddisruptionbudgets", "web"))
+    pool.policy("web", wait={"atMost": "1m"})
+
+
+def with_second_pdb(pool):
+    web(2, pdb={"maxUnavailable": 1})(pool)
+    pool.budget("other", "web", maxUnavailable=1)
+
+
+def with_pending_replica(pool):
+    web(2, apart("web"), pdb={"maxUnavailable": 1})(pool)
+    pool.add_node()  # leaves room for one replacement
+    scale(pool, 4)
+    eventually(lambda: "Unschedulable" in str(pool.pods()), "a replica is Pending")
+
+
+def unblock(pool):
+    metadata = {"annotations": {"usher.dev/responders-unblock": "true"}}
+    pool.call("PATCH", pool.path("poddisruptionbudgets", "web"), {"metadata": metadata})
+
+
+class Case(NamedTuple):
+    problem: str
+    build: Callable
+    text: str
+    """A pattern for the message and the remedy. ``fix`` gets its groups."""
+    fix: Callable
+
+
+ONE = set_pdb(maxUnavailable=1)
+CASES = [
+    Case("spent-budget", web(2, pdb={"minAvailable": 2}), r"\(minAvailable: 2\).*run (\d+)", scale),
+    Case("spent-budget", web(pdb={"minAvailable": 3}), r"run (\d+) replicas", scale),
+    Case("spent-budget", web(pdb={"minAvailable": "70%"}), r"70%.*run (\d+) replicas", scale),
+    Case(
+        *("spent-budget", web(2, pdb={"minAvailable": 3}), r"lower minAvailable to (\d+)"),
+        lambda pool, number: set_pdb(minAvailable=int(number))(pool),
+    ),
+    Case("spent-budget", web(2, pdb={"maxUnavailable": 0}), ": 0.*maxUnavailable: 1, or use", ONE),
+    Case("spent-budget", web(2, pdb={"minAvailable": "100%"}), "%.*Unavailable: 1, or use", ONE),
+    Case(
+        *("spent-budget", web(pdb={"minAvailable": 1}), "pod label usher.dev/surge=true"),
+        set_template(metadata=SURGE),
+    ),
+    Case(
+        "spent-budget",
+        web(pdb={"maxUnavailable": 0}, responder=SURGE_RESPONDER, strategy={"type": "Recreate"}),
+        *("strategy Recreate.*maxUnavailable: 1$", ONE),
+    ),
+    Case("spent-budget", web(pdb={"minAvailable": 1}, responder=FIRST), "unblock=true", unblock),
+    Case("spent-budget", job(minAvailable=1), "a policy that sets wait", with_policy_for_pdb),
+    Case(
+        *("spent-budget", job(maxUnavailable=1), "scale subresource.*integer minAvailable"),
+        set_pdb(minAvailable=0),
+    ),
+    Case(
+        *("spent-budget", with_pending_replica, "nodes are available.*anti-affinity.*add a node"),
+        lambda pool: (pool.add_node(), pool.add_node()),
+    ),
+    Case(
+        *("several-budgets", with_second_pdb, "delete one"),
+        lambda pool: pool.call("DELETE", pool.path("poddisruptionbudgets", "other")),
+    ),
+    Case(
+        *("stranding-budget", web(pdb={"maxUnavailable": 1}, responder=FIRST), "AlwaysAllow"),
+        patch("poddisruptionbudgets", unhealthyPodEvictionPolicy="AlwaysAllow"),
+    ),
+    *(
+        Case("unschedulable-replacement", web(2, SSD, pdb={"minAvailable": 1}), text, fix)
+        for text, fix in (
+            ("disk=ssd.*add a node", lambda pool: pool.add_node(disk="ssd")),
+            ("relax the constraint", set_template(spec={"nodeSelector": None})),
+            ("relax the PDB", set_pdb(minAvailable=0)),
+        )
+    ),
+    Case(
+        *("over-limit", web(1, {"terminationGracePeriodSeconds": 4800}), "lower its termination"),
+        set_template(spec={"terminationGracePeriodSeconds": 60}),
+    ),
+    Case(
+        "over-limit",
+        web(1, {"terminationGracePeriodSeconds": 900}, policy={"wait": {"atMost": "1h"}}),
+        *("lower its wait.atMost", set_policy(wait={"atMost": "30m"})),
+    ),
+    Case(
+        *("missing-responders", web(policy={"responders": ranked(FIRST)}), "rollout restart"),
+        lambda pool: pool.cluster.kubectl(pool.namespace, "rollout", "restart", "deployment/web"),
+    ),
+    Case(
+        "unreadable-responders",
+        web(metadata={"annotations": {RESPONDERS_ANNOTATION: "{"}}),
+        *("recreate it", lambda pool: pool.call("DELETE", pool.path("pods"))),
+    ),
+    Case(
+        *("ignored-annotation", web(metadata={"annotations": {DO_NOT_DISRUPT: "true"}})),
+        "wait.whileAnnotated",
+        lambda pool: pool.policy("web", wait={"atMost": "1m", "whileAnnotated": True}),
+    ),
+    Case(
+        "invalid-annotation",
+        web(
+            metadata={"annotations": {DO_NOT_DISRUPT: "1d"}},
+            policy={"wait": {"atMost": "1m", "whileAnnotated": True}},
+        ),
+        r"such as (\w+)",
+        lambda pool, value: pool.patch_pods("web", {"annotations": {DO_NOT_DISRUPT: value}}),
+    ),
+    Case("nothing-to-do", web(0, policy={}), "set wait", set_policy(wait={"atMost": "1m"})),
+    Case(
+        *("empty-field", web(0, policy={"wait": {"atMost": "1m", "whileAnnotated": False}})),
+        *("remove it", set_policy(wait={"whileAnnotated": None})),
+    ),
+    Case(
+        *("missing-unit", web(0, policy={"wait": {"atMost": "3"}}), "'(3m)'"),
+        lambda pool, value: set_policy(wait={"atMost": value})(pool),
+    ),
+    Case(
+        *("unknown-responder", web(0, policy={"responders": ranked("surge.usher.dev/replase")})),
+        "did you mean '(.*)'",
+        lambda pool, name: set_policy(responders=ranked(name))(pool),
+    ),
+    Case(
+        *("surge-not-last", web(0, policy={"responders": ranked(SURGE_RESPONDER, FIRST)})),
+        *("lowest priority", set_policy(responders=ranked(FIRST, SURGE_RESPONDER))),
+    ),
+    Case(
+        *("wait-above-limit", web(0, policy={"wait": {"atMost": "2h"}}), r"of (\w+) .*lower it"),
+        lambda pool, value: set_policy(wait={"atMost": value})(pool),
+    ),
+    Case(
+        *("wait-shorter-than-gap", web(0, policy={"wait": {"atMost": "1h", "windows": NIGHT}})),
+        *("add a window", set_policy(wait={"windows": [*NIGHT, {"from": "03:00", "for": "21h"}]})),
+    ),
+]
+INSTALLATION = [
+    {"api-not-served", "gate-not-registered", "no-leader", "surge-off"},
+    {"gate-not-registered", "no-leader", "surge-off"},
+    {"gate-not-registered", "surge-off", "probes-off", "pod-webhook-off"},
+    {"gate-not-holding", "surge-off", "probes-off"},
+    {"surge-off", "probes-off"},
+    set(),
+]
+"""The problems that remain after each step of ``bed``."""
+
+
+def problems(cluster, *arguments):
+    return json.loads(run(cluster, "check", "-o", "json", *arguments).stdout)["problems"]
+
+
+def wait_for_problems(cluster, names, *arguments):
+    def are_reported():
+        print(found := problems(cluster, *arguments))
+        return {each["name"] for each in found} == names
+
+    eventually(are_reported, f"the problems are {names}")
+
+
+def new_pool(cluster, build):
+    pool = Pool(cluster)
+    pool.add_node(disk="ssd")
+    pool.add_node()
+    build(pool)
+    return pool
+
+
+@pytest.fixture(scope="module")
+def bed(tmp_path_factory):
+    """Install Usher step by step, as the remedies ask. Each step must remove its problems."""
+    folder, steps = tmp_path_factory.mktemp("remedies"), iter(INSTALLATION)
+
+    def check():
+        wait_for_problems(cluster, next(steps))
+
+    with without_usher() as cluster, ExitStack() as stack:
+        pool = new_pool(cluster, web(responder=SURGE_RESPONDER))
+        check()
+        cluster.install_definitions()
+        check()
+        grant(cluster, VALUES)
+        with controlled(cluster, folder / "first", "--no-wait-probes"):
+            pool.policy("web", wait=PROBE, responders=ranked(SURGE_RESPONDER))
+            check()
+            webhook = stack.enter_context(serving(cluster, folder / "hold", "--gate-mutating"))
+            flags = ("--gate-mutating", "--gate=warn")
+            with serving(cluster, folder / "warn", *flags, authority=webhook.authority) as warning:
+                Bed(cluster, warning)
+                check()
+                Bed(cluster, webhook)
+                check()
+        flags = ("--surge", "--wait-probes", "--wait-limit=1h")
+        stack.enter_context(controlled(cluster, folder / "second", *flags))
+        check()
+        yield cluster
+
+
+def test_each_remedy_removes_its_problem(bed):
+    with ThreadPoolExecutor(6) as threads:
+        pools = list(threads.map(lambda case: new_pool(bed, case.build), CASES))
+
+    def own(pool, found):
+        pattern = re.compile(rf"{pool.namespace}/|Node/{pool.namespace}-\d$")
+        return [each for each in found if any(map(pattern.match, each["subjects"]))]
+
+    found = problems(bed, *LIMIT)
+    for case, pool in zip(CASES, pools, strict=True):
+        assert {each["name"] for each in own(pool, found)} == {case.problem}, case.text
+        text = "{message} {remedy}".format(**own(pool, found)[0])
+        match = re.search(case.text, text)
+        assert match, text
+        case.fix(pool, *match.groups())
+    wait_for_problems(bed, set(), *LIMIT)
+
+
+def test_pods_of_an_excluded_namespace_are_protected_in_another(bed):
+    system = Pool(bed)
+    system.add_node()
+    system.namespace = "kube-system"
+    web(responder=FIRST)(system)
+    (problem,) = problems(bed, "-n", "kube-system")
+    assert (problem["name"], "another namespace" in problem["remedy"]) == (
+        "excluded-namespace",
+        True,
+    )
+    system.call("DELETE", system.path("deployments", "web"))
+    assert problems(bed, "-n", new_pool(bed, web(responder=FIRST)).namespace) == []
+
+
+def test_every_kind_of_problem_has_a_case():
+    elsewhere = {"gate-not-answering", "gate-wrong-secret", "paused", "missing-permission"}
+    covered = {case.problem for case in CASES}.union(*INSTALLATION, {"excluded-namespace"})
+    assert MEANINGS.keys() - NOTES - covered == elsewhere
+
+
+@pytest.mark.parametrize("tool", [KubectlDrain, UsherDrain])
+def test_status_quotes_the_scheduler_when_the_drain_hangs(bed, tool, tmp_path):
+    pool = new_pool(bed, web(2, SSD, pdb={"minAvailable": 1}))
+    drain = tool(pool.node(0), tmp_path)
+    words = re.compile(r"pod web-\S+ cannot be scheduled: 0/\d+ nodes are available")
+    eventually(lambda: words.search(run(bed, "status", pool.nodes[0]).stdout), "status says why")
+    pool.add_node(disk="ssd")
+    drain.wait()
