@@ -1,17 +1,21 @@
 """Read what the preflight needs besides the drained pods and their PDBs."""
 
-from collections.abc import Awaitable, Iterable, Mapping
+from collections.abc import Awaitable, Collection, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import TypeVar
 
+from cli.drain.targets import list_pods
+from cli.preflight._closed_pdbs import with_sibling_pods, with_unscheduled_pods
+from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
+from cluster._hold.nodes import NodeReader
 from cluster._hold.store import HOLDS
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound, Unauthenticated
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, POLICIES, Resource
 from rules._hold.record import EvictionHold
 from rules.decode import decode
-from rules.pdbs import DisruptionBudget
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 from rules.policy.reading import read_policies
 
@@ -52,14 +56,30 @@ async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]
     return {metadata["name"]: metadata.get("labels") or {} for metadata in found}
 
 
-async def list_sibling_pods(
-    cluster: Cluster, pods: Iterable[DrainedPod], budgets: Iterable[DisruptionBudget]
-) -> list[DrainedPod]:
-    """List the namespaces in which one of ``pods`` has responders and a PDB allows 0."""
-    closed = {each.metadata.namespace for each in budgets if each.status.disruptions_allowed <= 0}
-    namespaces = closed & {pod.metadata.namespace for pod in pods if pod.responders}
-    pages = (page for name in namespaces async for page in cluster.encoded_pages(PODS, name))
-    return [decode(DrainedPod, item) async for page in pages for item in page.items]
+async def complete_context(
+    cluster: Cluster,
+    context: PreflightContext,
+    pods: Collection[DrainedPod],
+    namespace: str,
+    denials: list[Forbidden],
+) -> PreflightContext:
+    """Add the policies, nodes and other pods that decide what happens to ``pods``."""
+    nodes = NodeReader(cluster, context.settings.reclaim_taints)
+    context = replace(
+        context,
+        policies=await list_policies(cluster, namespace, denials),
+        namespace_labels=await if_permitted(list_namespace_labels(cluster), denials) or {},
+        node_states={n: await nodes.read(n) for n in {pod.spec.node_name for pod in pods}},
+    )
+    closed = {b.metadata.namespace for b in context.budgets if b.status.disruptions_allowed <= 0}
+    # Whole namespaces are long, and matter only for responders under a closed PDB or in a pause.
+    wanted = closed & {pod.metadata.namespace for pod in pods if pod.responders}
+    if context.settings.is_paused:
+        wanted = {pod.metadata.namespace for pod in pods}
+    pages = (page for name in wanted async for page in cluster.encoded_pages(PODS, name))
+    siblings = [decode(DrainedPod, item) async for page in pages for item in page.items]
+    unscheduled = await list_pods(cluster, [""], "", namespace) if closed else ()
+    return with_unscheduled_pods(with_sibling_pods(context, siblings), unscheduled)
 
 
 async def _list(cluster: Cluster, resource: Resource, namespace: str) -> list[Document]:

@@ -198,7 +198,7 @@ class Controller:
             "usher.dev/eviction-deadline": f"{settings.extras.deadline.total_seconds():.0f}s",
             "usher.dev/wait-probes": str(settings.wait.probes).lower(),
             "usher.dev/reclaim-taints": ",".join(settings.wait.reclaim_taints),
-            "usher.dev/surge": str(settings.surges is not None).lower(),
+            "usher.dev/surge": str(bool(settings.surges and settings.surges.respond)).lower(),
         }
         for add_on in self._add_ons:
             annotations |= add_on.lease_annotations()

@@ -67,7 +67,7 @@ def _pods_with_context(
     for pod in sorted(state.pods, key=lambda pod: pod.key):
         is_selected = not nodes or pod.spec.node_name in nodes
         is_selected &= state.namespace in ("", pod.key.namespace)
-        if is_selected and pod.status.phase == "Running" and not pod.is_terminating:
+        if is_selected and pod.has_started and not pod.is_terminating:
             where = pod.metadata.namespace, pod.metadata.labels
             own_policies = context.policies and policies.candidates(*where)
             own = replace(context, budgets=budgets.candidates(*where), policies=own_policies)

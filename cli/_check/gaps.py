@@ -120,7 +120,7 @@ def _honors_annotations(policy: AnyPolicy) -> bool:
 
 def _preflight_problems(result: PreflightResult, subject: str) -> Iterator[Problem]:
     for finding in result.remarks:
-        if finding.remedy:
+        if finding.remedy and finding.reason != "paused":  # reported once, for the controller
             yield Problem(finding.reason, (subject,), finding.problem, finding.remedy)
 
 

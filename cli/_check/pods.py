@@ -14,7 +14,7 @@ from cli.preflight.results import PreflightResult, check_pod
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
-_PDB_DENIALS: Final = ("several-budgets", "spent-budget")
+_DENIALS: Final = ("several-budgets", "spent-budget", "paused")
 
 
 class PodForecast(NamedTuple):
@@ -71,10 +71,18 @@ def forecast_pod(
     pod, result = declared.pod, declared
     is_gated = state.is_called_for(GATE_WEBHOOKS, pod.metadata.namespace)
     if not (is_gated and state.does_gate_hold):
-        result = check_pod(_without_responders(pod), replace(context, policies=()))
-    elif not state.is_api_served or has_finding(declared, "unreadable-responders"):
+        result = check_pod(
+            _without_responders(pod), replace(context, policies=(), queued=frozenset())
+        )
+    elif (
+        pod.status.is_initializing
+        or not state.is_api_served
+        or has_finding(declared, "unreadable-responders")
+    ):
         result = check_pod(_without_responders(pod), context)
-    if is_gated and state.gate.probe is Probe.FAILED_CLOSED:
+    needs_slot = is_gated and state.does_gate_hold and pod.key in context.queued
+    is_stalled = needs_slot and state.is_api_served and not state.can_responders_start
+    if is_stalled or (is_gated and state.gate.probe is Probe.FAILED_CLOSED):
         return PodForecast(result, Outcome.BLOCKED)
     return PodForecast(result, _outcome(result, state))
 
@@ -97,7 +105,7 @@ def _without_responders(pod: DrainedPod) -> DrainedPod:
 
 
 def _outcome(result: PreflightResult, state: ClusterState) -> Outcome:
-    denials = (each for each in result.remarks if each.reason in _PDB_DENIALS)
+    denials = (each for each in result.remarks if each.reason in _DENIALS)
     if any(each.effect is DrainEffect.BLOCK for each in denials):
         return Outcome.BLOCKED
     if result.turns_timeout and not state.can_responders_start:

@@ -5,6 +5,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final, TypeVar
 
+from msgspec import to_builtins
+
 from cli._check.state import (
     GATE_WEBHOOKS,
     ClusterState,
@@ -44,6 +46,7 @@ from cluster.resources import (
 from cluster.responses import RequestAttributes, raise_for_status
 from cluster.transport import HttpRequest
 from controller.surge.deployments import DeploymentObject, surge_blocker
+from rules._hold.node import node_state
 from rules.api import ApiType, Eviction
 from rules.decode import decode
 from rules.mutation import ApiMode
@@ -107,10 +110,10 @@ class CheckClient(Cluster):
             answer = GateAnswer(Probe.NOT_UNDERSTOOD)
         missing = [denied.permission for denied in denials]
         state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
-        return await self._with_room(state) if budgets else state
+        return await self._with_room(state) if budgets or context.policies else state
 
     async def _with_room(self, state: ClusterState) -> ClusterState:
-        """Add what decides whether the replacements that PDBs wait for can start."""
+        """Add what decides whether replacements can start, and whether a node ends its holds."""
         denials: list[Forbidden] = []
         nodes = await if_permitted(self._list(NODES, ObjectWithSpec), denials)
         volumes = await if_permitted(self._list(_VOLUMES, ObjectWithSpec), denials)
@@ -123,9 +126,11 @@ class CheckClient(Cluster):
         claims = (
             (v.spec.get("claimRef", {}), v.spec.get("nodeAffinity", {})) for v in volumes or ()
         )
+        taints = state.context.settings.reclaim_taints
+        states = {n.metadata.name: node_state(to_builtins(n), taints) for n in nodes or ()}
         return replace(
             state,
-            context=replace(state.context, surge_obstacles=obstacles),
+            context=replace(state.context, surge_obstacles=obstacles, node_states=states),
             nodes=nodes or (),
             volumes={(c.get("namespace"), c.get("name")): affinity for c, affinity in claims},
             unchecked=[denied.permission for denied in denials],

@@ -26,9 +26,14 @@ class Webhook(ApiType):
     failure_policy: str = ""
 
 
+class _Status(ApiType):
+    conditions: tuple[Any, ...] = ()
+
+
 class ObjectWithSpec(ApiType):
     metadata: ObjectMeta = ObjectMeta()
     spec: dict[str, Any] = {}
+    status: _Status = _Status()
 
 
 class Probe(Enum):

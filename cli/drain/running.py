@@ -1,20 +1,13 @@
 """Run a drain from start to finish: preflight checks, cordon, evictions and summary."""
 
 import asyncio
-from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
 from typing import Final
 
 import click
 
-from cli._preflight_inputs import (
-    if_permitted,
-    list_namespace_labels,
-    list_policies,
-    list_sibling_pods,
-)
+from cli._preflight_inputs import complete_context
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
 from cli.drain.pdb_limits import list_pdbs
@@ -24,14 +17,12 @@ from cli.drain.spec import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError
-from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
-from cluster._hold.nodes import NodeReader
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
 from cluster.resources import EVICTIONS
@@ -68,7 +59,7 @@ class DrainRun:
         await observer.list_once()
         observer.raise_if_failing()
         spec = self._drain_spec(cluster, targets)
-        context = await self._preflight_context(cluster, observer, targets.nodes)
+        context = await self._preflight_context(cluster, observer)
         drain = Drain(cluster, observer, spec, context)
         await drain.select_pods()
         results = drain.preflight_results()
@@ -120,34 +111,27 @@ class DrainRun:
         )
 
     async def _preflight_context(
-        self, cluster: Cluster, observer: StatusCache[DrainedPod], targeted: Iterable[str]
+        self, cluster: Cluster, observer: StatusCache[DrainedPod]
     ) -> PreflightContext:
         budgets = await list_pdbs(cluster, self.namespace)
         is_native = await cluster.is_built_in(EVICTIONS, self.namespace or "default")
         leadership = observer.overview(PodFilter()).leadership
-        settings = leadership.settings if leadership else ControllerSettings()
-        nodes = NodeReader(cluster, settings.reclaim_taints)
         context = PreflightContext(
             cluster.time.now(),
             self._settings.permits,
             budgets,
             ApiMode.NATIVE if is_native else ApiMode.CRD,
             responders_that_reported(observer.evictions()),
-            settings=settings,
+            settings=leadership.settings if leadership else ControllerSettings(),
             holds={each.spec.pod.uid: each for each in observer.holds()},
-            node_states={name: await nodes.read(name) for name in targeted},
         )
-        siblings = await list_sibling_pods(cluster, observer.pods().values(), budgets)
-        return await self._with_policies(cluster, with_sibling_pods(context, siblings))
-
-    async def _with_policies(self, cluster: Cluster, context: PreflightContext) -> PreflightContext:
-        """Add the policies. They only inform the preflight, so a drain works without them."""
+        # Policies only inform the preflight, so a drain works without the permission to read them.
         denials: list[Forbidden] = []
-        policies = await list_policies(cluster, self.namespace, denials)
-        labels = await if_permitted(list_namespace_labels(cluster), denials)
+        pods = observer.pods().values()
+        context = await complete_context(cluster, context, pods, self.namespace, denials)
         for denied in denials if self._settings.dry_run is not DryRun.NONE else ():
             click.echo(f"Unknown: the waits of policies: {denied.explanation}", err=True)
-        return replace(context, policies=policies, namespace_labels=labels or {})
+        return context
 
 
 def _field_selectors(nodes: tuple[str, ...]) -> list[str]:

@@ -10,6 +10,7 @@ from cli.preflight._index import pdb_index
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
+from rules._hold.responders import may_disrupt
 from rules._pdb_outlook import is_primary, recount
 from rules.pdbs import DisruptionBudget, pdb_selects_pod
 from rules.states import condition_of
@@ -17,17 +18,20 @@ from rules.states import condition_of
 
 def with_sibling_pods(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:
     """Recount the closed PDBs and find their primaries. ``pods`` are whole namespaces."""
-    closed = pdb_index(each for each in context.budgets if each.status.disruptions_allowed <= 0)
+    index = pdb_index(context.budgets)
     selected: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
     workloads: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
     for pod in pods:
         workloads[Key(pod.metadata.namespace, pod.workload)].append(pod)
-        for budget in closed.candidates(pod.metadata.namespace, pod.metadata.labels):
+        for budget in index.candidates(pod.metadata.namespace, pod.metadata.labels):
             if pdb_selects_pod(budget, pod.pdb_check_input):
                 selected[_key(budget)].append(pod)
-    budgets, primaries = [], set()
+    budgets, primaries, queued = [], set(), set[Key]()
     for budget in context.budgets:
         members = selected[_key(budget)]
+        if any(may_disrupt(pod.responders) for pod in members if not pod.has_ended):
+            queued.update(pod.key for pod in members)
+        members = members if budget.status.disruptions_allowed <= 0 else []
         budgets.append(_recount_expected(budget, members) if members else budget)
         running = [pod for pod in members if not pod.has_ended]
         if len(running) == 1 and (pod := running[0]).responders:
@@ -35,7 +39,8 @@ def with_sibling_pods(context: PreflightContext, pods: Iterable[DrainedPod]) -> 
             inputs = ((pod.workload, each.pdb_check_input) for each in siblings)
             if is_primary(budget, pod.workload, inputs):
                 primaries.add(pod.key)
-    return replace(context, budgets=tuple(budgets), primaries=frozenset(primaries))
+    context = replace(context, budgets=tuple(budgets), queued=frozenset(queued))
+    return replace(context, primaries=frozenset(primaries))
 
 
 def with_unscheduled_pods(

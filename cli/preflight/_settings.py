@@ -17,6 +17,7 @@ class ControllerSettings(NamedTuple):
     has_probes: bool = True
     has_surge: bool = True
     is_recorded: bool = False
+    is_paused: bool = False
     reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
 
 
@@ -31,4 +32,5 @@ def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettin
         has_probes=annotations.get("usher.dev/wait-probes") != "false",
         has_surge=annotations.get("usher.dev/surge") != "false",
         is_recorded=wait_limit is not None,
+        is_paused="usher.dev/paused" in annotations,
     )

@@ -38,7 +38,7 @@ def predict_wait(pod: DrainedPod, context: PreflightContext) -> PodWait:
     its annotations count as they are. A hold that is under way counts to its limit.
     """
     cap, now = context.settings.wait_limit, context.now.replace(microsecond=0)
-    if pod.status.phase != "Running" and not pod.status.is_initializing:
+    if not pod.has_started:
         return PodWait()
     if context.policies is None:
         return PodWait(limit=cap) if WAIT_RESPONDER in pod.responders else PodWait()

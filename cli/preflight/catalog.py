@@ -4,6 +4,7 @@ from typing import Final
 
 from cli.preflight.check import PreflightCheck
 from cli.preflight.reasons import (
+    _paused,
     _stranding_budget,
     bare_pod,
     daemon_set_pod,
@@ -31,5 +32,6 @@ REASONS: Final[tuple[PreflightCheck, ...]] = (
     spent_budget.REASON,
     _stranding_budget.REASON,
     unheard_responders.REASON,
+    _paused.REASON,
 )
 """Checks that skip all later ones (``ends_look``) come first."""

@@ -58,6 +58,8 @@ class PreflightContext:
     settings: ControllerSettings = field(default_factory=ControllerSettings)
     primaries: frozenset[Key] = frozenset()
     """The pods that are alone under a PDB, in a workload that has a pod to switch over to."""
+    queued: frozenset[Key] = frozenset()
+    """The pods of the PDBs that select a pod whose responders may take it out of service."""
     unschedulable: Mapping[Key, str] = field(default_factory=dict)
     """For each PDB that allows 0, the scheduler's reason for not placing one of its pods."""
     surge_obstacles: Mapping[Key, str] = field(default_factory=dict)

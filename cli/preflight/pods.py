@@ -51,6 +51,11 @@ class DrainedPod(Pod):
         return self.status.phase in TERMINAL_PHASES
 
     @property
+    def has_started(self) -> bool:
+        """Whether it runs, or runs an init container."""
+        return self.status.phase == "Running" or self.status.is_initializing
+
+    @property
     def is_terminating(self) -> bool:
         return self.metadata.deletion_timestamp is not None
 

@@ -4,10 +4,11 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from cli._preflight_inputs import list_sibling_pods
+from cli._preflight_inputs import complete_context
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods
 from cli.preflight._settings import ControllerSettings
+from cli.preflight.check import PreflightContext
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PartialPod, Phase, PodEviction, PodFilter, summarize_pod
@@ -41,25 +42,19 @@ class NodeStatusCache(StatusCache[PartialPod]):
 
     async def _poll(self) -> None:
         await super()._poll()
-        namespace, budgets = self._selection.namespace, None
-        pods, siblings, unscheduled = [], [], []
+        cluster, namespace, pods, denials = self._cluster, self._selection.namespace, [], []
+        settings = self._leadership.settings if self._leadership else ControllerSettings()
+        holds = {each.spec.pod.uid: each for each in self.holds()}
+        context = PreflightContext(cluster.time.now(), settings=settings, holds=holds)
         try:
             nodes = [name for name in sorted(self._selection.nodes) if await self._is_drained(name)]
-            pods = await list_pods(self._cluster, nodes, "", namespace)
-            budgets = await list_pdbs(self._cluster, namespace) if pods else ()
-            # Only a primary depends on its siblings enough to poll them.
-            of_one_pod = (each for each in budgets if each.status.current_healthy == 1)
-            siblings = await list_sibling_pods(self._cluster, pods, of_one_pod)
-            if any(each.status.disruptions_allowed <= 0 for each in budgets):
-                unscheduled = await list_pods(self._cluster, [""], "", namespace)
-            self._denials = []
+            if pods := await list_pods(cluster, nodes, "", namespace):
+                context = replace(context, budgets=await list_pdbs(cluster, namespace))
+                context = await complete_context(cluster, context, pods, namespace, [])
         except Forbidden as denied:
-            self._denials = [f"pods that remain on cordoned nodes: {denied.explanation}"]
-        now = self._cluster.time.now()
-        settings = self._leadership.settings if self._leadership else ControllerSettings()
-        self._remaining = list(
-            remaining_pods(pods, budgets, now, siblings, unscheduled=unscheduled, settings=settings)
-        )
+            denials = [f"pods that remain on cordoned nodes: {denied.explanation}"]
+        self._denials = denials
+        self._remaining = list(remaining_pods(pods, context, are_pdbs_known=not denials))
 
     async def _is_drained(self, name: str) -> bool:
         try:

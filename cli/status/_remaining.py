@@ -4,16 +4,13 @@ The gate admits calls for pods that it does not hold, so a drain that a PDB bloc
 """
 
 from collections.abc import Iterable, Iterator
-from datetime import datetime
+from dataclasses import replace
 from typing import Final, NamedTuple
 
-from cli.preflight._closed_pdbs import with_sibling_pods, with_unscheduled_pods
-from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
 from cluster.key import Key
-from rules.pdbs import DisruptionBudget
 
 _ALL_RISKS: Final = AcceptedRisks(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 """The drain tool's flags are unknown, so no pod is blamed on a missing flag."""
@@ -33,21 +30,14 @@ class PodOnCordonedNode(NamedTuple):
 
 
 def remaining_pods(
-    pods: Iterable[DrainedPod],
-    budgets: tuple[DisruptionBudget, ...] | None,
-    now: datetime,
-    siblings: Iterable[DrainedPod] = (),
-    *,
-    unscheduled: Iterable[DrainedPod] = (),
-    settings: ControllerSettings = ControllerSettings(),  # noqa: B008 - immutable
+    pods: Iterable[DrainedPod], context: PreflightContext, *, are_pdbs_known: bool = True
 ) -> Iterator[PodOnCordonedNode]:
-    """Describe each pod that a drain would evict. ``budgets`` is None if PDBs cannot be read."""
-    context = PreflightContext(now, _ALL_RISKS, budgets or (), settings=settings)
-    context = with_unscheduled_pods(with_sibling_pods(context, siblings), unscheduled)
+    """Describe each pod that a drain would evict."""
+    context = replace(context, permits=_ALL_RISKS)
     for pod in pods:
         result = check_pod(pod, context)
         if not result.is_skipped:
-            state, message = _describe(result, are_pdbs_known=budgets is not None)
+            state, message = _describe(result, are_pdbs_known=are_pdbs_known)
             pdbs = (Key(pod.metadata.namespace, each.metadata.name) for each in result.budgets)
             reason = "".join(context.unschedulable.get(each, "") for each in pdbs)
             uid, node = pod.metadata.uid, pod.spec.node_name
@@ -60,6 +50,8 @@ def _describe(result: PreflightResult, *, are_pdbs_known: bool) -> tuple[str, st
         return "terminating", finalizers and f"The pod has the finalizers {finalizers}."
     if blocks := [each.text for each in result.remarks if each.effect is DrainEffect.BLOCK]:
         return "blocked", " ".join(f"The pod {text}." for text in blocks)
+    if result.wait.holds_now:
+        return "remaining", "A policy will hold it. Check that the drain is running."
     if any(each.reason == "spent-budget" for each in result.remarks):
         return "remaining", "Its responders have not been asked. Check that the drain is running."
     hint = "No PDB blocks its eviction. Check that the drain is running."

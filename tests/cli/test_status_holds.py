@@ -5,7 +5,9 @@ import json
 import pytest
 from msgspec import structs, to_builtins
 
+from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._settings import ControllerSettings
+from cli.preflight.check import PreflightContext
 from cli.status._remaining import remaining_pods
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
@@ -142,7 +144,9 @@ def test_pods_left_on_a_cordoned_node():
         check_scene.pod("shop/DaemonSet/logs", uid="3"),
         check_scene.pod("shop/Job/old", uid="4", deletionTimestamp=before(), finalizers=["a.io/b"]),
     ]
-    remaining = list(remaining_pods(pods, (check_scene.pdb(web, 1, 1),), NOW))
+    remaining = list(
+        remaining_pods(pods, PreflightContext(NOW, budgets=(check_scene.pdb(web, 1, 1),)))
+    )
     status = overview(leadership=None, evictions=[], remaining=remaining)
     assert list(overview_lines(status)) == [
         "3 pods left to drain",
@@ -169,12 +173,14 @@ def test_primary_is_not_blocked_by_its_pdb():
     db = "shop/StatefulSet/db"
     pods = [check_scene.pod(db, 0, FAILOVER), check_scene.pod(db, 1, labels={})]
     for siblings, state in ((pods, "remaining"), (pods[:1], "blocked")):
-        (pod,) = remaining_pods(pods[:1], (check_scene.pdb(db, 1, 1),), NOW, siblings)
+        context = PreflightContext(NOW, budgets=(check_scene.pdb(db, 1, 1),))
+        (pod,) = remaining_pods(pods[:1], with_sibling_pods(context, siblings))
         assert pod.state == state
 
 
 def test_unreadable_pdbs_are_not_ruled_out():
-    (pod,) = remaining_pods([check_scene.pod("shop/Deployment/web")], None, NOW)
+    pods = [check_scene.pod("shop/Deployment/web")]
+    (pod,) = remaining_pods(pods, PreflightContext(NOW), are_pdbs_known=False)
     assert (pod.state, pod.message) == ("remaining", "")
 
 
@@ -205,5 +211,6 @@ def test_status_knows_whether_surge_is_on():
     web = "shop/Deployment/web"
     pods, pdbs = [check_scene.pod(web, 0, SURGE_RESPONDER)], (check_scene.pdb(web, 1, 1),)
     for has_surge, state in ((True, "remaining"), (False, "blocked")):
-        (pod,) = remaining_pods(pods, pdbs, NOW, settings=ControllerSettings(has_surge=has_surge))
+        settings = ControllerSettings(has_surge=has_surge)
+        (pod,) = remaining_pods(pods, PreflightContext(NOW, budgets=pdbs, settings=settings))
         assert pod.state == state

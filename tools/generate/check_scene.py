@@ -98,7 +98,8 @@ def cluster(*objects: object, heard: Sequence[str] = (FAILOVER,), **changes: Any
         heard=frozenset(heard),
     )
     pods = [each for each in objects if isinstance(each, DrainedPod)]
-    leadership = read_leader_status(LEASE, lease(), NOW)
+    leadership = changes.pop("leadership", read_leader_status(LEASE, lease(), NOW))
+    context = replace(context, settings=leadership.settings)
     state = ClusterState(context, pods, WEBHOOKS, GateAnswer(Probe.ANSWERED), leadership)
     nodes = [each for each in objects if isinstance(each, ObjectWithSpec)]
     return replace(state, nodes=nodes, **changes)

@@ -63,7 +63,7 @@ def leader(**arguments):
         ({"gate": GateAnswer(authentication="unset")}, ["gate-without-secret"], "held", "held"),
         ({"gate": GateAnswer(authentication="wrong")}, ["gate-wrong-secret"], "held", "blocked"),
         ({"leadership": leader(silent=600)}, ["no-leader"], "held", "blocked"),
-        ({"leadership": leader(**{PAUSED: ""})}, ["paused"], "held", "blocked"),
+        ({"leadership": leader(**{PAUSED: ""})}, ["paused"], "blocked", "blocked"),
         ({"is_api_served": False}, ["api-not-served"], "held", "evicted"),
         ({"webhooks": None, "missing_permissions": ["x"]}, ["missing-permission"], "held", "held"),
     ],
