@@ -170,11 +170,6 @@ CASES = [
         lambda pool: pool.cluster.kubectl(pool.namespace, "rollout", "restart", "deployment/web"),
     ),
     Case(
-        "unreadable-responders",
-        web(metadata={"annotations": {RESPONDERS_ANNOTATION: "{"}}),
-        *("recreate it", lambda pool: pool.call("DELETE", pool.path("pods"))),
-    ),
-    Case(
         *("ignored-annotation", web(metadata={"annotations": {DO_NOT_DISRUPT: "true"}})),
         "wait.whileAnnotated",
         lambda pool: pool.policy("web", wait={"atMost": "1m", "whileAnnotated": True}),
@@ -218,7 +213,7 @@ CASES = [
 INSTALLATION = [
     {"api-not-served", "gate-not-registered", "no-leader", "surge-off"},
     {"gate-not-registered", "no-leader", "surge-off"},
-    {"gate-not-registered", "surge-off", "probes-off", "pod-webhook-off"},
+    {"gate-not-registered", "surge-off", "probes-off", "pod-webhook-off", "unreadable-responders"},
     {"gate-not-holding", "surge-off", "probes-off"},
     {"surge-off", "probes-off"},
     set(),
@@ -256,6 +251,7 @@ def bed(tmp_path_factory):
 
     with without_usher() as cluster, ExitStack() as stack:
         pool = new_pool(cluster, web(responder=SURGE_RESPONDER))
+        invalid = new_pool(cluster, web(metadata={"annotations": {RESPONDERS_ANNOTATION: "{"}}))
         check()
         cluster.install_definitions()
         check()
@@ -263,6 +259,7 @@ def bed(tmp_path_factory):
         with controlled(cluster, folder / "first", "--no-wait-probes"):
             pool.policy("web", wait=PROBE, responders=ranked(SURGE_RESPONDER))
             check()
+            invalid.call("DELETE", invalid.path("pods"))  # recreates it without the invalid list
             webhook = stack.enter_context(serving(cluster, folder / "hold", "--gate-mutating"))
             flags = ("--gate-mutating", "--gate=warn")
             with serving(cluster, folder / "warn", *flags, authority=webhook.authority) as warning:

@@ -1,0 +1,125 @@
+"""One table of pods through ``usher check``, the preflight, ``usher status`` and the real gate."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+import pytest
+
+from rules.policies import SURGE_RESPONDER
+from tests.cli.check.bed import installed, without_usher
+from tests.cli.check.pools import Pool
+from tests.e2e.waiting import eventually
+from tests.gate.scene import FIRST
+
+pytestmark = pytest.mark.e2e
+
+HOUR = {"atMost": "1h"}
+BUSY = {"matchLabels": {"busy": "true"}}
+RECLAIMED = {"key": "node.kubernetes.io/out-of-service", "effect": "NoSchedule"}
+INITIALIZING = {
+    "phase": "Pending",
+    "initContainerStatuses": [{"name": "i", "state": {"running": {}}}],
+}
+
+
+class Row(NamedTuple):
+    outcome: str
+    paused: str
+    wait: dict | None = None
+    responder: str = ""
+    pdb: dict | None = None
+
+
+TABLE = {
+    "plain": Row("evicted", "evicted"),
+    "open-pdb": Row("evicted", "evicted", pdb={"maxUnavailable": 1}),
+    "closed-pdb": Row("blocked", "blocked", pdb={"minAvailable": 1}),
+    "until-it-ends": Row("held", "blocked", HOUR),
+    "busy": Row("held", "blocked", HOUR | {"while": BUSY}),
+    "idle": Row("evicted", "blocked", HOUR | {"while": BUSY}),
+    "old-enough": Row("evicted", "blocked", HOUR | {"minAge": "1s"}),
+    "not-annotated": Row("evicted", "blocked", HOUR | {"whileAnnotated": True}),
+    "initializing": Row("held", "blocked", HOUR),
+    "reclaimed": Row("evicted", "blocked", HOUR),
+    "responder": Row("held", "blocked", responder=FIRST),
+    "responder-closed-pdb": Row("blocked", "blocked", responder=FIRST, pdb={"minAvailable": 1}),
+    "surge": Row("held", "blocked", responder=SURGE_RESPONDER, pdb={"minAvailable": 1}),
+    "shares-pdb": Row("evicted", "blocked"),
+}
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with without_usher() as cluster, installed(cluster, tmp_path_factory.mktemp("agreement")):
+        yield cluster
+
+
+def build(cluster):
+    """Put the table's pods on two cordoned nodes. Return the pool, and each pod's name."""
+    pool = Pool(cluster)
+    node, doomed, spare = (pool.add_node() for _ in range(3))
+
+    def add(app):
+        row = TABLE[app]
+        spec = {"nodeName": doomed if app == "reclaimed" else node}
+        pool.deploy(app, 1, spec, responder=row.responder)
+        if row.wait:
+            pool.policy(app, wait=row.wait)
+        if row.pdb:
+            pool.budget(app, **row.pdb)
+
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(add, TABLE))
+    pool.deploy("database", 2, {"nodeName": spare}, responder=FIRST)
+    pool.budget("shared", "database", "shares-pdb", minAvailable=1)
+    pool.patch_pods("busy", {"labels": BUSY["matchLabels"]})
+    names = {app: pool.pods(app)[0]["metadata"]["name"] for app in TABLE}
+    pool.call(
+        "PATCH", pool.path("pods", names["initializing"]) + "/status", {"status": INITIALIZING}
+    )
+    pool.change_node(node, unschedulable=True)
+    pool.change_node(doomed, unschedulable=True, taints=[pool.taint, RECLAIMED])
+    return pool, names
+
+
+@pytest.mark.parametrize("is_paused", [False, True], ids=["running", "paused"])
+def test_check_preflight_status_and_gate_agree(usher, cluster, is_paused):
+    def command(*arguments):
+        return usher(*arguments, "--kubeconfig", cluster.plane.kubeconfig())
+
+    def output(*arguments):
+        return json.loads(command(*arguments, *pool.nodes[:2], "-o", "json").stdout)
+
+    def evict(app):
+        body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": names[app]}}
+        return cluster.api("POST", f"{pool.path('pods', names[app])}/eviction", body)
+
+    eventually(lambda: command("check", "-n", "default").exit_code == 0, "the gate is in effect")
+    pool, names = build(cluster)
+    command("pause" if is_paused else "resume")
+    expected = {app: row.paused if is_paused else row.outcome for app, row in TABLE.items()}
+
+    checked = {each["name"].partition("/")[2]: each for each in output("check")["workloads"]}
+    assert {app: each["outcome"] for app, each in checked.items()} == expected
+    preflight = {each["name"]: each for each in output("drain", "--dry-run=client")["pods"]}
+    remaining = {each["name"]: each for each in output("status")["remaining"]}
+    for app, outcome in expected.items():
+        previewed, left = preflight[names[app]], remaining[names[app]]
+        effects = {each["effect"] for each in previewed["remarks"]}
+        assert ("block" in effects, left["state"] == "blocked") == (outcome == "blocked",) * 2, app
+        assert checked[app]["longestSeconds"] in (None, previewed["longestSeconds"]), app
+        is_waiting = outcome == "held" and bool(TABLE[app].wait)
+        assert ("A policy will hold it" in left["message"]) == is_waiting, app
+
+    for app in (app for app in TABLE if expected[app] == "evicted"):
+        eventually(lambda app=app: evict(app).ok, f"{app} is evicted")
+    for app in (app for app in TABLE if expected[app] != "evicted"):
+        answer = evict(app)
+        assert (answer.code, "usher.dev" in answer.message) == (429, app != "closed-pdb"), app
+    held = {each["name"]: each for each in output("status")["pods"]}
+    for app in (app for app in TABLE if expected[app] == "held" and TABLE[app].wait):
+        times = (held[names[app]]["wait"]["limit"], held[names[app]]["since"])
+        limit, since = map(datetime.fromisoformat, times)
+        assert limit - since == timedelta(seconds=checked[app]["longestSeconds"]), app
