@@ -322,6 +322,20 @@ def test_gate_may_be_a_validating_webhook(bed, check, tmp_path):
         _wait_for_report(check, workload, [], "held")
 
 
+def test_silent_gate_of_an_older_release_is_not_called_broken(bed, check):
+    """Before 0.3, the gate admits the probe without a warning, and the Lease has no settings."""
+    workload = Workload(bed.cluster).deploy(FIRST)
+    renewed = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S.%fZ}"
+    spec = {"holderIdentity": "old", "leaseDurationSeconds": 3600, "renewTime": renewed}
+    path = f"/apis/coordination.k8s.io/v1/namespaces/{workload.namespace}/leases"
+    workload.call("POST", path, {"metadata": {"name": "old"}, "spec": spec})
+    with _registered(bed, check, workload, _for_gate(lambda _, h: _called_at(h, "/gate", "/none"))):
+        _wait_for_report(check, workload, ["gate-not-answering"], "evicted")
+        report = check("-n", workload.namespace, "--lease", f"{workload.namespace}/old")
+    assert (problems(report), report["workloads"][0]["outcome"]) == ([], "held")
+    assert [each["name"] for each in report["notes"]] == ["not-checked"]
+
+
 @contextmanager
 def _registered(bed, check, workload, change):
     bed.register(change)

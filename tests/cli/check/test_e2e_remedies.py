@@ -311,7 +311,9 @@ def test_every_kind_of_problem_has_a_case():
     assert MEANINGS.keys() - NOTES - covered == elsewhere
 
 
-@pytest.mark.parametrize("tool", [KubectlDrain, UsherDrain])
+@pytest.mark.parametrize(
+    "tool", [KubectlDrain, pytest.param(UsherDrain, marks=pytest.mark.exhaustive)]
+)
 def test_status_quotes_the_scheduler_when_the_drain_hangs(bed, tool, tmp_path):
     pool = new_pool(bed, web(2, SSD, pdb={"minAvailable": 1}))
     drain = tool(pool.node(0), tmp_path)
