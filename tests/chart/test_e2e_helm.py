@@ -20,7 +20,13 @@ _CAUSES: Final = (
 )
 
 
-@pytest.mark.parametrize("release", HELM_VERSIONS, indirect=True)
+def _helm_versions(*, in_ci: str) -> pytest.MarkDecorator:
+    marks = {each: () if each == in_ci else pytest.mark.exhaustive for each in HELM_VERSIONS}
+    versions = [pytest.param(each, marks=marks[each]) for each in HELM_VERSIONS]
+    return pytest.mark.parametrize("release", versions, indirect=True)
+
+
+@_helm_versions(in_ci="helm")
 def test_from_install_to_reinstall(release: Release) -> None:
     assert "0 chart(s) failed" in release.helm("lint", "--strict", str(CHART)).text
     release.install(SMALL, "--wait")
@@ -79,7 +85,7 @@ def test_a_first_installation_denies_nothing_until_it_is_told(release: Release) 
     release.await_verdicts()
 
 
-@pytest.mark.parametrize("release", HELM_VERSIONS, indirect=True)
+@_helm_versions(in_ci="helm-3")
 def test_uninstalling_without_a_living_pod_frees_the_cluster(release: Release) -> None:
     cluster = release.cluster
     release.install({**SMALL, "replicas": 2}, "--wait")
@@ -108,6 +114,7 @@ def test_a_deleted_namespace_has_a_way_out(release: Release) -> None:
     release.await_verdicts()
 
 
+@pytest.mark.exhaustive
 def test_without_helm_in_the_cluster(release: Release) -> None:
     cluster = release.cluster
     text = release.helm(*("template", RELEASE, str(CHART), "--skip-tests"), *flags(SMALL)).output

@@ -77,7 +77,9 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
         yield cluster
 
 
-@pytest.mark.parametrize("topology", _ACCOUNTS)
+@pytest.mark.parametrize(
+    "topology", [pytest.param("sidecar", marks=pytest.mark.exhaustive), "separate"]
+)
 def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str) -> None:
     release = Release(cluster)
     release.install({**_EVERYTHING, "topology": topology})

@@ -98,6 +98,7 @@ def test_a_killed_replica_is_left_when_somebody_notices(release: Release, paths:
     assert len(writes.failures) == lost
 
 
+@pytest.mark.exhaustive
 def test_a_replica_that_is_cut_off_is_left_by_its_probe(release: Release, paths: list[str]) -> None:
     cluster = release.cluster
     victim = cluster.pods()[0]["metadata"]["name"]

@@ -61,6 +61,7 @@ def _statuses(pod: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize(("topology", "calls"), _CALLS.items(), ids=list(_CALLS))
+@pytest.mark.exhaustive
 def test_the_webhook_serves_on_while_the_others_crash(
     cluster: Cluster, release: Release, topology: str, calls: int
 ) -> None:

@@ -1,6 +1,7 @@
 """Outages of a cluster with 120 nodes in three zones and 2,000 pods, at measured rates.
 
-The rates are faster than the defaults by their flags, and by nothing else.
+The rates are faster than the defaults by their flags, and by nothing else. ``test_everything``
+needs ``test_one_node`` to have evicted the only pods without a responder.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -59,7 +60,6 @@ def started(folder: Path, bed: Bed, *flags: str) -> AbstractContextManager[Progr
     return running(bed.cluster, folder, *FLAGS, *flags, identity=CONTROLLER)
 
 
-@pytest.mark.exhaustive
 def test_one_node(bed: Bed, program: Program) -> None:
     lost = bed.pods("a-00")
     assert len(lost) == 17

@@ -93,6 +93,7 @@ def test_every_admitted_vector_is_admitted(bare: Cluster) -> None:
     assert len(admitted) == 2423
 
 
+@pytest.mark.exhaustive
 def test_the_definitions_alone_refuse_most_of_what_is_wrong(bare: Cluster) -> None:
     denied = [vector for vector in admission_vectors() if not vector["want"]["allowed"]]
     answers = [answer for answer in dry_runs(bare, denied) if answer is not None]
