@@ -38,7 +38,7 @@ def check_kind(manifest: Manifest) -> Iterator[Finding]:
         if versions and ("metadata" in manifest.value or "spec" in manifest.value):
             message = f"apiVersion must be set, for example to '{versions[0]}'"
             yield field_input_error(manifest, checks.KNOWN_KIND, message)
-    elif group in _API_VERSIONS:
+    elif group in _API_VERSIONS and kind != "EvictionHold":  # only Usher writes those
         yield _unknown_version_or_kind(manifest, group)
     elif meant := _suggest_api_group(group, kind):
         message = f"must be '{_API_VERSIONS[meant]}' for {kind}, which no other group has"

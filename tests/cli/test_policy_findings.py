@@ -109,3 +109,10 @@ def test_annotation_of_a_pdb(usher, name, count):
     metadata = {"name": "db", "annotations": {f"usher.dev/{name}": "true"}}
     budget = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata}
     assert len(findings(usher, budget, "validate")[1]) == count
+
+
+@pytest.mark.parametrize("command", ["validate", "audit"])
+def test_eviction_hold_in_a_dump_is_skipped(usher, command):
+    hold = {"apiVersion": "usher.dev/v1alpha1", "kind": "EvictionHold", "metadata": {"name": "x"}}
+    dump = {"apiVersion": "v1", "kind": "List", "items": [hold, policy(wait=WAIT)]}
+    assert findings(usher, dump, command) == (0, [])
