@@ -139,7 +139,7 @@ SCHEDULES ?= 10000
 soak: setup ## Simulate 10,000 random schedules of failures, takeovers and clock jumps (SCHEDULES=…)
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
 
-bench: bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli bench-check ## Run all benchmarks
+bench: bench-webhook bench-gate bench-drain bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check ## Run all benchmarks
 
 bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
 	$(BIN)/python -m tools.bench
@@ -156,6 +156,9 @@ bench-controller: setup ## The controller compared with upstream (SIZES=…); wr
 
 bench-wait: setup ## Memory and writes while a policy holds 5,000 pods
 	$(BIN)/python -m tests.bench.wait
+
+bench-autoscaler: setup ## Memory and delay of controller.annotateHeldNodes with 5,000 nodes
+	$(BIN)/python -m tests.bench.autoscaler
 
 NODES ?= 5000
 PODS ?= 150000

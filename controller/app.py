@@ -199,6 +199,7 @@ class Controller:
             "usher.dev/wait-probes": str(settings.wait.probes).lower(),
             "usher.dev/reclaim-taints": ",".join(settings.wait.reclaim_taints),
             "usher.dev/surge": str(bool(settings.surges and settings.surges.respond)).lower(),
+            "usher.dev/annotate-held-nodes": str(settings.annotate_held_nodes).lower(),
         }
         for add_on in self._add_ons:
             annotations |= add_on.lease_annotations()

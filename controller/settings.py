@@ -8,6 +8,8 @@ from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.leader_election import ElectionTimings
+from controller._autoscaler.add_on import AutoscalerAddOn
+from controller._autoscaler.warning import AutoscalerWarningAddOn
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.gate._absent import AbsentResponderAddOn
@@ -53,6 +55,8 @@ class Settings:
     wait: WaitSettings = field(default_factory=WaitSettings)
     installation: Installation = field(default_factory=Installation)
     """What the status of policies says about features that are off."""
+    annotate_held_nodes: bool = False
+    """Whether to keep cluster-autoscaler away from nodes with held pods."""
 
 
 def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[AddOn]:
@@ -60,6 +64,10 @@ def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[A
     yield WaitAddOn(settings.wait, core)
     yield GateAddOn(settings.gate_patience, core)
     yield AbsentResponderAddOn(core)
+    if settings.annotate_held_nodes:
+        yield AutoscalerAddOn(settings.installation, settings.wait.reclaim_taints, core)
+    else:
+        yield AutoscalerWarningAddOn(core)
     if settings.node_health:
         yield NodeHealthAddOn(settings.node_health, core)
     if settings.surges:

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from datetime import timedelta
 
+from cli._check.autoscaler import autoscaler_problems
 from cli._check.catalog import NOTES
 from cli._check.gaps import flag_notes, pod_problems, replacement_problems
 from cli._check.installation import describe_installation, installation_problems
@@ -26,7 +27,7 @@ def build_report(
     state: ClusterState, nodes: Collection[str] = (), limit: timedelta | None = None
 ) -> Report:
     """Report the running pods on ``nodes``, or on all nodes if it is empty."""
-    forecasts, found = [], list(installation_problems(state))
+    forecasts, found = [], [*installation_problems(state), *autoscaler_problems(state)]
     strandings = find_strandings(state, frozenset(nodes))
     for pod, context in _pods_with_context(state, frozenset(nodes), strandings):
         found += flag_notes(pod, state.context)

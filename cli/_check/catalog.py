@@ -14,12 +14,14 @@ _PROBLEMS: Final = {
     "invalid-annotation": "The value of such an annotation protects nothing.",
     "surge-off": "Pods ask for surge, which is disabled.",
     "unschedulable-replacement": "A PDB would wait for a replacement that fits no node.",
+    "leftover-annotation": "A node keeps Usher's annotation, so cluster-autoscaler skips it.",
     "over-limit": "A node's waits and grace periods exceed --limit.",
     "missing-permission": "The report is incomplete.",
 }
 _NOTES: Final = {
     "pending-replacement": "This drain finishes, but leaves a PDB that blocks the next one.",
     "responder-timeout": "A node exceeds --limit only if a responder is slow or silent.",
+    "autoscaler-delayed": "cluster-autoscaler spends its attempts on held pods.",
     "not-fail-closed": "failClosed does not protect the pods while Usher is down.",
     "gate-without-secret": "Any client that reaches the gate can start responders.",
     "not-checked": "An older Usher or a missing permission prevents one check.",

@@ -110,7 +110,10 @@ class CheckClient(Cluster):
             answer = GateAnswer(Probe.NOT_UNDERSTOOD)
         missing = [denied.permission for denied in denials]
         state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
-        return await self._with_room(state) if budgets or context.policies else state
+        if budgets or context.policies:
+            return await self._with_room(state)
+        # Usher's annotations on nodes can outlast all policies.
+        return replace(state, nodes=await if_permitted(self._list(NODES, ObjectWithSpec), []) or ())
 
     async def _with_room(self, state: ClusterState) -> ClusterState:
         """Add what decides whether replacements can start, and whether a node ends its holds."""

@@ -19,6 +19,7 @@ class ControllerSettings(NamedTuple):
     is_recorded: bool = False
     is_paused: bool = False
     reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
+    annotates_nodes: bool = False
 
 
 def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettings:
@@ -31,6 +32,7 @@ def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettin
         eviction_deadline=deadline or timedelta.max,
         has_probes=annotations.get("usher.dev/wait-probes") != "false",
         has_surge=annotations.get("usher.dev/surge") != "false",
+        annotates_nodes=annotations.get("usher.dev/annotate-held-nodes") == "true",
         is_recorded=wait_limit is not None,
         is_paused="usher.dev/paused" in annotations,
     )

@@ -227,6 +227,13 @@ class ControllerOptions(
             metavar="NAMESPACE",
         ),
     ] = ()
+    annotate_held_nodes: Annotated[
+        bool,
+        Option(
+            "Annotate a node so that cluster-autoscaler skips it while policies hold its pods. "
+            "Needs permission to watch and patch nodes."
+        ),
+    ] = Settings.annotate_held_nodes
     health_bind: HealthBind = Settings.health_bind
     health_port: HealthPort = Settings.health_port
 
@@ -251,6 +258,7 @@ class ControllerOptions(
             gate_patience=self.gate_patience,
             wait=WaitSettings(self.wait_limit, self.wait_probes, self.reclaim_taint),
             installation=self._installation(self.gate, self.gate_exclude_namespace),
+            annotate_held_nodes=self.annotate_held_nodes,
             node_health=self.node_health_settings(),
             surges=self.surge_settings(lease),
             kubeconfig=self.load_kubeconfig(),

@@ -25,6 +25,7 @@ from controller.eviction.planning.events import involved_objects
 from controller.eviction.planning.request import is_done
 from rules._hold.conditions import waiting_pod
 from rules._hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
+from rules._hold.node import NodeState
 from rules._hold.phases import Attempt, HoldInputs, Step, decide_hold, record_attempt
 from rules._hold.record import EvictionHold, new_hold
 from rules._hold.requests import first_hold, is_open
@@ -133,7 +134,10 @@ class WaitChecker:
             self.unfinished_eviction(namespace, uid),
         )
 
-    async def inputs(self, key: Key, pod: PodToEvict | None) -> HoldInputs:
+    async def inputs(
+        self, key: Key, pod: PodToEvict | None, node: NodeState | None = None
+    ) -> HoldInputs:
+        """Gather what decides the pod's hold. A caller that watches nodes passes ``node``."""
         if pod is None:
             return HoldInputs(None)
         policies = (await self._policies.read_wait_policies(key.namespace)).selecting(pod.labels)
@@ -145,7 +149,9 @@ class WaitChecker:
         )
         if not policies:
             return inputs
-        return inputs._replace(node=await self.nodes.get(pod.node, self._cluster.time.now()))
+        return inputs._replace(
+            node=node or await self.nodes.get(pod.node, self._cluster.time.now())
+        )
 
     async def cached_pod(self, key: Key, uid: str) -> PodToEvict | None:
         pod = self._pods.get(uid)

@@ -22,8 +22,7 @@ from rules.times import format_duration
 
 IDLE_TIMEOUT: Final = timedelta(minutes=20)
 """How long a request stays active without a call. cluster-autoscaler gives up on a node after 2
-minutes and returns after 3 (``--scale-down-delay-after-failure``) plus 10
-(``--scale-down-unneeded-time``)."""
+minutes, and returns after 10 (``--scale-down-unneeded-time``) unless other nodes keep it busy."""
 MIN_IDLE_TIMEOUT: Final = timedelta(minutes=1)
 """The gate records retries only every 30 to 45 s."""
 NODE_CHECK_INTERVAL: Final = timedelta(seconds=5)

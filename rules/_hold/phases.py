@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules._hold.conditions import NOT_PROBED, PROBES_OFF, WaitingPod
+from rules._hold.conditions import NOT_PROBED, PROBES_OFF, WaitingPod, busy_policies
 from rules._hold.limits import DEFAULT_WAIT_LIMIT, WaitDecision, decide_wait
 from rules._hold.node import NodeState
 from rules._hold.record import (
@@ -138,6 +138,7 @@ def record_attempt(hold: EvictionHold, attempt: Attempt, now: datetime) -> Evict
         expired=decision.is_expired,
         clocks=decision.clocks or old.clocks,
         requested=old.requested or not caller,
+        deferred=old.deferred and decision.holds,
     )
     if not hold.is_open:
         new = _with_drain(replace(new, cordoned=False, autoscaler=False), attempt.inputs.node)
@@ -156,6 +157,38 @@ def record_attempt(hold: EvictionHold, attempt: Attempt, now: datetime) -> Evict
         name = truncate(attempt.caller, _MAX_TEXT)
         new = replace(new, callers=recent | {caller: now}, last_caller=name)
     return replace(resumed, status=replace(new, reason=reason, last_call_time=now))
+
+
+def delays_scale_down(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> bool:
+    """Whether more than a probe holds the pod. Only a drain gets a probe asked."""
+    return decide_hold(_with(hold, probe_passed_time=now), inputs, now).holds
+
+
+def defer_scale_down(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> EvictionHold:
+    """Start the clocks for a drain that cluster-autoscaler is told to put off, or return ``hold``.
+
+    This is no attempt: it opens no hold, so nobody probes the pod and no probe's clock starts.
+    """
+    now = now.replace(microsecond=0)
+    decision = decide_hold(_with(hold, probe_passed_time=now), inputs, now)
+    if not (decision.holds and decision.clocks and inputs.pod) or hold.status.phase == Phase.GONE:
+        return hold
+    new = _resumed(hold, inputs.node, now)
+    # The clock of a policy that lets the pod go would only be cleared again.
+    names = busy_policies(inputs.pod, now) | {each.policy for each in new.status.clocks.policies}
+    running = tuple(each for each in decision.clocks.policies if each.policy in names)
+    new = _with(new, deferred=True, clocks=replace(decision.clocks, policies=running))
+    if not hold.is_open:
+        reason = truncate(f"cluster-autoscaler skips the node: {decision.message}", _MAX_TEXT)
+        new = _without_clocks(new, {ConditionKind.PROBE})
+        new = _with(
+            new,
+            phase=Phase.ABANDONED.value,
+            reason=reason,
+            limit_time=decision.limit,
+            expired=False,
+        )
+    return hold if hold.is_stored and new == hold else new
 
 
 def needed_probes(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> tuple[HttpGet, ...]:
@@ -245,7 +278,8 @@ def _resumed(hold: EvictionHold, node: NodeState, now: datetime) -> EvictionHold
     """Return the record without the clocks and the override of an earlier maintenance."""
     status = hold.status
     is_cordoned = status.cordoned and node.drain is not NodeDrainState.NONE
-    if status.requested or is_cordoned or now - (status.last_call_time or now) <= MAINTENANCE_GAP:
+    is_awaited = status.requested or status.deferred or is_cordoned
+    if is_awaited or now - (status.last_call_time or now) <= MAINTENANCE_GAP:
         return hold
     return _without_override(_with(hold, clocks=Clocks(), limit_time=None, expired=False))
 
@@ -276,9 +310,8 @@ def _without_clocks(hold: EvictionHold, kinds: set[ConditionKind]) -> EvictionHo
     if is_probe:
         return _with(hold, clocks=Clocks(clocks.start_time, None, kept))
     new = Clocks(None, clocks.attempt_time if kept else None, kept)
-    return _with(
-        hold, clocks=new, limit_time=hold.status.limit_time if kept else None, expired=False
-    )
+    limit = hold.status.limit_time if kept else None
+    return _with(hold, clocks=new, limit_time=limit, expired=False, deferred=False)
 
 
 def _without_override(hold: EvictionHold) -> EvictionHold:

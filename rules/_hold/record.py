@@ -36,7 +36,7 @@ class Phase(StrEnum):
     RELEASED = "Released"
     """Usher lets the pod go. The clocks stay, because a PDB may still refuse the eviction."""
     ABANDONED = "Abandoned"
-    """The drain was given up. The clocks stay for its return."""
+    """The drain was given up or put off. The clocks stay for its return."""
     GONE = "Gone"
     """The pod has left. The calls stay, to keep a retry from evicting its successor."""
 
@@ -83,6 +83,7 @@ class HoldStatus(ApiType):
     requested: bool = False
     cordoned: bool = False
     autoscaler: bool = False
+    deferred: bool = False
     probe_passed_time: Time | None = None
     probe_problem: str = ""
 

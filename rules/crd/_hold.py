@@ -34,6 +34,8 @@ HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "requested": "Whether an EvictionRequest stands for the caller, who need not retry.",
         "cordoned": "Whether the node has been cordoned since the last attempt.",
         "autoscaler": "Whether cluster-autoscaler drained the node.",
+        "deferred": "Whether Usher told cluster-autoscaler to skip the node. The clocks are then "
+        "kept until a call is admitted or the conditions are met.",
         "probePassedTime": "When the pod last answered 200 while it had its workload's turn.",
         "probeProblem": "Why until.httpGet is not met.",
     },

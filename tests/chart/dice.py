@@ -161,6 +161,7 @@ def _agreed(dice: random.Random, chosen: dict[tuple[str, ...], Any]) -> dict[str
         "certificates.certManager.issuerRef": {"name": "0755"} if source == "cert-manager" else {},
         "certificates.existingSecret.caBundle": "",
         "certificates.existingSecret.name": "acme-tls" if source == "secret" else "",
+        "controller.annotateHeldNodes": has_controller and value("controller.annotateHeldNodes"),
         "controller.enabled": has_controller,
         "controller.nodeHealth.dryRun": has_node_health,
         "controller.nodeHealth.enabled": has_node_health,

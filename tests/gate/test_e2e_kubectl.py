@@ -43,6 +43,7 @@ def test_the_transcript_of_the_page_is_what_is_printed(node: Node, tmp_path: Pat
     drain.wait_with(node.respond)
     transcript = next(block for block in blocks(page("drain-tools.md"), "console"))
     told = transcript.replace("shop", node.namespace).replace("node-1", node.name)
+    told = told.replace("start.gate.", "gate.")  # this test registers only the validating webhook
     printed = {_timeless(line) for line in drain.text.splitlines()}
     assert {_timeless(line) for line in told.splitlines()[1:]} - printed == set()
 

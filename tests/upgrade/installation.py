@@ -24,11 +24,11 @@ _LOCAL_FLAGS = ("--port", "--health-port", "--tls-cert", "--tls-key")
 
 
 @contextmanager
-def installed():
+def installed(values=VALUES):
     """Yield a cluster with the scheduler, Usher and the test's responder."""
     with running_cluster(Mode.CRD_1_30, workloads=True) as cluster, ExitStack() as stack:
         plane, port = cluster.plane, free_port()
-        objects = render(VALUES | {"webhook": {"url": f"https://{HOST}:{port}"}}).objects
+        objects = render(values | {"webhook": {"url": f"https://{HOST}:{port}"}}).objects
         plane.kubectl("create", "namespace", NAMESPACE, check=True)
         _create(plane, [each for each in objects if each["kind"] in _RBAC])
 

@@ -19,6 +19,7 @@ _FEATURES: Final[dict[str, tuple[str, Values]]] = {
         "controller.nodeHealth.enabled",
         {"controller": {"nodeHealth": {"enabled": True, "deadline": 3600}}},
     ),
+    "controller.annotateHeldNodes": ("", {"controller": {"annotateHeldNodes": True}}),
     "reports.enabled": ("", {"reports": {"enabled": True}}),
 }
 """Value → the feature that it builds on, and the values that turn it on."""

@@ -514,6 +514,10 @@ spec:
               cordoned:
                 description: Whether the node has been cordoned since the last attempt.
                 type: boolean
+              deferred:
+                description: Whether Usher told cluster-autoscaler to skip the node. The clocks are then kept until a call
+                  is admitted or the conditions are met.
+                type: boolean
               expired:
                 description: Whether that limit has released the pod.
                 type: boolean

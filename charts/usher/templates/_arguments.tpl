@@ -82,6 +82,7 @@
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "wait-limit" $v.waitLimit
   "wait-probes" $v.waitProbes
+  "annotate-held-nodes" (or $v.annotateHeldNodes nil)
   "reclaim-taint" (default (list "") $v.reclaimTaints)
   "pod-policies" (not (empty (include "usher.registersResponders" .)))
 ) }}

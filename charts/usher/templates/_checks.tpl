@@ -41,6 +41,9 @@ controller.gatePatience is {{ $v.controller.gatePatience }}. It must be 0 or at 
 {{- if and $v.controller.waitProbes (not $v.controller.enabled) }}
 controller.waitProbes is true, but controller.enabled is false. The controller sends the probes: enable both or neither.
 {{- end }}
+{{- if and $v.controller.annotateHeldNodes (not $v.controller.enabled) }}
+controller.annotateHeldNodes is true, but controller.enabled is false. The controller annotates the nodes: enable both or neither.
+{{- end }}
 {{- $ports := list (int $v.webhook.port) }}
 {{- range include "usher.healthPorts" . | fromYamlArray }}{{ $ports = append $ports (int .port) }}{{ end }}
 {{- if ne (len $ports) (len (uniq $ports)) }}

@@ -135,6 +135,12 @@
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list, watch]
+{{- if .Values.controller.annotateHeldNodes }}
+# Tells cluster-autoscaler to skip nodes with held pods. An admission policy limits the patch.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [list, watch, patch]
+{{- end }}
 {{- $asks := and .Values.controller.nodeHealth.enabled (not .Values.controller.nodeHealth.dryRun) }}
 {{- if .Values.controller.nodeHealth.enabled }}
 - apiGroups: [""]

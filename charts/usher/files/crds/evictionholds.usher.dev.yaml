@@ -161,6 +161,10 @@ spec:
               autoscaler:
                 type: boolean
                 description: Whether cluster-autoscaler drained the node.
+              deferred:
+                type: boolean
+                description: Whether Usher told cluster-autoscaler to skip the node. The clocks are then
+                  kept until a call is admitted or the conditions are met.
               probePassedTime:
                 type: string
                 format: date-time

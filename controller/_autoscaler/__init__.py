@@ -1,0 +1,1 @@
+"""Keeps cluster-autoscaler from spending its attempts on nodes with held pods."""

@@ -1,0 +1,1 @@
+"""Usher beside an imitated cluster-autoscaler."""
