@@ -35,6 +35,7 @@ _LONGEST_FIRST = (
     "gate/test_e2e_budgets.py",
     "gate/test_e2e_invariant.py",
     "wait/test_e2e_wait.py",
+    "wait/test_e2e_clock.py",
     "surge/test_e2e_handover.py",
     "upgrade/test_e2e_upgrade.py",
     "chart/test_e2e_sources.py",

@@ -116,7 +116,7 @@ def _measure(cluster: Cluster, pid: int, retry: Callable[[], None]) -> tuple[flo
 
 
 def _writes(cluster: Cluster) -> float:
-    """How often Evictions and EvictionRequests have been written."""
+    """How often Evictions, EvictionRequests and EvictionHolds have been written."""
     return sum(map(float, _WRITE_COUNT.findall(cluster.plane.request("GET", "/metrics")[1])))
 
 

@@ -4,10 +4,13 @@ import json
 from typing import Any, Final
 
 from rules.api import API_VERSION, RESPONDERS_ANNOTATION
+from rules.policies import POLICY_API_VERSION
 from tests.chart.cluster import Cluster
 from tests.chart.release import MERGE_PATCH
 from tests.chart.scene import RESPONDER
 from tests.controlplane import Mode
+from tests.e2e.times import ago
+from tests.e2e.waiting import eventually
 
 STILL_HELD: Final = "is still held, and Usher did not answer"
 """Part of the message with which the API server denies a call that the gate did not admit."""
@@ -22,6 +25,7 @@ class Pods:
         self.cluster = cluster
         self.namespace = namespace
         self.requests = f"/apis/{API_VERSION}/namespaces/{namespace}/evictionrequests"
+        self.holds = f"/apis/{POLICY_API_VERSION}/namespaces/{namespace}/evictionholds"
         self._path = f"/api/v1/namespaces/{namespace}/pods"
         for kind in ("namespaces", "nodes"):
             cluster.plane.request("POST", f"/api/v1/{kind}", {"metadata": {"name": namespace}})
@@ -44,13 +48,31 @@ class Pods:
         self.cluster.call("PATCH", f"{self._path}/{name}/status", status, content_type=MERGE_PATCH)
         return str(pod["metadata"]["uid"])
 
+    def create_held(self, name: str, *, uid: str = "", phase: str = "Waiting") -> Any:
+        """Create a pod, and the record that the gate would write for it. Return the record."""
+        created = self.create(name)
+        hold = {
+            "apiVersion": POLICY_API_VERSION,
+            "kind": "EvictionHold",
+            "metadata": {"name": uid or created},
+            "spec": {"pod": {"name": name, "uid": uid or created}, "node": self.namespace},
+            "status": {"phase": phase, "clocks": {"startTime": ago()}},
+        }
+        eventually(lambda: self.cluster.exists(self.holds), "EvictionHolds are served")
+        return self.cluster.call("POST", self.holds, hold)
+
     def names(self) -> set[str]:
         return {pod["metadata"]["name"] for pod in self.cluster.call("GET", self._path)["items"]}
 
+    def hold_statuses(self) -> dict[str, dict[str, Any]]:
+        """The status of each pod's EvictionHold."""
+        found = self.cluster.call("GET", self.holds)["items"]
+        return {each["spec"]["pod"]["name"]: each["status"] for each in found}
+
     def held(self) -> set[str]:
-        """The pods whose EvictionRequest is labeled as a hold."""
-        found = self.cluster.call("GET", f"{self.requests}?labelSelector=usher.dev/held=true")
-        return {each["spec"]["target"]["pod"]["name"] for each in found["items"]}
+        """The pods that the admission policy keeps held."""
+        statuses = self.hold_statuses().items()
+        return {name for name, status in statuses if status["phase"] in ("Waiting", "Responding")}
 
     def evict(self, name: str, query: str = "", identity: str = "admin", **body: Any) -> int:
         """Call pods/eviction and return the status code. The response is kept in ``answer``."""
@@ -62,6 +84,9 @@ class Pods:
     def try_evict(self, name: str, **more: Any) -> int:
         """Return the status code of a dry run."""
         return self.evict(name, "?dryRun=All", **more)
+
+    def wait_for(self, name: str, status: int) -> None:
+        eventually(lambda: self.try_evict(name) == status, f"evicting {name} gives {status}")
 
     def drain(self, *flags: str) -> tuple[int, str]:
         """Run kubectl drain and return its exit code and errors."""

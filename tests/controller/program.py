@@ -211,8 +211,8 @@ class Users:
         pod: Object = self.call("POST", self.path("pods"), body).body
         return pod
 
-    def create_budget(self, name: str, labels: Object) -> None:
-        """One that needs one of the pods with these labels, as soon as it has counted one."""
+    def create_budget(self, name: str, labels: Object, healthy: int = 1) -> None:
+        """One that needs one of the pods with these labels, as soon as it counts ``healthy``."""
         budget = {
             "apiVersion": "policy/v1",
             "kind": "PodDisruptionBudget",
@@ -221,7 +221,9 @@ class Users:
         }
         self.call("POST", self.path("poddisruptionbudgets"), budget)
         self.wait_for(
-            "poddisruptionbudgets", name, lambda b: b.get("status", {}).get("currentHealthy") == 1
+            "poddisruptionbudgets",
+            name,
+            lambda b: b.get("status", {}).get("currentHealthy") == healthy,
         )
 
     def request(

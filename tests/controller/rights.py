@@ -53,6 +53,11 @@ PERMISSIONS: Final[list[Object]] = [
         "resources": ["responderpolicies/status", "clusterresponderpolicies/status"],
         "verbs": ["patch"],
     },
+    {
+        "apiGroups": ["usher.dev"],
+        "resources": ["evictionholds"],
+        "verbs": ["get", "list", "watch", "create", "update", "delete"],
+    },
     {"apiGroups": [""], "resources": ["pods/eviction"], "verbs": ["create"]},
     {"apiGroups": [""], "resources": ["events"], "verbs": ["create"]},
     {

@@ -1,13 +1,16 @@
 """Policies, Jobs and CI runners on a real control plane, with the chart's default values."""
 
 import re
+from datetime import timedelta
 from pathlib import Path
 
 import yaml
 
 from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.controlplane.fake_kubelet import RUN_SECONDS
+from tests.e2e.times import shifted
 from tests.e2e.waiting import eventually
+from tests.gate.scene import Node
 
 README = (Path(__file__).parents[2] / "README.md").read_text(encoding="utf-8")
 JOB_POLICY = yaml.safe_load(re.search(r"```yaml\n(.*?)```", README, re.DOTALL)[1])
@@ -45,6 +48,14 @@ def apply(node, *documents):
     file = node.cluster.plane.folder / f"{node.namespace}.yaml"
     file.write_text(yaml.safe_dump_all(documents), encoding="utf-8")
     node.cluster.plane.kubectl("apply", "-f", str(file), check=True)
+
+
+def busy_runner(cluster, wait=BUSY, *responders, **options):
+    """A node with a busy pod that is older than its policy."""
+    node = Node(cluster)
+    pod = node.run_pod("runner", *responders, labels={"busy": "true", "app": "runner"})
+    apply(node, policy_for(node, wait, **options))
+    return node, pod
 
 
 def running_pod(node):
@@ -88,6 +99,21 @@ def is_marked(node, pod):
 
 def hold_start(node, pod):
     return hold_status(node, pod).get("clocks", {}).get("startTime")
+
+
+def age_hold(node, pod, *, only_clocks=False, **span):
+    """Move the times in the pod's record back, as if that much time had passed."""
+
+    def attempt():
+        hold = node.cluster.api("GET", hold_path(node, pod))
+        if not hold.ok:
+            return False
+        status = hold.body["status"]
+        keys = ("clocks", "limitTime") if only_clocks else status
+        status |= {key: shifted(status[key], -timedelta(**span)) for key in keys if key in status}
+        return node.cluster.api("PUT", hold_path(node, pod), hold.body).ok
+
+    eventually(attempt, "the record is changed")
 
 
 def wait_report(node, field="heartbeatTime"):

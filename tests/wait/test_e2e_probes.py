@@ -5,6 +5,7 @@ The controller runs in the test's process, so that every pod's address can be th
 
 import asyncio
 from contextlib import asynccontextmanager, suppress
+from datetime import timedelta
 
 import pytest
 from aiohttp import web
@@ -17,13 +18,13 @@ from controller.metrics import Metrics
 from controller.settings import Settings
 from controller.wait import _http_probe, _prober
 from controller.wait.add_on import WaitSettings
-from rules._hold.old_format import PROBE_PROBLEM_ANNOTATION
 from tests.chart.registration import request_for
 from tests.controlplane import Mode
+from tests.e2e.times import now
 from tests.e2e.waiting import eventually, eventually_reach
 from tests.gate.scene import Node, gated
 from tests.gate.tools import KubectlDrain
-from tests.wait.scene import apply, is_running, policy_for, request_metadata, wait_for_denial
+from tests.wait.scene import age_hold, apply, hold_status, is_running, policy_for, wait_for_denial
 
 pytestmark = pytest.mark.e2e
 
@@ -74,7 +75,23 @@ def wait_until_all_run(node):
     eventually(lambda: not node.call("GET", pending).body["items"], "all pods run")
 
 
-async def test_drain_waits_for_a_yes_and_asks_the_next_pod_again(cluster, aiohttp_server, tmp_path):
+def wait_an_hour_for_a_window(node, pods, drain):
+    """The window's policy holds the pods for longer than the probe's ``atMost``."""
+    wait_for_denial(drain, "until a maintenance window opens")
+    for pod in pods:
+        age_hold(node, pod, only_clocks=True, hours=1)
+    apply(node, window_policy(node, opens_in=timedelta(minutes=-1)))
+
+
+def window_policy(node, opens_in):
+    window = {"from": f"{now() + opens_in:%H:%M}", "for": "1h"}
+    return policy_for(node, {"atMost": "24h", "windows": [window]}, cluster_wide=True)
+
+
+@pytest.mark.parametrize("has_window", [False, True], ids=["alone", "after-a-window"])
+async def test_drain_waits_for_a_yes_and_asks_the_next_pod_again(
+    cluster, aiohttp_server, tmp_path, has_window
+):
     node, pods, is_caught_up = Node(cluster), [], asyncio.Event()
 
     async def answer(_):
@@ -82,15 +99,20 @@ async def test_drain_waits_for_a_yes_and_asks_the_next_pod_again(cluster, aiohtt
         return web.Response(status=200 if is_caught_up.is_set() and all(running) else 503)
 
     def problem(pod):
-        return request_metadata(node, pod)["annotations"].get(PROBE_PROBLEM_ANNOTATION)
+        return hold_status(node, pod).get("probeProblem")
 
     def scenario(port):
         owner = node.call("POST", node.path("configmaps"), {"metadata": {"name": "db"}}).body
         pods.extend(create_member(node, f"db-{n}", port, owner["metadata"]) for n in range(2))
         wait_until_all_run(node)
         apply(node, policy_for(node, UNTIL))
-        eventually(lambda: "no recent" in node.evict("db-0").message, "the gate expects probes")
+        if has_window:
+            apply(node, window_policy(node, opens_in=timedelta(hours=3)))
+        words = "maintenance window" if has_window else "no recent"
+        eventually(lambda: words in node.evict("db-0").message, "the gate holds the pod")
         drain = KubectlDrain(node, tmp_path)
+        if has_window:
+            wait_an_hour_for_a_window(node, pods, drain)
         wait_for_denial(drain, "on port admin answers 200 (it answered 503)")
         is_caught_up.set()
         eventually(lambda: not all(is_running(node, pod) for pod in pods), "one pod is evicted")

@@ -5,7 +5,6 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
-from rules._hold.old_format import WAIT_START_ANNOTATION
 from rules.api import EVICTOR
 from rules.policies import WAIT_RESPONDER
 from tests.controller.program import states
@@ -16,10 +15,13 @@ from tests.gate.scene import FIRST, Node, controlled, gated
 from tests.gate.tools import KubectlDrain, UsherDrain
 from tests.wait.scene import (
     BUSY,
+    age_hold,
     apply,
+    busy_runner,
     cordon,
     finish_job,
     hold_start,
+    hold_status,
     is_marked,
     is_running,
     job_on,
@@ -52,14 +54,6 @@ def cluster(bed):
 def controller(cluster, tmp_path_factory):
     with controlled(cluster, tmp_path_factory.mktemp("controller")) as program:
         yield program
-
-
-def busy_runner(cluster, wait=BUSY, *responders, **options):
-    """A node with a busy pod that is older than its policy."""
-    node = Node(cluster)
-    pod = node.run_pod("runner", *responders, labels={"busy": "true", "app": "runner"})
-    apply(node, policy_for(node, wait, **options))
-    return node, pod
 
 
 def denial(node, words):
@@ -95,7 +89,7 @@ class TestWithOneController:
             drain.wait()
             node.wait_for("jobs", "backup", lambda job: job["status"].get("succeeded") == 1)
         assert "ResponderPolicy jobs holds the pod" in older.events("EvictionHeld")[0]
-        eventually(lambda: not is_marked(older, pods[older]), "the held label is removed")
+        eventually(lambda: not is_marked(older, pods[older]), "the hold ends")
 
     def test_server_dry_run_ends_and_says_what_would_hold_each_pod(self, cluster):
         node, pod = busy_runner(cluster)
@@ -107,6 +101,7 @@ class TestWithOneController:
         assert f"pod runner would be held: ResponderPolicy {node.namespace}" in done.stderr
         assert is_running(node, pod)
         assert node.list("evictionrequests") == []
+        assert hold_status(node, pod) == {}
 
     def test_runner_that_is_busy_again_behind_a_pdb_stays(self, cluster, tmp_path):
         node, pod = busy_runner(cluster, cluster_wide=True)
@@ -115,11 +110,11 @@ class TestWithOneController:
         start = eventually(lambda: hold_start(node, pod), "the pod is held")
         set_busy(node, busy=False)
         wait_for_denial(drain, "disruption budget")
-        eventually(lambda: not is_marked(node, pod), "the held label is removed")
+        eventually(lambda: not is_marked(node, pod), "the hold ends")
         set_busy(node, busy=True)
         node.delete("poddisruptionbudgets", "runners")
         wait_for_denial(drain, HELD_AS_BUSY)
-        eventually(lambda: is_marked(node, pod), "the held label is back")
+        eventually(lambda: is_marked(node, pod), "the pod is held again")
         assert hold_start(node, pod) == start
         set_busy(node, busy=False)
         drain.wait()
@@ -136,19 +131,19 @@ class TestWithOneController:
         set_busy(node, busy=True)
         assert denial(node, HELD_AS_BUSY)
 
-    def test_abandoned_drain_ends_the_hold_and_its_clock(self, cluster):
+    def test_uncordon_ends_the_hold_and_two_quiet_hours_clear_its_clock(self, cluster):
         node, pod = busy_runner(cluster)
         cordon(node)
         assert denial(node, HELD_AS_BUSY)
         eventually(lambda: is_marked(node, pod), "the pod is held")
-        path = node.path("evictionrequests", node.gate_request(pod)["metadata"]["name"])
-        patch = {"metadata": {"annotations": {WAIT_START_ANNOTATION: ago(hours=5)}}}
-        assert cluster.api("PATCH", path, patch, content_type="application/merge-patch+json").ok
+        age_hold(node, pod, only_clocks=True, hours=5)
         eventually(lambda: node.evict("runner", "?dryRun=All").ok, "the limit has passed")
         cordon(node, unschedulable=False)
         eventually(lambda: node.events("EvictionWithdrawn"), "the hold is withdrawn")
         assert not is_marked(node, pod)
-        eventually(lambda: node.evict("runner", "?dryRun=All").code == 429, "the clock is reset")
+        assert node.evict("runner", "?dryRun=All").ok, "the clock is kept"
+        age_hold(node, pod, hours=2, minutes=6)
+        eventually(lambda: not hold_status(node, pod), "the record is deleted")
         assert denial(node, HELD_AS_BUSY)
 
     def test_window_that_has_closed_holds_again(self, cluster):
@@ -216,13 +211,19 @@ class TestWithOneController:
     def test_pending_pod_and_pod_on_a_failed_node_are_not_held(self, cluster):
         (failed, pod), pending = busy_runner(cluster), Node(cluster)
         apply(pending, policy_for(pending, {"atMost": "4h"}))
-        status = {"conditions": [{"type": "Ready", "status": "Unknown"}]}
+        status = {
+            "conditions": [
+                {"type": "Ready", "status": "Unknown", "lastTransitionTime": ago(minutes=5)}
+            ]
+        }
         failed.patch(f"/api/v1/nodes/{failed.name}/status", {"status": status})
         eventually(lambda: failed.evict("runner", "?dryRun=All").ok, "the gate admits the pod")
         pending.request(pending.create_pod("runner", node=None), "drain")
         failed.request(pod, "drain")
         assert wait_report(pending, "completionTime")["message"] == "the pod is not running"
-        assert wait_report(failed, "completionTime")["message"] == "the pod's node is not ready"
+        assert (
+            "its node has not been ready for 5m" in wait_report(failed, "completionTime")["message"]
+        )
 
 
 def test_limit_survives_a_restart_and_a_leader_change_and_ends_with_a_warning(bed, tmp_path):
@@ -237,6 +238,7 @@ def test_limit_survives_a_restart_and_a_leader_change_and_ends_with_a_warning(be
         with webhook.away():
             pass
     with controlled(cluster, tmp_path):
+        assert hold_start(called, pod) == start
         drain = KubectlDrain(called, tmp_path)
         text = drain.wait()
         requested.wait_until_gone("pods", "runner")
@@ -246,5 +248,4 @@ def test_limit_survives_a_restart_and_a_leader_change_and_ends_with_a_warning(be
         assert webhook.usher.metric("usher_webhook_gate_waits_expired_total") == 1
     limit = first.rpartition("; ")[2]
     assert text.count("waiting until") == text.count(limit)
-    assert hold_start(called, pod) == start
     assert requested.gate_request(other) is None, "the evictor must not wait a second time"
