@@ -14,7 +14,7 @@ import yaml
 from cli.main import usher as group
 from cli.reference import rule_docs
 from rules.catalog import GUARDS, RULES
-from tests.examples.shell import blocks, page, run_shell
+from tests.examples.shell import ROOT, blocks, page, run_shell
 from tools.generate.metrics import webhook
 
 pytestmark = pytest.mark.slow
@@ -24,7 +24,7 @@ ROLLOUT: Final = page("enforcement.md")
 PAGES: Final = {"authorization.md": IDENTITY, "enforcement.md": ROLLOUT}
 KUBECTL: Final = """#!/bin/sh
 case "$*" in
-  "get roles,"*) cat rbac/responder.yaml;;
+  "get roles,"*) cat examples/rbac/responder.yaml;;
   "create -o jsonpath={.status.allowed} -f -") cat > asked.yaml; echo true;;
   "logs -n usher-system "*) cat serve.log;;
   *) echo "unexpected: kubectl $*" >&2; exit 1;;
@@ -60,12 +60,10 @@ AUDIT: Final = [
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     """A folder with the files that the pages show, and those that they take for granted."""
-    for text in (page("responder-protocol.md"), IDENTITY):
-        for block in blocks(text, "yaml"):
-            if named := re.match(r"# (\S+\.yaml)\n", block):
-                path = tmp_path / named[1]
-                path.parent.mkdir(exist_ok=True)
-                path.write_text(block)
+    (tmp_path / "examples").symlink_to(ROOT / "examples")
+    for block in blocks(page("responder-protocol.md"), "yaml"):
+        if named := re.match(r"# (\S+\.yaml)\n", block):
+            (tmp_path / named[1]).write_text(block)
     stored = (tmp_path / "stored.yaml").read_text()
     changed = stored.replace("12:01:00Z", "12:02:00Z").replace("40 percent", "60 percent")
     (tmp_path / "changed.yaml").write_text(changed)

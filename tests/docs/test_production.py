@@ -1,4 +1,4 @@
-"""The values in docs/install.md render, and the backup example has its permissions."""
+"""The values in docs/install.md and examples/gitops render, and the backup example has its permissions."""
 
 from typing import Any, Final
 
@@ -12,9 +12,8 @@ from tests.examples.shell import ROOT, blocks, page
 PAGE: Final = page("install.md")
 OBJECTS: Final[dict[str, Any]] = {
     each["kind"]: each
-    for block in [*blocks(PAGE, "yaml"), (ROOT / "examples/backup.yaml").read_text("utf-8")]
-    for each in yaml.safe_load_all(block)
-    if "kind" in each
+    for path in [*ROOT.glob("examples/gitops/*.yaml"), ROOT / "examples/backup.yaml"]
+    for each in yaml.safe_load_all(path.read_bytes())
 }
 
 

@@ -53,9 +53,8 @@ def test_every_module_is_listed_once_under_its_own_name(module: pkgutil.ModuleIn
 
 
 def test_the_page_has_all_reasons_in_their_order() -> None:
-    assert re.findall(
-        r"^\| `([a-z][a-z-]+)` \|", page("draining.md").partition("## Status")[0], re.MULTILINE
-    ) == [reason.name for reason in REASONS]
+    section = page("rules.md").partition("## Reasons of 'usher drain'")[2].partition("\n## ")[0]
+    assert re.findall(r"^### (.+)", section, re.MULTILINE) == [reason.name for reason in REASONS]
 
 
 @pytest.mark.parametrize(
