@@ -30,7 +30,7 @@ from tests.controller.rights import STRANGER
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
-from tests.examples.shell import blocks, page
+from tests.examples.shell import role_example
 
 __all__ = ["cluster", "controller", "users"]
 pytestmark = pytest.mark.e2e
@@ -170,7 +170,7 @@ def test_a_right_that_is_missing_is_named_and_the_rest_is_shown(
     usher: Usher, users: Users, cluster: Cluster
 ) -> None:
     """The rights of the page are enough. Each run but the last lacks one of them."""
-    (role,) = map(yaml.safe_load, blocks(page("draining.md"), "yaml"))
+    role = yaml.safe_load(role_example("status"))
     begin(users)
     kept: list[Any] = []
     for rule in role["rules"]:

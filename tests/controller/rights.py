@@ -109,7 +109,7 @@ _REQUESTS: Final[Object] = {
 
 
 def grant_controller(cluster: Cluster) -> None:
-    """Give the controller under test its rights, as docs/controller.md has them."""
+    """Give the controller under test its rights, as examples/rbac/controller.yaml has them."""
     rbac.grant_everywhere(cluster, CONTROLLER, *PERMISSIONS)
 
 

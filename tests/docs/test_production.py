@@ -1,4 +1,4 @@
-"""The values in docs/install.md and examples/gitops render, and the backup example has its permissions."""
+"""The documented values render, and the backup example has its permissions."""
 
 from typing import Any, Final
 

@@ -9,14 +9,14 @@ import yaml
 
 from tests.controller.rights import PERMISSIONS
 from tests.e2e.api import Object
-from tests.examples.shell import blocks, page, run_shell
+from tests.examples.shell import ROOT, blocks, page, role_example, run_shell
 
 PAGE: Final = page("controller.md")
 
 
 def rights() -> list[Object]:
-    """The documents of the page's section about rights, without those of certain flags."""
-    return list(yaml.safe_load_all(blocks(PAGE, "yaml")[0]))
+    """The manifest that the page links to."""
+    return list(yaml.safe_load_all(role_example("controller")))
 
 
 def test_rights() -> None:
@@ -30,6 +30,7 @@ def _rules(documents: Iterable[Object]) -> list[Object]:
 
 def test_the_plan(tmp_path: Path) -> None:
     (script,) = blocks(PAGE, "sh")
+    (tmp_path / "examples").symlink_to(ROOT / "examples")
     run = run_shell(script, tmp_path)
     assert run.returncode == 0, run.stderr
     eviction, status = json.loads(run.stdout)["writes"]

@@ -32,7 +32,9 @@ def pool(cluster):
     cluster.kubectl("uncordon", *old)
     cluster.kubectl("label", "nodes", *old, "pool-")
     cluster.helm("uninstall", "usher")
-    eventually(lambda: not cluster.pods(SYSTEM), "Usher's pods are gone")
+    # The quick start expects a cluster without Usher, so leave no leader behind.
+    cluster.kubectl("delete", "pods", "--all", "-n", SYSTEM, "--grace-period=1")
+    cluster.kubectl("delete", "leases", "--all", "-n", SYSTEM)
 
 
 @contextmanager

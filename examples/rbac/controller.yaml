@@ -1,0 +1,53 @@
+# The permissions of `usher controller` with its default flags.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: usher-controller}
+rules:
+  - {apiGroups: [lifecycle.k8s.io], resources: [evictions, evictionrequests], verbs: [get, list, watch]}
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictions, evictions/status, evictionrequests/status]
+    verbs: [create, patch]
+  - {apiGroups: [""], resources: [pods], verbs: [get, list, watch]}
+  - {apiGroups: [lifecycle.k8s.io], resources: [evictionrequests], verbs: [patch]}
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictionrequesters] # for the guard 'requester-identity'
+    resourceNames: ["gate.usher.dev/eviction"]
+    verbs: [request]
+  - {apiGroups: [""], resources: [nodes], verbs: [get]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [namespaces], verbs: [list, watch]}
+  - apiGroups: [usher.dev]
+    resources: [responderpolicies, clusterresponderpolicies]
+    verbs: [list, watch]
+  - apiGroups: [usher.dev]
+    resources: [responderpolicies/status, clusterresponderpolicies/status]
+    verbs: [patch]
+  - apiGroups: [usher.dev]
+    resources: [evictionholds]
+    verbs: [get, list, watch, create, update, delete]
+  - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
+  - {apiGroups: [""], resources: [events], verbs: [create]}
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [clusterroles]
+    resourceNames: ["system:controller:evictionrequest-controller"]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: usher-controller}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: usher-controller}
+subjects:
+  - {kind: ServiceAccount, name: usher-controller, namespace: usher-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: usher-controller, namespace: usher-system}
+rules:
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: usher-controller, namespace: usher-system}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: usher-controller}
+subjects:
+  - {kind: ServiceAccount, name: usher-controller, namespace: usher-system}
