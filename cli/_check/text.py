@@ -14,7 +14,7 @@ from rules.times import format_duration
 
 _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": "Pod webhook"}
 _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}
-_NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "no-leader")
+_NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "gate-not-answering", "no-leader")
 _MAX_SUBJECTS: Final = 5
 """The most subjects named per message. JSON output lists them all."""
 _split: Final = partial(textwrap.wrap, break_long_words=False, break_on_hyphens=False)

@@ -258,7 +258,8 @@ def test_status_and_preflight_explain_a_stuck_drain(usher, bed, scene, tmp_path)
     (pod,) = json.loads(usher("status", held.name, "-o", "json", *kubeconfig).stdout)["pods"]
     limit, since = map(datetime.fromisoformat, (pod["wait"]["limit"], pod["since"]))
     assert limit - since == timedelta(hours=1)
-    dump = bed.cluster.kubectl(held.namespace, "get", "pods,evictions,evictionrequests", "-oyaml")
+    kinds = "pods,evictions,evictionrequests,evictionholds"
+    dump = bed.cluster.kubectl(held.namespace, "get", kinds, "-oyaml")
     assert "held by a policy" in usher("status", "-f", "-", stdin=dump.stdout).stdout
 
 
