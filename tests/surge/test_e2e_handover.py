@@ -298,21 +298,22 @@ def protect_while_busy(scene):
     return pod, f"{policies}/runners"
 
 
-def busy_again_during_a_drain(scene):
+def busy_again_during_a_drain(scene, *, tool):
     pod, _ = protect_while_busy(scene)
-    drain, eviction = scene.drain()
+    scene.protect()
+    drain, eviction = scene.drain(tool)
     scene.open()
     scene.wait_for_message(eviction, "to become ready")
     scene.set_busy(pod, "true")
     scene.set_min_ready(0)
-    # The gate withdraws its request at kubectl's next retry, which undoes the surge.
-    scene.wait_for_reason("evictions", eviction, "CanceledDueToNoRequesters")
-    scene.wait_until_settled(1)
-    assert scene.on(scene.name) == {pod}
+    scene.wait_for_message(eviction, "holds the pod while its labels match busy=true")
+    if tool is KubectlDrain:  # its retries must not withdraw the request
+        eventually(lambda: drain.count("busy=true") >= 2, "kubectl has retried")
+    assert (scene.on(scene.name), scene.ready()) == ({pod}, 2)
     scene.set_busy(pod, "false")
     drain.wait()
-    scene.wait_until_settled(1)
-    assert scene.course(scene.before).least_ready == 1
+    scene.expect_replacement(eviction)
+    assert scene.course(scene.before) == (1, 1)
 
 
 def busy_again(scene, *, expires):
@@ -426,7 +427,8 @@ SCENARIOS = {
     "sibling-recovers": sibling_recovers,
     "deployment-is-resumed": deployment_is_resumed,
     "pdb-is-loosened": pdb_is_loosened,
-    "busy-again-kubectl": busy_again_during_a_drain,
+    "busy-again-kubectl": partial(busy_again_during_a_drain, tool=KubectlDrain),
+    "busy-again-usher": partial(busy_again_during_a_drain, tool=UsherDrain),
     "busy-again-request": partial(busy_again, expires=False),
     "busy-until-the-limit": partial(busy_again, expires=True),
     "busy-replacement": partial(busy_replacement, expires=False),
