@@ -239,6 +239,8 @@ def stuck_rollout(scene):
     def is_stuck():
         return "ProgressDeadlineExceeded" in str(scene.get("deployments", "web")["status"])
 
+    # On a busy machine the deadline can pass before the new pod exists, which then restarts it.
+    scene.wait_for("deployments", "web", lambda it: it["status"]["replicas"] == 3)
     eventually(is_stuck, "the rollout is stuck")
     scene.patch(path, {"spec": {"progressDeadlineSeconds": 3600}})
     scene.expect_handover(scene.ask_one(first), "stuck in a rollout", 2)
