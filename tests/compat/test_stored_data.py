@@ -27,6 +27,7 @@ from certs.store import SecretStore
 from cli.status.leadership import leadership_of
 from cluster.controller_lease import BUDGETS, annotation
 from cluster.key import Key
+from cluster.lookups import LookupClient
 from controller.eviction.planning.conditions import asked_deadline
 from controller.eviction.planning.restoration import plan_restoration, read_exported
 from controller.evictor.planning import Answer, remembered
@@ -34,9 +35,14 @@ from controller.gate.planning import PATIENCE, Cause, look_at
 from controller.node_health.planning.budget import StoredBudgets, restored
 from controller.surge.memory import Memory
 from controller.wait.planning import WaitingPod, decide_wait
+from rules._hold.conditions import waiting_pod
+from rules._hold.phases import HoldInputs, decide_hold
+from rules._hold.requests import first_hold
+from rules.api import Eviction, EvictionRequest
 from rules.crd import definitions
 from rules.decode import SHAPES, decode_model, decode_object
 from rules.delete_options import requested_options
+from rules.policies import ClusterResponderPolicy, ResponderPolicy, selector_matches
 from rules.request_metadata import AUTOSCALER_ANNOTATION
 from rules.states import condition_of
 from rules.times import parse_time
@@ -273,3 +279,32 @@ def test_v1beta1_reviews_replay(usher):
     run = usher("replay", RELEASED / "364830d" / "recording.jsonl")
     assert run.exit_code == 0
     assert json.loads(run.stdout)["apiVersion"] == "admission.k8s.io/v1beta1"
+
+
+@pytest.mark.parametrize("name", ["runner", "annotated", "store-busy", "store-safe", "requested"])
+def test_hold_of_format_4_keeps_its_limit_to_the_second(name):
+    found = [
+        json.loads(line) for line in (RELEASED / "05c503a4/holds.jsonl").read_text().splitlines()
+    ]
+
+    def of_pod(model):
+        decoded = (decode_model(model, each) for each in found if each["kind"] == model.__name__)
+        return [each for each in decoded if each.spec.target.pod.name == name]
+
+    (document,) = (
+        each for each in found if (each["kind"], each["metadata"]["name"]) == ("Pod", name)
+    )
+    pod = LookupClient.decode_pod_to_evict(document)
+    kinds = {each.__name__: each for each in (ResponderPolicy, ClusterResponderPolicy)}
+    policies = [decode_model(kinds[each["kind"]], each) for each in found if each["kind"] in kinds]
+    selecting = [each for each in policies if selector_matches(each.spec.pod_selector, pod.labels)]
+    (request,), eviction = of_pod(EvictionRequest), next(iter(of_pod(Eviction)), None)
+    shown = request.metadata.annotations.get("usher.dev/wait-reason") or next(
+        each.message for each in eviction.status.responders if each.message
+    )
+
+    hold = first_hold("default", request.spec.target.pod, pod.node, [request], eviction)
+    later = request.metadata.creation_timestamp + timedelta(minutes=3)
+    decision = decide_hold(hold, HoldInputs(waiting_pod(pod, selecting)), later)
+    assert decision.message.rpartition("; ")[2] == shown.rpartition("; ")[2]
+    assert not decision.is_provisional

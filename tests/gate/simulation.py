@@ -5,7 +5,7 @@ import json
 from datetime import timedelta
 from pathlib import Path
 
-from cluster.facts import CachingStateFinder
+from cluster.facts import CachingStateFinder, ClusterLookupError
 from cluster.failures import Conflict
 from cluster.key import Key
 from cluster.lookups import LookupClient
@@ -203,16 +203,21 @@ class GateLink(Link):
 class Replica:
     """One webhook replica, without HTTP."""
 
-    def __init__(self, world):
-        self._link, metrics = GateLink(world, 0.0), WebhookMetrics()
+    def __init__(self, world, loss=0.0, controller="", **options):
+        self._link, metrics = GateLink(world, loss), WebhookMetrics()
         self._finder = CachingStateFinder(LookupClient(self._link), metrics)
         settings = WebhookSettings(
-            certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,)
+            certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,), **options
         )
-        self.gate = Gate(settings, Policy(), self._link, self._finder, metrics)
+        policy = Policy(controllers=frozenset({controller}))
+        self.gate = Gate(settings, policy, self._link, self._finder, metrics)
 
     async def admit(self, user: str, pod: str, uid: str) -> int:
         """Return 200, or the code of the denial."""
+        return (await self.answer(user, pod, uid)).get("code", 200)
+
+    async def answer(self, user: str, pod: str, uid: str) -> dict:
+        """Return the status of the denial, which is empty if the call is admitted."""
         body = {
             "metadata": {"name": pod, "namespace": NAMESPACE},
             "deleteOptions": {"preconditions": {"uid": uid}},
@@ -228,8 +233,11 @@ class Replica:
         )
         decoded = decode(json.dumps(document).encode(), self._link.time.now())
         pending = self.gate.start_review(decoded, 0.0)
-        if pending.questions:
-            facts = await self._finder.find(decoded.user, pending.questions)
-            if work := pending.prepare(facts):
-                await work()
-        return json.loads(pending.decide(NO_FACTS))["response"].get("status", {}).get("code", 200)
+        try:
+            if pending.questions:
+                facts = await self._finder.find(decoded.user, pending.questions)
+                if work := pending.prepare(facts):
+                    await work()
+        except ClusterLookupError as failure:
+            pending.fail(failure)
+        return json.loads(pending.decide(NO_FACTS))["response"].get("status", {})

@@ -89,6 +89,7 @@ def test_there_are_definitions_of_two_groups() -> None:
         "evictionrequests.lifecycle.k8s.io": (API_VERSION, "Namespaced"),
         "responderpolicies.usher.dev": (POLICY_API_VERSION, "Namespaced"),
         "clusterresponderpolicies.usher.dev": (POLICY_API_VERSION, "Cluster"),
+        "evictionholds.usher.dev": (POLICY_API_VERSION, "Namespaced"),
     }
     assert {definition["metadata"]["name"] for definition in definitions()} == set(wanted)
     for definition in definitions():
@@ -98,7 +99,8 @@ def test_there_are_definitions_of_two_groups() -> None:
         assert found == wanted[definition["metadata"]["name"]]
         assert definition["metadata"]["name"] == f"{spec['names']['plural']}.{spec['group']}"
         assert (version["served"], version["storage"]) == (True, True)
-        assert version["subresources"] == {"status": {}}
+        is_hold = spec["names"]["kind"] == "EvictionHold"  # it is created with its status
+        assert version.get("subresources") == (None if is_hold else {"status": {}})
 
 
 def test_policies_can_be_had_alone() -> None:
@@ -265,6 +267,7 @@ def test_columns() -> None:
     }
     policy = ["Responder", "Priority", "Matched Pods", "Without Responders", "Status", "Age"]
     assert columns == {
+        "EvictionHold": ["Pod", "Node", "Phase", "Limit", "Reason", "Age"],
         "EvictionRequest": ["Target", "Status", "Requester", "Intent", "Age"],
         "Eviction": [
             "Target", "Status", "Active Responder", "Next Responder", "Responder Finish",

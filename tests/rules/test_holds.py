@@ -1,41 +1,427 @@
-"""How a hold is read from the gate's request and from an Eviction."""
+"""The phases of a hold, its clocks, and when they are cleared."""
 
 from datetime import timedelta
 
 import pytest
+from msgspec.structs import replace
 
-from rules._holds import (
-    HELD_LABEL,
-    WAIT_REASON_ANNOTATION,
-    has_disruption_started,
-    is_in_wait_phase,
-    is_recent,
-    is_waiting,
-    wait_start_time,
+from rules._hold.conditions import (
+    InitializingPod,
+    StatusWithInitContainers,
+    WaitingPod,
+    busy_policies,
+    waiting_pod,
 )
-from rules._wait import waiting_pod
-from rules.api import EVICTOR, Eviction, EvictionRequest, ObjectMeta, Pod
+from rules._hold.limits import hold_to_limit, longest_wait
+from rules._hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
+from rules._hold.phases import (
+    TRANSITIONS,
+    Attempt,
+    HoldInputs,
+    Observation,
+    Step,
+    decide_hold,
+    needed_probes,
+    record_attempt,
+    record_probe,
+    review_hold,
+)
+from rules._hold.record import RELEASE_ANNOTATION, Phase, is_recent, new_hold
+from rules._hold.responders import has_disruption_started
+from rules.api import EVICTOR, Eviction, Pod, PodReference
 from rules.decode import decode_model
 from rules.facts import LivePod, PodToEvict
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.node_drain import NodeDrainState
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, HttpGet, ResponderPolicy
+from rules.times import format_time
 from tests.rules.test_wait_planning import MINUTE, START
 
-REASON = {WAIT_REASON_ANNOTATION: "busy"}
-HELD = {HELD_LABEL: "true"}
+SECOND = timedelta(seconds=1)
+PATIENCE = 20 * MINUTE
+CORDONED, OPEN = NodeState(NodeDrainState.CORDONED), NodeState(NodeDrainState.NONE)
+NEW = new_hold("shop", PodReference(name="runner", uid="uid"), "node-1")
+WAITS = {
+    "busy": {"atMost": "4h", "while": {"matchLabels": {"busy": "true"}}},
+    "job": {"atMost": "1h"},
+    "old": {"atMost": "9h", "minAge": "5h"},
+    "window": {"atMost": "20h", "windows": [{"from": "18:00", "for": "3h"}]},
+    "probe": {"atMost": "30m", "until": {"httpGet": {"port": "admin"}}},
+}
+
+
+def policy(name, **changes):
+    spec = {"podSelector": {}, "wait": WAITS[name] | changes}
+    return decode_model(ResponderPolicy, {"metadata": {"name": name}, "spec": spec})
+
+
+def inputs(*policies, busy=True, node=CORDONED, **changes):
+    policies = [policy(each) if isinstance(each, str) else each for each in policies]
+    return HoldInputs(WaitingPod(START, {"busy": str(busy).lower()}, policies), node, **changes)
+
+
+def at(minutes):
+    return START + minutes * MINUTE
+
+
+def stored(hold):
+    return replace(hold, metadata=replace(hold.metadata, resource_version="1"))
+
+
+def call(hold, seen, minutes=0, step=Step.ADMIT, caller="jane", **options):
+    changed = record_attempt(hold, Attempt(step, seen, caller, **options), at(minutes))
+    return changed if changed is hold else stored(changed)
+
+
+def review(hold, minutes, patience=PATIENCE, **seen):
+    return review_hold(hold, Observation(**{"node": CORDONED} | seen), patience, at(minutes))
+
+
+def limit(hold, seen, minutes):
+    """The minute at which a call at ``minutes`` is told that the hold ends, or None."""
+    until = decide_hold(hold, seen, at(minutes)).until
+    return until and (until - START) / MINUTE
+
+
+def overridden(hold):
+    annotations = {RELEASE_ANNOTATION: "true"}
+    return replace(hold, metadata=replace(hold.metadata, annotations=annotations))
+
+
+def met(name, minutes):
+    return {f"ResponderPolicy {name}": at(minutes)}
+
+
+# --- phases -------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("step", Step)
+@pytest.mark.parametrize("phase", Phase)
+def test_transition(phase, step):
+    is_new, is_denied = phase is Phase.NONE, step in (Step.HOLD, Step.AWAIT)
+    expected = {
+        Step.HOLD: Phase.WAITING,
+        Step.AWAIT: Phase.RESPONDING,
+        Step.ADMIT: Phase.RELEASED,
+        Step.PROCEED: phase if phase is Phase.RELEASED else Phase.RESPONDING,
+        # Only an attempt can end a wait: the controller alone has not checked the conditions.
+        Step.START: phase if phase is Phase.WAITING else Phase.RESPONDING,
+        Step.FINISH: Phase.RELEASED if phase is Phase.RESPONDING else phase,
+        Step.GIVE_UP: Phase.ABANDONED,
+        Step.LEAVE: Phase.GONE,
+    }[step]
+    if phase is Phase.GONE or (is_new and not is_denied and step is not Step.START):
+        expected = phase
+    assert TRANSITIONS[phase][step] is expected
+
+
+def test_free_pod_gets_no_record_and_a_pod_that_has_left_no_new_phase():
+    assert call(NEW, inputs("busy", busy=False)) is NEW
+    assert call(NEW, HoldInputs(None)) is NEW
+    gone = review(call(NEW, inputs("busy")), 1, is_leaving=True)
+    assert gone.status.phase == "Gone"
+    assert call(gone, inputs("busy"), 2) is gone
+    assert review(gone, 7, is_leaving=True) is None
+
+
+def test_record_follows_the_responders():
+    hold = call(NEW, inputs(), step=Step.AWAIT)
+    assert (hold.status.phase, hold.status.clocks.start_time) == ("Responding", None)
+    assert review(hold, 0.1) == hold, "the request may not be in the controller's cache yet"
+    assert review(hold, 30, gate_call=at(30), awaits_responders=True) == hold
+    finished = review(hold, 0.1, gate_call=START, has_finished=True)
+    assert finished.status.phase == "Released"
+    assert review(finished, 1, gate_call=START, awaits_responders=True).status.phase == "Responding"
+    assert review(finished, 2) is None
 
 
 @pytest.mark.parametrize(
-    ("intent", "metadata", "expected"),
+    ("seen", "options", "seconds"),
     [
-        ("Withdrawn", {"annotations": REASON, "labels": HELD}, (True, True)),
-        ("Withdrawn", {"annotations": REASON}, (True, False)),
-        ("Withdrawn", {"labels": HELD}, (False, False)),
-        ("Eviction", {"annotations": REASON, "labels": HELD}, (False, False)),
+        (inputs("busy"), {}, 300),
+        (inputs("probe"), {}, 300),
+        (inputs("busy", busy=False), {}, 30),
+        (inputs("busy", "probe", busy=False), {}, 30),
+        (inputs("busy", busy=False), {"has_gate_request": True}, 300),
     ],
 )
-def test_wait_phase_outlasts_the_hold(intent, metadata, expected):
-    request = decode_model(EvictionRequest, {"metadata": metadata, "spec": {"intent": intent}})
-    assert (is_in_wait_phase(request), is_waiting(request)) == expected
+def test_retries_are_recorded_often_only_while_silence_would_clear_a_clock(seen, options, seconds):
+    hold = call(call(NEW, seen._replace(pod=seen.pod._replace(labels={"busy": "true"}))), seen)
+    assert call(hold, seen, (seconds - 1) / 60, **options) is hold
+    assert call(hold, seen, seconds / 60, **options) is not hold
+
+
+def test_request_is_recorded_once_and_keeps_the_hold_until_it_ends():
+    hold = call(NEW, inputs("busy"), step=Step.PROCEED, caller="")
+    assert call(hold, inputs("busy"), 200, Step.PROCEED, "") is hold
+    assert review(hold, 200, is_requested=True) == hold
+    ended = review(hold, 200, node=OPEN, is_busy=True)
+    assert (ended.status.phase, ended.status.reason) == ("Abandoned", "its request has ended")
+    assert limit(ended, inputs("busy", node=OPEN), 230) == 240
+
+
+# --- one maintenance has one clock --------------------------------------------------------------
+
+
+def test_clock_runs_whatever_the_condition_does():
+    hold = call(call(NEW, inputs("busy")), inputs("busy", busy=False), 60)
+    assert hold.status.phase == "Released"
+    assert limit(hold, inputs("busy"), 61) == 240
+    expired = call(hold, inputs("busy"), 240)
+    assert (expired.status.phase, expired.status.expired) == ("Released", True)
+
+
+@pytest.mark.parametrize(
+    ("node", "minutes", "patience", "reason"),
+    [
+        (CORDONED, 19, PATIENCE, None),
+        (CORDONED, 20, PATIENCE, "the caller has not retried for 20m"),
+        (CORDONED, 6, MINUTE, None),
+        (OPEN, 1, PATIENCE, "node node-1 was uncordoned"),
+        (NodeState(), 1, PATIENCE, None),
+        (OPEN, 100, timedelta(), None),
+    ],
+)
+def test_drain_is_given_up_and_its_clock_stays(node, minutes, patience, reason):
+    hold = review(call(NEW, inputs("busy")), minutes, patience, node=node, is_busy=True)
+    assert hold.status.phase == ("Abandoned" if reason else "Waiting")
+    assert reason in (None, hold.status.reason)
+    assert limit(hold, inputs("busy"), minutes + 1) == 240
+
+
+def test_uncordon_between_attempts_of_the_autoscaler_ends_nothing():
+    hold = call(NEW, inputs("busy", node=NodeState(NodeDrainState.AUTOSCALER)))
+    assert review(hold, 3, node=OPEN, is_busy=True).status.phase == "Waiting"
+
+
+@pytest.mark.parametrize(
+    ("between", "minutes", "is_kept"),
+    [(CORDONED, 200, True), (OPEN, 120, True), (OPEN, 126, False)],
+)
+def test_clock_lasts_while_the_node_is_cordoned_or_for_two_hours(between, minutes, is_kept):
+    hold = review(overridden(call(NEW, inputs("busy"))), 21, node=between, is_busy=True)
+    assert (review(hold, minutes, is_busy=True) is not None) is is_kept
+    returned = call(hold, inputs("busy"), minutes)
+    assert returned.is_overridden is is_kept
+    assert returned.status.clocks.start_time == at(0 if is_kept else minutes)
+
+
+def test_reader_needs_no_controller_to_see_that_a_maintenance_is_over():
+    hold = call(NEW, inputs("busy"))
+    assert limit(hold, inputs("busy"), 200) == 240
+    assert limit(hold, inputs("busy", node=OPEN), 200) == 440
+
+
+@pytest.mark.parametrize(
+    ("minutes", "seen", "is_cleared"),
+    [
+        (3, {"met_since": met("busy", 2)}, True),
+        (3, {"met_since": met("busy", 2.1)}, False),
+        (3, {"is_busy": True}, False),
+        (0.9, {"met_since": met("busy", -5)}, False),
+        (3, {"met_since": met("busy", 1), "gate_call": at(2)}, False),
+        (3, {"met_since": met("busy", 1), "gate_call": at(1)}, True),
+    ],
+)
+def test_clock_is_cleared_after_a_minute_of_met_conditions_without_a_call(
+    minutes, seen, is_cleared
+):
+    hold = review(call(NEW, inputs("busy")), minutes, **seen)
+    assert limit(hold or NEW, inputs("busy"), 10) == (250 if is_cleared else 240)
+
+
+def test_override_ends_with_its_clock_unless_responders_still_need_it():
+    hold = overridden(call(NEW, inputs("busy", "probe")))
+    assert not review(hold, 3, met_since=met("busy", 1)).is_overridden
+    assert review(hold, 3, met_since=met("busy", 1), gate_call=START).is_overridden
+
+
+@pytest.mark.parametrize(("minutes", "expected"), [(6, 240), (7, 250)])
+def test_policy_that_stays_unmet_does_not_keep_anothers_clock(minutes, expected):
+    hold = review(call(NEW, inputs("busy", "job")), minutes, met_since=met("busy", 1), is_busy=True)
+    assert limit(hold, inputs("busy", "job"), 10) == expected
+    assert limit(hold, inputs("busy", "job", busy=False), 10) == 60
+
+
+def test_probes_time_starts_again_after_a_drain_is_given_up():
+    seen = inputs("busy", "probe", busy=False)
+    hold = review(call(NEW, seen), 20, is_busy=True)
+    assert limit(hold, seen, 3000) == 3030
+    assert review(call(NEW, inputs("probe")), 20) is None
+
+
+def test_cleared_clock_leaves_the_probe_running_for_a_caller_that_is_rare():
+    seen = inputs("busy", "probe", busy=False)
+    hold = review(call(NEW, seen), 5, met_since=met("busy", 0))
+    assert (hold.is_open, hold.status.clocks.start_time) == (True, None)
+    assert limit(hold, seen, 10) == 30
+
+
+# --- no policy uses up another's time -----------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("names", "minutes"),
+    [
+        (["busy", "job"], 240),
+        (["window", "probe"], 390),
+        (["window", "job"], 420),
+        (["busy", "probe"], 270),
+        (["old", "job", "probe"], 390),
+        # The window closes before `busy` has had its time, and `window` then holds to its limit.
+        (["window", "busy"], 1440),
+    ],
+)
+def test_limit_shown_first_is_the_limit_that_applies(names, minutes):
+    for seen in (inputs(*names), inputs(*reversed(names))):
+        hold = NEW
+        for minute in range(0, minutes, 5):
+            assert limit(hold, seen, minute) == minutes
+            hold = call(hold, seen, minute)
+            assert hold.status.limit_time == at(minutes)
+            assert not decide_hold(hold, seen, at(minute)).is_provisional
+        assert decide_hold(hold, seen, at(minutes)).is_expired
+
+
+def test_message_names_the_condition_that_follows():
+    assert decide_hold(NEW, inputs("probe", "window"), START).message == (
+        "ResponderPolicy window holds the pod until a maintenance window opens at "
+        f"{format_time(at(360))}; then ResponderPolicy probe holds the pod until GET / on port "
+        f"admin answers 200 (no recent answer); waiting until {format_time(at(390))} at most"
+    )
+
+
+def test_deferred_clock_starts_when_the_other_policy_lets_go():
+    hold = call(NEW, inputs("busy", "probe"))
+    idle = inputs("busy", "probe", busy=False)
+    assert needed_probes(hold, inputs("busy", "probe"), at(100)) == ()
+    assert needed_probes(hold, idle, at(100)) == (HttpGet("admin"),)
+    assert limit(call(hold, idle, 100), idle, 110) == 130
+
+
+def test_policys_own_conditions_share_its_time():
+    both = policy("probe", windows=[{"from": "12:20", "for": "1h"}])
+    assert limit(NEW, inputs(both), 0) == 30
+
+
+def test_new_policy_gets_its_time_within_the_cap():
+    hold = call(NEW, inputs("busy"))
+    assert limit(hold, inputs("busy", "job"), 230) == 290
+    assert limit(hold, inputs("busy", "job", cap=250 * MINUTE), 230) == 250
+
+
+@pytest.mark.parametrize("name", ["old", "window", "busy"])
+def test_cap_bounds_every_kind_of_condition(name):
+    seen = inputs(name, "probe", cap=10 * MINUTE)
+    assert limit(NEW, seen, 0) == 10
+    expired = decide_hold(call(NEW, seen), seen, at(10))
+    assert expired.message.startswith("stopped waiting at the limit of 10m (")
+
+
+@pytest.mark.parametrize(
+    ("names", "minutes"), [([], 0), (["busy", "job"], 240), (["busy", "probe"], 270), (WAITS, 1440)]
+)
+def test_longest_wait_adds_up_the_kinds(names, minutes):
+    assert longest_wait(map(policy, names), 1440 * MINUTE) == minutes * MINUTE
+
+
+def test_replica_whose_clock_is_behind_keeps_the_stored_start():
+    hold = call(NEW, inputs("busy"))
+    assert decide_hold(hold, inputs("busy"), START - SECOND).until == at(240)
+    assert limit(hold, inputs("busy"), -60) == 180, "the server's clock was set back"
+
+
+def test_limit_that_is_not_stored_is_not_shown():
+    shown = decide_hold(NEW, inputs("job"), START).without_limit("quota").message
+    assert shown == "ResponderPolicy job holds the pod until it ends; no limit is running: quota"
+    for hold, name in ((call(NEW, inputs("job")), "job"), (NEW, "old")):
+        decision = decide_hold(hold, inputs(name), START)
+        assert decision.without_limit("quota") == decision
+
+
+def test_pod_whose_conditions_cannot_be_read_is_held_to_the_cap():
+    assert hold_to_limit("no answer", START, MINUTE, START).is_provisional
+    assert hold_to_limit("no answer", START, MINUTE, at(0.9)).until == at(1)
+    assert hold_to_limit("no answer", START, MINUTE, at(1)).is_expired
+
+
+def test_yes_releases_the_pod_briefly_and_is_renewed():
+    seen = inputs("probe")
+    hold = record_probe(call(NEW, seen), "it answered 503", START)
+    assert "(it answered 503)" in decide_hold(hold, seen, START).message
+    assert record_probe(hold, "it answered 503", at(1)) is hold
+    hold = record_probe(hold, "", at(1))
+    assert record_probe(hold, "", at(1) + 3 * SECOND) is hold
+    assert record_probe(hold, "", at(1) + 4 * SECOND) is not hold
+    assert (limit(hold, seen, 1.1), limit(hold, seen, 1.2)) == (None, 30)
+    assert needed_probes(hold, seen, at(1))
+    assert "probes are off" in decide_hold(NEW, inputs("probe", has_probes=False), START).message
+
+
+# --- when a hold applies ------------------------------------------------------------------------
+
+
+def node(taint="", status="True", **times):
+    conditions = [{"type": "DiskPressure", "status": "False"}, {"type": "Ready", "status": status}]
+    conditions[1] |= {name: format_time(at(minutes)) for name, minutes in times.items()}
+    document = {"spec": {"taints": [{"key": taint}]}, "status": {"conditions": conditions}}
+    return node_state(document, RECLAIM_TAINTS)
+
+
+@pytest.mark.parametrize(
+    ("state", "cause"),
+    [
+        (node(), ""),
+        (node("node.kubernetes.io/not-ready", "False", lastTransitionTime=-4.9), ""),
+        (node(status="Unknown", lastTransitionTime=-5), "has not been ready for 5m"),
+        (node(status="Unknown"), "has not been ready"),
+        *((node(taint), f"reclaimed (taint {taint})") for taint in RECLAIM_TAINTS),
+        (DELETED_NODE, "no longer exists"),
+    ],
+)
+def test_node_releases_its_pods_only_if_it_is_lost(state, cause):
+    decision = decide_hold(NEW, inputs("job", node=state), START)
+    assert decision.holds is not bool(cause)
+    assert cause in decision.message
+    assert decision.reason == "ResponderPolicy job holds the pod until it ends"
+
+
+def test_override_and_started_responder_release_the_pod_and_say_why():
+    assert RELEASE_ANNOTATION in decide_hold(overridden(NEW), inputs("job"), START).message
+    disrupted = decide_hold(NEW, inputs("job", "probe", is_disrupted=True), START)
+    assert (disrupted.holds, "responder" in disrupted.message) == (False, True)
+    assert not decide_hold(NEW, inputs("probe", is_disrupted=True), START).reason
+
+
+@pytest.mark.parametrize(
+    ("phase", "container", "expected"),
+    [
+        ("Pending", {"state": {"waiting": {}}}, False),
+        ("Pending", {"state": {"running": {}}}, True),
+        ("Pending", {"state": {"terminated": {"exitCode": 0}}}, True),
+        ("Pending", {"state": {"waiting": {}}, "lastState": {"terminated": {}}}, True),
+        ("Failed", {"state": {"terminated": {}}}, False),
+    ],
+)
+def test_pod_is_initializing_once_it_has_started_a_container(phase, container, expected):
+    status = {"phase": phase, "initContainerStatuses": [container, {"state": {"waiting": {}}}]}
+    assert decode_model(StatusWithInitContainers, status).is_initializing is expected
+
+
+def test_only_a_pod_with_work_in_progress_can_wait():
+    pod = PodToEvict(LivePod("uid"), Pod(), labels={"busy": "true"})
+    initializing = InitializingPod(*pod._replace(is_pending=True))
+    assert waiting_pod(pod, ()).labels == waiting_pod(initializing, ()).labels == {"busy": "true"}
+    for other in (
+        pod._replace(is_pending=True),
+        pod._replace(pod=LivePod("uid", is_terminal=True)),
+        initializing._replace(is_terminating=True),
+    ):
+        assert waiting_pod(other, ()) is None
+
+
+def test_probe_does_not_make_a_policy_busy():
+    names = busy_policies(inputs(*WAITS, busy=False).pod, START)
+    assert names == {f"ResponderPolicy {name}" for name in ("job", "old", "window")}
 
 
 @pytest.mark.parametrize(
@@ -53,26 +439,8 @@ def test_only_the_turn_of_a_custom_responder_is_a_disruption(states, expected):
     assert has_disruption_started(eviction) is expected
 
 
-def test_clock_starts_with_the_earliest_path():
-    eviction = Eviction(metadata=ObjectMeta(creation_timestamp=START - MINUTE))
-    assert wait_start_time([None], None, START) == START
-    assert wait_start_time([START], eviction, START) == START - MINUTE
-    assert wait_start_time([START - 2 * MINUTE], eviction, START) == START - 2 * MINUTE
-
-
 @pytest.mark.parametrize(
     ("seconds", "expected"), [(-60, False), (-59, True), (59, True), (60, False)]
 )
 def test_time_far_in_the_future_is_not_recent(seconds, expected):
     assert is_recent(MINUTE, START + timedelta(seconds=seconds), START) is expected
-
-
-def test_only_a_running_pod_can_wait():
-    pod = PodToEvict(LivePod("uid"), Pod(), labels={"busy": "true"})
-    assert waiting_pod(pod, (), "").labels == {"busy": "true"}
-    for changes in (
-        {"is_pending": True},
-        {"is_terminating": True},
-        {"pod": LivePod("uid", is_terminal=True)},
-    ):
-        assert waiting_pod(pod._replace(**changes), (), "") is None

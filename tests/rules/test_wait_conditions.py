@@ -6,7 +6,9 @@ import pytest
 
 from controller.wait.planning import next_responder_status
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
-from rules._wait import WaitingPod, decide_wait, longest_wait, needed_probes
+from rules._hold.conditions import WaitingPod
+from rules._hold.limits import decide_wait, longest_wait
+from rules._hold.record import Clocks
 from rules.api import ResponderStatus
 from rules.policies import WAIT_RESPONDER, HttpGet
 from tests.rules.test_wait_planning import BUSY, CAP, MINUTE, START, policy
@@ -23,7 +25,7 @@ def pod(*waits, annotations=None, **changes):
 
 
 def decide(held, now=START):
-    return decide_wait(held, START, CAP, now)
+    return decide_wait(held, Clocks(START, START), CAP, now)
 
 
 @pytest.mark.parametrize(
@@ -72,10 +74,10 @@ def test_probe_holds_the_pod_until_it_passes_or_the_limit():
 
 
 def test_pod_is_probed_only_when_nothing_else_holds_it():
-    assert needed_probes(pod(UNTIL, UNTIL), START, CAP, START) == (HttpGet("admin", "/safe"),)
-    assert needed_probes(pod(UNTIL, {"while": BUSY}), START, CAP, START) == ()
-    assert needed_probes(pod(UNTIL | {"minAge": "2h"}), START, CAP, START) == ()
-    assert needed_probes(pod(UNTIL), START, CAP, START + 240 * MINUTE) == ()
+    assert decide(pod(UNTIL, UNTIL)).probes == (HttpGet("admin", "/safe"),)
+    assert decide(pod(UNTIL, {"while": BUSY})).probes == ()
+    assert decide(pod(UNTIL | {"minAge": "2h"})).probes == ()
+    assert decide(pod(UNTIL), START + 240 * MINUTE).probes == ()
 
 
 @pytest.mark.parametrize(

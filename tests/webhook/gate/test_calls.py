@@ -162,7 +162,9 @@ def test_the_first_call_asks_for_the_eviction(world: World, site: Running) -> No
         "requester": "gate.usher.dev/eviction",
         "intent": "Withdrawn",
     }
-    eventually(lambda: world.writes()[1:] == ["create events EvictionHeld"])
+    writes = [f"evictionholds/{POD_UID}", f"evictionrequests/gate-{POD_UID}", "events EvictionHeld"]
+    eventually(lambda: sorted(world.writes()) == [f"create {each}" for each in sorted(writes)])
+    assert world.holds()[0]["status"]["phase"] == "Responding"
     assert site.metric("usher_webhook_gate_held_pods") == 1
 
 
@@ -377,7 +379,8 @@ def test_failed_write_holds_the_pod(world: World, site: Running, log: Any) -> No
     world.failure = Forbidden("no", "patch evictionrequests")
     assert "patch evictionrequests" in denial(call(site))
     assert calls(site, "hold", "write-failed") == 1
-    eventually(lambda: world.writes() == ["create events EvictionGateError"])
+    # One Event is for the request, and one for the EvictionHold.
+    eventually(lambda: world.writes() == 2 * ["create events EvictionGateError"])
     assert "patch evictionrequests" in log.getvalue()
 
 

@@ -1,35 +1,33 @@
-"""The gate checks a policy's ``wait`` at every call, and keeps its clock on the request."""
+"""The gate checks a policy's ``wait`` at every call, and keeps its clock in the EvictionHold."""
 
 import json
 from datetime import timedelta
 
 import pytest
 
+from cluster import informer
+from cluster._hold.store import HOLDS
+from cluster.failures import Forbidden
 from cluster.resources import (
     CLUSTER_POLICIES,
     DISRUPTION_BUDGETS,
+    EVICTION_REQUESTS,
     EVICTIONS,
     NAMESPACES,
     NODES,
     POLICIES,
 )
+from rules._hold import old_format
 from rules._hold.annotations import DO_NOT_DISRUPT
-from rules._hold.old_format import (
-    HELD_LABEL,
-    HOLD_ANNOTATIONS,
-    PROBE_PASSED_ANNOTATION,
-    PROBE_PROBLEM_ANNOTATION,
-    WAIT_REASON_ANNOTATION,
-    WAIT_START_ANNOTATION,
-)
+from rules._hold.record import RELEASE_ANNOTATION
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
-from rules.policies import WAIT_RESPONDER
-from rules.request_metadata import QUEUED_ANNOTATION
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.request_metadata import GATE_LABEL, GATE_REQUESTER, QUEUED_ANNOTATION
 from rules.times import format_time
 from tests.webhook.gate.test_calls import OTHER_UID, annotations, begin, denial, told
-from tests.webhook.gate.world import FAILOVER, World, call, gated, under_way
-from tests.webhook.reviews import NOW
+from tests.webhook.gate.world import FAILOVER, World, call, ended, gated, merged, under_way
+from tests.webhook.reviews import NOW, POD_UID
 from tests.webhook.running import eventually
 from webhook.gate.decision import GateMode
 
@@ -67,7 +65,12 @@ def is_admitted(site, **changes):
 
 
 def is_marked(world):
-    return HELD_LABEL in world.requests()[0]["metadata"]["labels"]
+    """Whether the chart's admission policy keeps the pod held."""
+    return any(each["status"]["phase"] in ("Waiting", "Responding") for each in world.holds())
+
+
+def hold_start(world):
+    return world.holds()[0]["status"]["clocks"]["startTime"]
 
 
 def advance(world, **span):
@@ -81,8 +84,7 @@ def test_running_pod_without_responders_is_held_and_nothing_starts(world, site):
         "waiting until 2026-07-01T16:00:00Z at most"
     )
     eventually(lambda: "create events EvictionHeld" in world.asked)
-    assert world.requests()[0]["spec"]["intent"] == "Withdrawn"
-    assert QUEUED_ANNOTATION not in annotations(world)
+    assert world.requests() == []
     assert is_marked(world)
     assert site.metric("usher_webhook_gate_waiting_pods") == 1
     advance(world, hours=3)
@@ -116,7 +118,7 @@ def test_pod_that_is_busy_again_is_held_on_the_same_clock(world, site):
 def test_limit_is_final_and_reported_once(world, site):
     put_runner(world)
     assert denial(call(site))
-    eventually(world.requests)
+    eventually(world.holds)
     advance(world, hours=4)
     assert is_admitted(site)
     eventually(lambda: "create events EvictionWaitExpired" in world.asked)
@@ -129,18 +131,19 @@ def test_limit_is_final_and_reported_once(world, site):
 def test_clock_starts_again_after_a_withdrawal(world, site):
     put_runner(world)
     assert denial(call(site))
-    eventually(world.requests)
+    eventually(world.holds)
     advance(world, hours=3)
-    world.patch_request({WAIT_REASON_ANNOTATION: None})
+    world.delete(HOLDS, world.holds()[0])
     eventually(lambda: "19:00:00Z at most" in denial(call(site)))
-    eventually(lambda: annotations(world)[WAIT_START_ANNOTATION] == "2026-07-01T15:00:00Z")
+    eventually(lambda: hold_start(world) == "2026-07-01T15:00:00Z")
 
 
 def test_without_a_controller_an_old_clock_does_not_count(world, tmp_path):
+    world.put(NODES, {"metadata": {"name": "node-0"}, "spec": {}})
     put_runner(world)
     with gated(tmp_path, world, gate_slots=False) as site:
         assert denial(call(site))
-        eventually(world.requests)
+        eventually(world.holds)
         advance(world, days=1)
         assert "07-02T16:00:00Z at most" in denial(call(site))
 
@@ -150,7 +153,7 @@ def test_retries_are_recorded_once_in_five_minutes(world, site):
     for _ in range(15 * 3):
         assert denial(call(site))
         advance(world, seconds=20)
-    assert len([each for each in world.writes() if "evictionrequests" in each]) == 3
+    assert len([each for each in world.writes() if "evictionholds" in each]) == 3
 
 
 def test_message_names_the_cap(world, tmp_path):
@@ -183,8 +186,9 @@ def test_responders_start_after_the_wait_and_lose_their_slot_to_a_new_one(world,
     put_runner(world, FAILOVER)
     assert denial(call(site))
     put_runner(world, FAILOVER, busy=False)
-    eventually(lambda: not is_admitted(site) and QUEUED_ANNOTATION in annotations(world))
-    assert WAIT_REASON_ANNOTATION not in annotations(world)
+    eventually(lambda: not is_admitted(site) and world.requests())
+    assert QUEUED_ANNOTATION in annotations(world)
+    assert world.holds()[0]["status"]["phase"] == "Responding"
     world.grant()
     advance(world, minutes=1)
     put_runner(world, FAILOVER)
@@ -216,7 +220,8 @@ def test_gate_continues_the_clock_of_an_eviction(world, site, active, user):
     put_runner(world, WAIT_RESPONDER)
     world.put(EVICTIONS, waiting_eviction(active, NOW - timedelta(hours=3)))
     eventually(lambda: "13:00:00Z at most" in denial(call(site, userInfo=user)))
-    assert (WAIT_START_ANNOTATION in annotations(world)) is (user != USHER)
+    eventually(lambda: is_marked(world))
+    assert world.holds()[0]["status"].get("requested", False) is (user == USHER)
     advance(world, hours=1)
     assert is_admitted(site, userInfo=user)
 
@@ -227,23 +232,160 @@ def test_evictor_is_held_when_the_pod_cannot_be_read(world, site):
     assert "connection refused" in denial(call(site, userInfo=USHER))
 
 
-def test_break_glass_warn_mode_and_dry_run_pass_without_a_write(world, site, tmp_path):
+def test_break_glass_warn_mode_and_dry_run_start_no_clock(world, site, tmp_path):
     put_runner(world)
     assert is_admitted(site, userInfo={"username": "jane", "groups": ["on-call"]})
     (warning,) = call(site, {"dryRun": ["All"]}).response["warnings"]
     assert warning.startswith("pod web-0 would be held: ResponderPolicy ci holds the pod while")
-    assert denial(call(site, dryRun=True))
+    assert warning.endswith("for at most 4h")
+    assert "no limit is running: a dry run" in denial(call(site, dryRun=True))
     (tmp_path / "other").mkdir()
     with gated(tmp_path / "other", world, GateMode.WARN) as other:
         assert "only warns: ResponderPolicy ci" in call(other).response["warnings"][0]
-    assert world.writes() == []
+        eventually(lambda: world.writes() == 2 * ["create events EvictionWaitSkipped"])
 
 
-def test_pod_on_a_failed_node_is_not_held(world, site):
-    status = {"conditions": [{"type": "Ready", "status": "Unknown"}]}
-    world.put(NODES, {"metadata": {"name": "node-0"}, "spec": {}, "status": status})
+@pytest.mark.parametrize(
+    ("taint", "minutes", "is_released"),
+    [("", 4, False), ("", 5, True), ("node.kubernetes.io/out-of-service", 0, True)],
+)
+def test_pod_on_a_lost_node_is_released_with_a_warning(world, site, taint, minutes, is_released):
+    since = format_time(NOW - timedelta(minutes=minutes))
+    status = {"conditions": [{"type": "Ready", "status": "Unknown", "lastTransitionTime": since}]}
+    spec = {"taints": [{"key": taint}]}
+    world.put(NODES, {"metadata": {"name": "node-0"}, "spec": spec, "status": status})
     put_runner(world)
-    assert is_admitted(site)
+    assert is_admitted(site) is is_released
+    reason = "EvictionWaitSkipped" if is_released else "EvictionHeld"
+    eventually(lambda: f"create events {reason}" in world.asked)
+
+
+@pytest.mark.parametrize(("state", "is_held"), [("running", True), ("waiting", False)])
+def test_pending_pod_is_held_once_an_init_container_runs(world, site, state, is_held):
+    status = {"phase": "Pending", "initContainerStatuses": [{"state": {state: {}}}]}
+    world.put_pod(FAILOVER, metadata={"labels": {"busy": "true"}}, status=status)
+    assert is_admitted(site) is not is_held
+    assert world.requests() == []
+
+
+@pytest.mark.parametrize("responders", [(), (FAILOVER,)])
+def test_override_passes_the_wait_and_the_responders(world, site, responders):
+    put_runner(world, *responders)
+    assert denial(call(site))
+    eventually(world.holds)
+    world.patch_hold(metadata={"annotations": {RELEASE_ANNOTATION: "true"}})
+    eventually(lambda: is_admitted(site))
+    eventually(lambda: "create events EvictionWaitSkipped" in world.asked)
+    assert world.requests() == []
+
+
+def test_override_passes_a_responder_that_is_active(world, site):
+    begin(world, site)
+    world.patch_hold(metadata={"annotations": {RELEASE_ANNOTATION: "true"}})
+    eventually(lambda: is_admitted(site))
+
+
+@pytest.mark.parametrize(
+    ("fault", "cause"),
+    [
+        ("no secret", "without the gate's secret"),
+        ("rejected", "cannot write the pod's EvictionHold"),
+        ("slow", "still being recorded"),
+    ],
+)
+def test_clock_that_is_not_stored_shows_no_time(world, tmp_path, fault, cause):
+    put_runner(world)
+    world.failure = Forbidden("no", "create evictionholds") if fault == "rejected" else None
+    world.is_slow = fault == "slow"
+    with gated(tmp_path, world, gate_secret="s" * 40 * (fault == "no secret")) as site:
+        eventually(lambda: cause in denial(call(site)))
+        first = denial(call(site))
+        advance(world, hours=48)
+        assert denial(call(site)) == first
+        assert "busy=true; no limit is running: " in first
+        world.is_slow = False
+
+
+def test_expired_clock_in_a_stale_cache_releases_no_pod(world, site):
+    put_runner(world)
+    assert denial(call(site))
+    eventually(world.holds)
+    advance(world, hours=4)
+    world.stalled.add(HOLDS)
+    world.delete(HOLDS, world.holds()[0])
+    assert "20:00:00Z at most" in denial(call(site))
+
+
+def old_request(requester, start):
+    annotations = {
+        old_format.WAIT_REASON_ANNOTATION: "busy",
+        old_format.WAIT_START_ANNOTATION: start,
+    }
+    labels = {GATE_LABEL: "true", old_format.HELD_LABEL: "true"}
+    metadata = {"name": f"gate-{POD_UID}", "namespace": "default", "uid": "old"}
+    target = {"pod": {"name": "web-0", "uid": POD_UID}}
+    return {
+        "metadata": metadata | {"labels": labels, "annotations": annotations},
+        "spec": {"requester": requester, "intent": "Withdrawn", "target": target},
+    }
+
+
+@pytest.mark.parametrize(
+    ("requester", "start", "limit"),
+    [
+        (GATE_REQUESTER, "2026-07-01T11:00:07Z", "15:00:07Z"),
+        ("tenant.acme.io/x", "2020-01-01T00:00:00Z", "16:00:00Z"),
+        ("tenant.acme.io/x", "2099-01-01T00:00:00Z", "16:00:00Z"),
+    ],
+)
+def test_only_the_gates_own_old_request_sets_the_clock(world, tmp_path, requester, start, limit):
+    put_runner(world)
+    world.put(EVICTION_REQUESTS, old_request(requester, start))
+    with gated(tmp_path, world) as site:
+        eventually(lambda: f"2026-07-01T{limit} at most" in denial(call(site)))
+        eventually(world.holds)
+    assert world.holds()[0]["status"]["limitTime"] == f"2026-07-01T{limit}"
+
+
+def fail_eviction(world):
+    """Fail the Eviction, and then its request, of which the Eviction watch sees nothing."""
+    world.put(EVICTIONS, ended())
+    world.bookmarks = False
+    (request,) = world.requests()
+    generation, conditions = request["metadata"]["generation"], ended()["status"]["conditions"]
+    status = {"observedGeneration": generation, "conditions": conditions}
+    world.put(EVICTION_REQUESTS, merged(request, {"status": status}))
+
+
+def test_failed_eviction_admits_the_pod_without_waiting_for_a_bookmark(world, site):
+    begin(world, site)
+    fail_eviction(world)
+    eventually(lambda: is_admitted(site))
+
+
+def test_failed_eviction_of_a_harmless_responder_does_not_end_the_wait(world, site):
+    begin(world, site)
+    fail_eviction(world)
+    eventually(lambda: is_admitted(site))
+    put_runner(world, SURGE_RESPONDER)
+    assert "busy=true" in denial(call(site))
+
+
+@pytest.mark.parametrize(("state", "intent"), [("Active", "Eviction"), ("Inactive", "Withdrawn")])
+def test_pod_that_is_busy_again_keeps_a_surge_that_has_started(world, site, state, intent):
+    put_runner(world, SURGE_RESPONDER, busy=False)
+    assert told(call(site))
+    eventually(world.requests)
+    world.grant()
+    eviction = under_way()
+    eviction["status"] = {"targetResponders": [{"name": SURGE_RESPONDER, "state": state}]}
+    world.put(EVICTIONS, eviction)
+    put_runner(world, SURGE_RESPONDER)
+    advance(world, minutes=1)
+    eventually(lambda: "busy=true" in call(site).response["status"]["message"])
+    noted = format_time(world.time.moment)
+    eventually(lambda: noted in annotations(world).values() or intent == "Withdrawn")
+    eventually(lambda: world.requests()[0]["spec"]["intent"] == intent)
 
 
 def test_pod_with_invalid_responders_is_held(world, site):
@@ -260,8 +402,12 @@ def test_cluster_policy_follows_namespace_labels(world, site):
     eventually(lambda: is_admitted(site))
 
 
-def test_policies_are_listed_if_they_cannot_be_watched(world, tmp_path):
-    world.watches_policies = False
+@pytest.mark.parametrize("fault", ["forbidden", "closed at once"])
+def test_policies_are_listed_if_they_cannot_be_watched(world, tmp_path, monkeypatch, fault):
+    world.watches_policies = fault != "forbidden"
+    world.closed = {POLICIES}
+    monkeypatch.setattr(informer, "_FIRST_BACKOFF", 10_000)  # so that no relist finds the policy
+    monkeypatch.setattr(informer, "_MAX_BACKOFF", 10_000)
     put_runner(world, busy=False)
     with gated(tmp_path, world) as site:
         assert is_admitted(site)
@@ -283,13 +429,12 @@ def test_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
     put_runner(world)
     with gated(tmp_path, world) as site:
         assert "(probes are off" in denial(call(site))
+        eventually(world.holds)
     (tmp_path / "on").mkdir()
     with gated(tmp_path / "on", world, wait_probes=True) as site:
-        world.patch_request({PROBE_PROBLEM_ANNOTATION: "it answered 503"})
+        world.patch_hold(status={"probeProblem": "it answered 503"})
         eventually(lambda: "port admin answers 200 (it answered 503)" in denial(call(site)))
-        world.patch_request(
-            {PROBE_PROBLEM_ANNOTATION: None, PROBE_PASSED_ANNOTATION: format_time(NOW)}
-        )
+        world.patch_hold(status={"probeProblem": None, "probePassedTime": format_time(NOW)})
         eventually(lambda: is_admitted(site))
         advance(world, seconds=10)
         assert "(no recent answer)" in denial(call(site))
@@ -299,7 +444,7 @@ def test_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
 def test_retry_long_after_the_last_record_spares_a_new_successor(world, site, age, code):
     put_runner(world)
     assert denial(call(site))
-    eventually(world.requests)
+    eventually(world.holds)
     advance(world, minutes=4)
     created = format_time(world.time.moment - timedelta(seconds=age))
     put_runner(world, uid=OTHER_UID, creationTimestamp=created)
@@ -307,38 +452,29 @@ def test_retry_long_after_the_last_record_spares_a_new_successor(world, site, ag
     assert denial(call(site), code)
 
 
-def test_request_from_an_earlier_release_gets_the_held_label(world, site):
-    begin(world, site)
-    request = world.requests()[0]
-    assert annotations(world).keys().isdisjoint(HOLD_ANNOTATIONS)
-    del request["metadata"]["labels"][HELD_LABEL]
-    world.patch_request({})
-    eventually(lambda: told(call(site)) and is_marked(world))
-
-
-# --- pods without responders beside started pods ------------------------------------------------
+# --- pods without responders beside pods with some -----------------------------------------------
 
 
 def put_plain_pod(world, name, app):
     world.put_pod(metadata={"name": name, "uid": f"uid-{name}", "labels": {"app": app}})
 
 
-def test_pod_is_queued_only_while_it_shares_a_pdb_with_a_started_pod(tmp_path):
+def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(tmp_path):
     world = World()
     for app in ("db", "web"):
         spec = {"selector": {"matchLabels": {"app": app}}}
-        world.put(DISRUPTION_BUDGETS, {"metadata": {"name": app}, "spec": spec})
+        world.put(
+            DISRUPTION_BUDGETS, {"metadata": {"name": app, "namespace": "default"}, "spec": spec}
+        )
         put_plain_pod(world, f"{app}-1", app)
     world.put_pod(FAILOVER, metadata={"labels": {"app": "db"}})
     with gated(tmp_path, world) as site:
-        assert is_admitted(site, pod="db-1")
-        assert "list poddisruptionbudgets" not in world.asked
-        assert told(call(site))
-        eventually(world.requests)
         assert is_admitted(site, pod="web-1")
+        assert is_admitted(site, pod="web-1")
+        assert world.asked.count("list pods app=web") == 1
         assert "other pods of PodDisruptionBudget db" in denial(call(site, pod="db-1"))
-        eventually(lambda: len(world.requests()) == 2)
-        assert QUEUED_ANNOTATION in world.requests()[1]["metadata"]["annotations"]
+        eventually(world.requests)
+        assert QUEUED_ANNOTATION in annotations(world)
 
 
 # --- successors ---------------------------------------------------------------------------------

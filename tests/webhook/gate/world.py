@@ -16,7 +16,14 @@ from cluster.client import Page, WatchEvent
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Unreachable
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, PODS, POLICIES, Resource
+from cluster.resources import (
+    DISRUPTION_BUDGETS,
+    EVICTION_REQUESTS,
+    EVICTIONS,
+    PODS,
+    POLICIES,
+    Resource,
+)
 from rules.api import RESPONDERS_ANNOTATION
 from rules.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.webhook.reviews import NOW, POD_UID, Json, eviction, review
@@ -79,6 +86,11 @@ class World:
         self.forbidden: set[Resource] = set()
         """Other resources that the webhook may not list."""
         self.watches_policies = True
+        self.closed: set[Resource] = set()
+        """The resources whose watches end at once, as behind some proxies."""
+        self.stalled: set[Resource] = set()
+        """The resources whose watches stay open and report nothing."""
+        self.bookmarks = True
         self._objects: dict[tuple[str, Key], Json] = {}
         self._events: list[tuple[str, str, Json]] = []
 
@@ -213,7 +225,7 @@ class World:
             raise NotFound("the server could not find the requested resource")
         if resource is DISRUPTION_BUDGETS and namespace:
             self.asked.append(f"list {resource.name}")
-        assert namespace == "" or resource in (DISRUPTION_BUDGETS, POLICIES)
+        assert namespace == "" or resource in (DISRUPTION_BUDGETS, POLICIES, EVICTIONS)
         assert selector == (GATE_LABEL if resource is EVICTION_REQUESTS else "")
         version = str(len(self._events))
         found = [doc for (name, _), doc in self._objects.items() if name == resource.name]
@@ -230,13 +242,13 @@ class World:
             raise Forbidden("forbidden", f"watch {resource.name}")
         opened()
         told = int(version)
-        while True:
-            while told < len(self._events):
+        while resource not in self.closed:
+            while told < len(self._events) and resource not in self.stalled:
                 kind, name, document = self._events[told]
                 told += 1
                 if name == resource.name:
                     yield WatchEvent(kind, Raw(json.dumps(document).encode()))
-                else:  # the resource version goes on for all
+                elif self.bookmarks:  # the resource version goes on for all
                     mark = {"metadata": {"resourceVersion": str(told)}}
                     yield WatchEvent("BOOKMARK", Raw(json.dumps(mark).encode()))
             await asyncio.sleep(0.005)

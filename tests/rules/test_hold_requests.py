@@ -1,0 +1,90 @@
+"""What a pod's requests and its Eviction mean for its hold, also if Usher 0.3 wrote them."""
+
+import pytest
+
+from rules._hold.old_format import HELD_LABEL, WAIT_REASON_ANNOTATION, WAIT_START_ANNOTATION
+from rules._hold.requests import awaits_responders, first_hold
+from rules._slot_requests import SLOTS_ANNOTATION
+from rules.api import EVICTOR, Eviction, EvictionRequest, ObjectMeta
+from rules.decode import decode_model
+from rules.request_metadata import (
+    CALLER_PREFIX,
+    DRAIN_REQUESTER,
+    GATE_REQUESTER,
+    QUEUED_ANNOTATION,
+)
+from rules.times import format_time
+from tests.rules.test_holds import NEW, at, call, inputs, limit, review
+
+STARTED = {WAIT_START_ANNOTATION: format_time(at(-60))}
+WAITING = STARTED | {WAIT_REASON_ANNOTATION: "busy", f"{CALLER_PREFIX}0": format_time(at(-1))}
+QUEUED = {QUEUED_ANNOTATION: format_time(at(-1)), SLOTS_ANNOTATION: "true"}
+
+
+def request(annotations, intent="Withdrawn", requester=GATE_REQUESTER, labels=(), **status):
+    metadata = {"annotations": annotations, "labels": dict.fromkeys(labels, ""), "generation": 1}
+    spec = {"intent": intent, "requester": requester}
+    return decode_model(EvictionRequest, {"metadata": metadata, "spec": spec, "status": status})
+
+
+def first(*requests, eviction=None):
+    return first_hold("shop", NEW.spec.pod, "node-1", requests, eviction)
+
+
+@pytest.mark.parametrize(
+    ("old", "phase", "minutes"),
+    [
+        (request(WAITING, labels=[HELD_LABEL]), "Waiting", 180),
+        (request(WAITING), "Released", 180),
+        (request(STARTED | QUEUED, labels=[HELD_LABEL]), "Responding", 180),
+        (request(STARTED, "Eviction"), "Responding", 180),
+        (request(STARTED | QUEUED, requester=DRAIN_REQUESTER), "Responding", 180),
+        (request(STARTED), "", 240),
+        (request(WAITING, requester="tenant.acme.io/x", labels=[HELD_LABEL]), "", 240),
+        (request(STARTED | QUEUED, "Eviction", "tenant.acme.io/x"), "", 240),
+    ],
+)
+def test_old_clock_carries_over_only_from_ushers_own_open_requests(old, phase, minutes):
+    hold = first(old)
+    assert hold.status.phase == phase
+    assert limit(hold, inputs("busy"), 0) == limit(call(hold, inputs("busy")), inputs("busy"), 9)
+    assert limit(hold, inputs("busy"), 0) == minutes
+
+
+def test_old_clock_outlasts_a_quiet_minute_only_while_the_pod_is_busy():
+    hold = first(request(WAITING, labels=[HELD_LABEL]))
+    assert review(hold, 3, is_busy=True).status.clocks.start_time == at(-60)
+    assert review(hold, 3) is None
+
+
+def test_clock_starts_with_the_earliest_path():
+    old = request(WAITING)
+    for created, expected in ((-30, 180), (-90, 150)):
+        eviction = Eviction(metadata=ObjectMeta(creation_timestamp=at(created)))
+        assert limit(first(old, eviction=eviction), inputs("busy"), 0) == expected
+
+
+def failed(reason, generation=1):
+    condition = {"type": "Failed", "status": "True", "reason": reason}
+    return request({}, "Eviction", conditions=[condition], observedGeneration=generation)
+
+
+@pytest.mark.parametrize(
+    ("open_request", "active", "expected"),
+    [
+        (request(QUEUED), None, True),
+        (request({}, "Eviction"), None, True),
+        (request({}, "Eviction"), "db.acme.io/failover", True),
+        (request({}, "Eviction"), EVICTOR, False),
+        (failed("DeadlineExceeded"), None, False),
+        (failed("DeadlineExceeded", generation=2), None, True),
+        (failed("CanceledDueToNoRequesters"), None, True),
+    ],
+)
+def test_request_awaits_responders_until_they_finish_or_fail(open_request, active, expected):
+    status = {
+        "targetResponders": [{"name": active, "state": "Active"}],
+        "responders": [{"name": active}],
+    }
+    eviction = active and decode_model(Eviction, {"status": status})
+    assert awaits_responders(open_request, eviction) is expected
