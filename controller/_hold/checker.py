@@ -1,5 +1,6 @@
 """Tells the controller's reconcilers whether a policy holds a pod, and records that they asked."""
 
+from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import partial
@@ -46,6 +47,8 @@ class WaitChecker:
 
     Methods that read may raise ClusterFailure and DecodeError, unless they return a decision.
     """
+
+    count_expiry: Callable[[], None]
 
     def __init__(
         self,

@@ -49,11 +49,13 @@ class _ContainerStatus(ApiType):
 
 class StatusWithInitContainers(StatusWithPhase):
     init_container_statuses: tuple[_ContainerStatus, ...] = ()
+    container_statuses: tuple[_ContainerStatus, ...] = ()
 
     @property
     def is_initializing(self) -> bool:
-        """Whether the pod is Pending, but has started an init container."""
-        states = (each for c in self.init_container_statuses for each in (c.state, c.last_state))
+        """Whether the pod is Pending, but has started a container."""
+        containers = (*self.init_container_statuses, *self.container_statuses)
+        states = (each for c in containers for each in (c.state, c.last_state))
         return self.phase == "Pending" and any(each != _ContainerState() for each in states)
 
 

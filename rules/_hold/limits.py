@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from rules._hold.conditions import PolicyWait, Unmet, WaitingPod, policy_waits
 from rules._hold.record import CLOCK_ERROR, Clocks, ConditionKind, PolicyClock
+from rules._hold.windows import next_close_time
 from rules.policies import AnyPolicy, HttpGet
 from rules.times import add_duration, format_duration, format_time
 
@@ -88,11 +89,7 @@ def decide_wait(pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime) 
             if last
             else NOT_HELD._replace(clocks=clocks)
         )
-    # A window may close before another policy lets go, so look ahead until nothing holds the pod.
-    until, later, ahead = now, claims, clocks
-    while (end := max((each.end for each in later), default=until)) > until:
-        until = end
-        later, ahead = _claims(waits, pod, ahead, cap, until)
+    until, later = _look_ahead(waits, pod, claims, clocks, cap, now)
     reason = _reason(holding, cap, now)
     return WaitDecision(
         f"{reason}; waiting until {format_time(until)} at most" if later else reason,
@@ -149,6 +146,25 @@ def _claims(
     has_start = stored.start_time or any(c.condition != ConditionKind.PROBE for c in clocks)
     clocks.sort(key=lambda each: each.policy)  # caches list policies in any order
     return claims, Clocks(start if has_start else None, attempt, tuple(clocks))
+
+
+def _look_ahead(
+    waits: Sequence[PolicyWait],
+    pod: WaitingPod,
+    claims: list[_Claim],
+    clocks: Clocks,
+    cap: timedelta,
+    time: datetime,
+) -> tuple[datetime, list[_Claim]]:
+    """Return when nothing holds the pod if only time passes, and what is still unmet then.
+
+    A window that closes before another policy lets go defers that policy's clock again.
+    """
+    windows = [w for wait in waits if len(waits) > 1 and not wait.error for w in wait.spec.windows]
+    while (end := max((each.end for each in claims), default=time)) > time:
+        time = min((end, *(next_close_time(window, time) for window in windows)))
+        claims, clocks = _claims(waits, pod, clocks, cap, time)
+    return time, claims
 
 
 def _started(stored: datetime | None, now: datetime) -> datetime:

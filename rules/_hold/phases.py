@@ -4,7 +4,7 @@ The gate, the controller and the commands all ask :func:`decide_hold`. Attempts 
 through :func:`record_attempt`, and the controller ends holds with :func:`review_hold`.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
@@ -44,6 +44,7 @@ MAINTENANCE_GAP: Final = timedelta(hours=2) + _RARE_RECORD
 """Calls at most two hours apart belong to one maintenance. The last one may not be recorded."""
 _REQUEST_DELAY: Final = timedelta(seconds=15)
 """How long after a call the gate's request may still be missing from the controller's cache."""
+_WAIT_KINDS: Final = frozenset({ConditionKind.TIME, ConditionKind.WORK})
 _MAX_TEXT: Final = 1024
 _RESPONDING_REASON: Final = "the pod waits for a slot or for its responders"
 
@@ -249,6 +250,8 @@ def review_hold(
         return hold
     if not seen.gate_call and (cause := _give_up_cause(hold, seen.node, patience, now)):
         hold = _without_clocks(hold, {ConditionKind.PROBE})
+        if hold.status.phase == Phase.RELEASED:  # the override was for the drain that used it
+            hold = _without_override(hold)
         hold = _step(hold, Step.GIVE_UP, reason=cause, probe_passed_time=None, probe_problem="")
     if hold.is_open or seen.node.drain is NodeDrainState.NONE:
         hold = replace(hold, status=_with_drain(hold.status, seen.node))
@@ -294,17 +297,19 @@ def _without_met_clocks(
     met = {name for name, since in seen.met_since.items() if now - since >= MET_TIME}
     running = {each.policy for each in clocks.policies if each.condition != ConditionKind.PROBE}
     if running <= met and not seen.is_busy:
-        hold = _without_clocks(hold, {ConditionKind.TIME, ConditionKind.WORK})
+        hold = _without_clocks(hold, _WAIT_KINDS)
         return hold if seen.gate_call else _without_override(hold)
     if (
         hold.is_waiting and quiet < WAIT_RETRY_WINDOW
     ):  # another policy's retries are recorded rarely
         return hold
     kept = (c for c in clocks.policies if c.policy not in met or c.condition == ConditionKind.PROBE)
-    return _with(hold, clocks=replace(clocks, policies=tuple(kept)))
+    hold = _with(hold, clocks=replace(clocks, policies=tuple(kept)))
+    # Without any clock, a policy that is added would count from the start of the maintenance.
+    return _without_clocks(hold, _WAIT_KINDS) if running and running <= met else hold
 
 
-def _without_clocks(hold: EvictionHold, kinds: set[ConditionKind]) -> EvictionHold:
+def _without_clocks(hold: EvictionHold, kinds: Collection[ConditionKind]) -> EvictionHold:
     clocks, is_probe = hold.status.clocks, ConditionKind.PROBE in kinds
     kept = tuple(each for each in clocks.policies if each.condition not in kinds)
     if is_probe:

@@ -6,11 +6,16 @@ from zoneinfo import ZoneInfo
 
 from rules._durations import policy_duration
 from rules.policies import WEEKDAYS, MaintenanceWindow
+from rules.times import add_duration
 
 
 def next_open_time(windows: Iterable[MaintenanceWindow], now: datetime) -> datetime:
     """Return when a maintenance window next opens, or ``now`` if one is open or there are none."""
     return max(now, min((next(_opening_times(window, now)) for window in windows), default=now))
+
+
+def next_close_time(window: MaintenanceWindow, now: datetime) -> datetime:
+    return add_duration(next(_opening_times(window, now)), policy_duration(window.duration))
 
 
 def _opening_times(window: MaintenanceWindow, now: datetime) -> Iterator[datetime]:

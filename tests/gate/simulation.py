@@ -194,9 +194,12 @@ class GateLink(Link):
             return await self._call(lambda: self._world.write_hold(document))
         return await super().replace(resource, key, document)
 
-    async def merge(self, resource, key, patch, **_):
+    async def apply(self, resource, key, document, **options):
         if resource.name == POLICIES:  # its status
             return self._world.find(POLICIES, key.name)
+        return await super().apply(resource, key, document, **options)
+
+    async def merge(self, _resource, key, patch, **_):
         return await self._call(lambda: self._world.merge_request(key.name, patch))
 
 

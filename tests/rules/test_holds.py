@@ -242,6 +242,17 @@ def test_policy_that_stays_unmet_does_not_keep_anothers_clock(minutes, expected)
     assert limit(hold, inputs("busy", "job", busy=False), 10) == 60
 
 
+def test_policy_that_is_added_does_not_inherit_a_cleared_clock():
+    hold = review(call(NEW, inputs("busy")), 30, met_since=met("busy", 1), is_busy=True)
+    assert limit(hold or NEW, inputs("busy", "job", busy=False), 300) == 360
+
+
+def test_override_that_was_used_ends_with_its_drain():
+    hold = call(overridden(call(NEW, inputs("busy"))), inputs("busy"), 1)
+    assert review(hold, 20, is_busy=True).is_overridden
+    assert not review(hold, 21, is_busy=True).is_overridden
+
+
 def test_probes_time_starts_again_after_a_drain_is_given_up():
     seen = inputs("busy", "probe", busy=False)
     hold = review(call(NEW, seen), 20, is_busy=True)
@@ -280,6 +291,15 @@ def test_limit_shown_first_is_the_limit_that_applies(names, minutes):
             assert hold.status.limit_time == at(minutes)
             assert not decide_hold(hold, seen, at(minute)).is_provisional
         assert decide_hold(hold, seen, at(minutes)).is_expired
+
+
+def test_limit_counts_a_window_that_closes_and_opens_again():
+    window = policy("window", atMost="2d", windows=[{"from": "12:00", "for": "3h"}])
+    seen, hold = inputs(window, policy("job", atMost="25h"), cap=10_000 * MINUTE), NEW
+    for minute in range(0, 73 * 60, 60):
+        assert limit(hold, seen, minute) == 73 * 60
+        hold = call(hold, seen, minute)
+    assert limit(hold, seen, 73 * 60) is None
 
 
 def test_message_names_the_condition_that_follows():
@@ -402,8 +422,9 @@ def test_override_and_started_responder_release_the_pod_and_say_why():
         ("Failed", {"state": {"terminated": {}}}, False),
     ],
 )
-def test_pod_is_initializing_once_it_has_started_a_container(phase, container, expected):
-    status = {"phase": phase, "initContainerStatuses": [container, {"state": {"waiting": {}}}]}
+@pytest.mark.parametrize("kind", ["initContainerStatuses", "containerStatuses"])
+def test_pod_is_initializing_once_it_has_started_a_container(kind, phase, container, expected):
+    status = {"phase": phase, kind: [container, {"state": {"waiting": {}}}]}
     assert decode_model(StatusWithInitContainers, status).is_initializing is expected
 
 
