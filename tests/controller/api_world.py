@@ -34,7 +34,6 @@ from cluster.resources import LEASES, Resource
 from cluster.server_time import ServerTime
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
-from rules.api import EVICTOR
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START, Store
 
@@ -164,9 +163,9 @@ class World:
             raise NotFound("there is no such object")
         bare = replace(write, apply={**write.apply, "metadata": metadata})
         with self.change() as store:
-            if manager == EVICTOR_MANAGER:
+            if manager in (EVICTOR_MANAGER, "usher-wait"):
                 (entry,) = bare.apply["status"]["responders"]
-                verdict = store.report(bare.key.name, EVICTOR, entry)
+                verdict = store.report(bare.key.name, entry["name"], entry)
             else:
                 verdict = store.apply(bare)
         if not verdict.allowed:

@@ -26,6 +26,7 @@ from webhook.review import decode
 from webhook.settings import WebhookSettings
 
 BUDGETS, POLICIES, HOLDS = "poddisruptionbudgets", "responderpolicies", "evictionholds"
+_OTHERS = (BUDGETS, POLICIES, HOLDS, "clusterresponderpolicies", "namespaces")
 LEASE = Key("usher-system", "usher-controller")
 
 
@@ -53,7 +54,7 @@ class StatefulWorld(World):
         self.evictor_calls = 0
         self.recorded = []
         """The Events."""
-        for resource in (BUDGETS, POLICIES, HOLDS):
+        for resource in _OTHERS:
             self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
 
     def later(self, delays, action, *arguments):
@@ -169,7 +170,7 @@ class StatefulWorld(World):
 class GateLink(Link):
     def __init__(self, world, loss):
         super().__init__(world, loss)
-        self.deaf_until |= {BUDGETS: 0.0, POLICIES: 0.0, HOLDS: 0.0}
+        self.deaf_until |= dict.fromkeys(_OTHERS, 0.0)
 
     def encoded_pages(self, resource, *_, **__):
         return super().encoded_pages(resource)

@@ -339,7 +339,7 @@ class Model:
         """Write a request. ``usher drain`` queues it, renews it, and claims an offered slot."""
         world, is_queued = self.world, schedule.tool == "usher drain"
         now = format_time(instant(world.seconds))
-        target = {"name": schedule.name, "uid": schedule.uid}
+        target = {"pod": {"name": schedule.name, "uid": schedule.uid}}
         intent = "Withdrawn" if is_queued else "Eviction"
         document = objects.request(name, target, 0, now, "drain.usher.dev/node", intent)
         times = {"usher.dev/queued-time": now, "usher.dev/last-call-time": now}
