@@ -89,7 +89,9 @@ class HoldStore:
                 is_unserved = isinstance(failure, NotFound) and not hold.is_stored
                 if is_unserved or conflicts > _MAX_CONFLICTS:
                     raise
-            hold = await self.refresh(hold)
+            was_stored, hold = hold.is_stored, await self.refresh(hold)
+            if was_stored and not hold.is_stored:  # only a later attempt may start a new clock
+                break
         return hold, hold
 
     async def write(self, hold: EvictionHold) -> EvictionHold:

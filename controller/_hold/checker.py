@@ -108,7 +108,8 @@ class WaitChecker:
         except ClusterFailure as failure:
             decision = decide_hold(hold, inputs, now).without_limit(write_problem(failure))
             return self._report(hold, decision)
-        return self._report(hold, decide_hold(stored, inputs, now))
+        decision = decide_hold(stored, inputs, now).without_limit("its hold was just deleted")
+        return self._report(hold, decision)
 
     async def check_since(self, key: Key, uid: str, since: datetime) -> WaitDecision:
         """Decide for a pod that nobody asked to evict, and store nothing.

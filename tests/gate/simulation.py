@@ -243,5 +243,5 @@ class Replica:
                 if work := pending.prepare(facts):
                     await work()
         except ClusterLookupError as failure:
-            pending.fail(failure)
+            pending.answers_anyway(failure)
         return json.loads(pending.decide(NO_FACTS))["response"].get("status", {})
