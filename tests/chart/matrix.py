@@ -192,6 +192,7 @@ MATRIX: Final[dict[str, Values]] = {
             "gatePatience": 0,
             "waitLimit": "1d12h",
             "waitProbes": True,
+            "reclaimTaints": ["acme.io/spot"],
             "annotateHeldNodes": True,
             "requestTTL": 3600,
             "orphanTTL": 31_536_000,

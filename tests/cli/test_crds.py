@@ -31,4 +31,4 @@ def test_json_is_one_list(usher: Usher) -> None:
 def test_native_clusters_need_the_policies_alone(usher: Usher) -> None:
     values = list(yaml.safe_load_all(usher("crds", "--mode", "native").stdout))
     assert values == json.loads(json.dumps(policy_definitions()))
-    assert len(values) == 2
+    assert len(values) == 3

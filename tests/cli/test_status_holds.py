@@ -19,8 +19,10 @@ from rules._hold.old_format import (
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
 )
+from rules._hold.record import EvictionHold
 from rules.api import API_VERSION, EVICTOR
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.decode import decode_model
+from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER
 from rules.progress import BLOCKED_MESSAGE, DEFERRED_MESSAGE
 from rules.request_metadata import GATE_REQUESTER
 from tests.cli.test_status import drawn
@@ -51,8 +53,21 @@ def waiting_request(labels=(HELD_LABEL,)):
     return structs.replace(found, metadata=metadata)
 
 
-def shown(evictions, requests):
-    return overview(leadership=None, evictions=pod_evictions(PODS, evictions, requests))
+def record(**changes):
+    status = {"phase": "Waiting", "reason": REASON, "limitTime": LIMIT, "lastCaller": "jane"}
+    status |= {"clocks": {"startTime": before(hours=1)}, "callers": {"0": before(minutes=1)}}
+    return {
+        "apiVersion": POLICY_API_VERSION,
+        "kind": "EvictionHold",
+        "metadata": {"name": uid("db-0"), "namespace": "db"},
+        "spec": {"pod": {"name": "db-0", "uid": uid("db-0")}},
+        "status": status | changes,
+    }
+
+
+def shown(evictions, requests, *records):
+    holds = [decode_model(EvictionHold, each) for each in records]
+    return overview(leadership=None, evictions=pod_evictions(PODS, evictions, requests, holds))
 
 
 def table(status):
@@ -64,7 +79,11 @@ def dump(*objects, node="node-1"):
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"nodeName": node}}
     items = [
         to_builtins(each, enc_hook=lambda time: time.isoformat())
-        | {"apiVersion": API_VERSION, "kind": type(each).__name__}
+        | (
+            {}
+            if isinstance(each, dict)
+            else {"apiVersion": API_VERSION, "kind": type(each).__name__}
+        )
         for each in objects
     ]
     return json.dumps({"apiVersion": "v1", "kind": "List", "items": [pod, *items]})
@@ -87,21 +106,27 @@ def dump(*objects, node="node-1"):
     ids=["first drain", "after an abandoned drain", "the evictor is held"],
 )
 def test_pod_held_by_the_gate_is_shown_with_its_limit(evictions, others):
-    status = shown(evictions, [waiting_request(), *others])
+    status = shown(evictions, others, record())
     assert f"db/db-0 1h held by a policy {REASON} limit in 3h" in table(status)
     assert f'held by a policy: "{REASON}"' in next(overview_lines(status))
     (pod,) = overview_json(status)["pods"]
     assert (pod["state"], pod["since"]) == ("waiting", before(hours=1))
-    assert pod["wait"] == {"message": REASON, "limit": LIMIT}
+    assert pod["wait"] == {"message": REASON, "limit": LIMIT, "caller": "jane"}
+    assert others or "requested by jane" in table(status)
 
 
 def test_hold_that_has_ended_is_not_shown():
     assert shown([], [waiting_request(labels=())]).evictions == []
+    assert shown([], [waiting_request()], record(phase="Abandoned")).evictions == []
 
 
-def test_dump_shows_a_pod_held_by_the_gate(usher):
-    run = usher("status", "-f", "-", "-o", "json", stdin=dump(waiting_request()))
-    assert json.loads(run.stdout)["pods"][0]["wait"] == {"message": REASON, "limit": LIMIT}
+@pytest.mark.parametrize(
+    ("stored", "caller"), [(record(), "jane"), (waiting_request(), None)], ids=["record", "0.3"]
+)
+def test_dump_shows_a_pod_held_by_the_gate(usher, stored, caller):
+    run = usher("status", "-f", "-", "-o", "json", stdin=dump(stored))
+    (pod,) = json.loads(run.stdout)["pods"]
+    assert pod["wait"] == {"message": REASON, "limit": LIMIT, "caller": caller}
 
 
 @pytest.mark.parametrize("expected", [{}, {"expectedCompletionTime": LIMIT}], ids=["new", "old"])

@@ -17,7 +17,6 @@ from controller.eviction.caches import (
     InformerCaches,
     eviction_cache_entry,
     read_pod,
-    request_cache_entry,
 )
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.plan import ReconcileKind
@@ -27,7 +26,7 @@ from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.measurements import REASONS, WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import WorkItem as RoutedItem
 from controller.metrics import MAX_OLDEST, Metrics, StateCollector
-from rules._hold.old_format import HELD_LABEL, WAIT_REASON_ANNOTATION
+from rules._hold.record import EvictionHold, HoldStatus
 from rules.api import EVICTOR, Eviction
 from rules.policies import WAIT_RESPONDER
 from rules.times import format_time
@@ -219,9 +218,9 @@ def _eviction(number: int, namespace: str, age: timedelta) -> Document:
     return document
 
 
-def _collector(view: InformerCaches, *, leads: Callable[[], bool]) -> CollectorRegistry:
+def _collector(view: InformerCaches, *, leads: Callable[[], bool], **more) -> CollectorRegistry:
     registry = CollectorRegistry()
-    registry.register(StateCollector(view, lambda: (3, 4), dict, lambda: START, leads))
+    registry.register(StateCollector(view, lambda: (3, 4), dict, lambda: START, leads, **more))
     return registry
 
 
@@ -302,14 +301,9 @@ def test_time_under_a_wait_policy_does_not_make_an_eviction_overdue():
         eviction(3, "released", WAIT_RESPONDER, has_finished=True),
         busy_again,
     )
-    target = target_of(objects.pod("p4", 4))
-    hold = objects.request("gate", target, 5, ended, "gate.usher.dev/eviction", "Withdrawn")
-    hold["metadata"] |= {
-        "labels": {HELD_LABEL: "true"},
-        "annotations": {WAIT_REASON_ANNOTATION: "busy"},
-    }
-    view.requests.replace([build_cache_entry(hold, request_cache_entry(hold))], 1)
-    assert _oldest(_collector(view, leads=lambda: True)) == {
+    holds = {(objects.NAMESPACE, objects.uid(4)): EvictionHold(status=HoldStatus("Waiting"))}
+    registry = _collector(view, leads=lambda: True, hold_of=lambda *pod: holds.get(pod))
+    assert _oldest(registry) == {
         ("control", "ResponderActive"): age.total_seconds(),
         ("released", "EvictorActive"): 60,
     }

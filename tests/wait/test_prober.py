@@ -1,0 +1,28 @@
+"""The prober keeps no copy of a pod that has changed since it was read."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+from cluster.key import Key
+from controller.wait._probe_turns import WorkloadTurn
+from controller.wait._prober import Prober, _ProbedPod
+from tests.controller.store import START
+
+
+@pytest.mark.parametrize("changes_during_read", [False, True])
+async def test_response_does_not_replace_a_newer_pod(changes_during_read):
+    pod, document = _ProbedPod(Key("shop", "db-0"), "uid", ("shop", "db")), {"metadata": {}}
+
+    async def get(*_):
+        await asyncio.sleep(0)
+        if changes_during_read:
+            prober.pod_changed(pod.uid)
+        return document
+
+    cluster = SimpleNamespace(get=get, time=SimpleNamespace(now=lambda: START))
+    prober = Prober(SimpleNamespace(cluster=cluster, waits=None))
+    prober._pods[pod.uid], prober._turns[pod.workload] = pod, WorkloadTurn("db")
+    await prober._probe(None, pod)
+    assert pod.document is (None if changes_during_read else document)
