@@ -35,6 +35,7 @@ PARAMETERS: Final[list[tuple[str, click.Command, str]]] = [
     ("controller.gatePatience", controller, "gate_patience"),
     ("controller.waitLimit", controller, "wait_limit"),
     ("controller.waitProbes", controller, "wait_probes"),
+    ("controller.reclaimTaints", controller, "reclaim_taint"),
     ("controller.annotateHeldNodes", controller, "annotate_held_nodes"),
     ("controller.nodeHealth.enabled", controller, "node_health"),
     ("controller.nodeHealth.requester", controller, "node_health_requester"),
