@@ -4,8 +4,9 @@ import os
 import re
 import signal
 import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from itertools import cycle
 from tempfile import TemporaryDirectory
 from urllib.request import ProxyHandler, build_opener
@@ -16,17 +17,26 @@ from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
-from tests.chart.released import THIRD
+from tests.chart.released import FOURTH, THIRD
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
 from tests.chart.small import SMALL
 from tests.controlplane import Mode
+from tests.controlplane.process import ChildProcess
 from tests.e2e.waiting import eventually, repeatedly
 
 pytestmark = pytest.mark.e2e
 
 # The gate's timeout and the readiness probe keep their defaults.
 _QUICK_START = {name: value for name, value in QUICK.items() if "startup" in name}
+_DATABASES, _RUNNERS = ["db-0", "db-1"], [f"runner-{number}" for number in range(10)]
+_LIMIT = r"waiting until (\S+) at most"
+# Generous, because a call that times out on a loaded machine evicts a pod that has no record yet.
+_PATIENT = {
+    "registration.gate.timeoutSeconds": 30,
+    "webhook.drainSeconds": 10,
+    "probes.readiness.failureThreshold": 30,
+}
 
 
 @pytest.fixture(scope="module", params=[Mode.CRD_1_30, Mode.NATIVE], ids=str)
@@ -99,18 +109,19 @@ def _wait_for_policy(pods, name):
     pods.cluster.await_rollout()
 
 
-def test_held_pods_stay_while_replicas_hang_or_stop(cluster, release, values):
+def _install_and_fail(release, values, namespace):
+    """Hold twelve pods, freeze one replica and then stop all. Return the scene and its pods."""
+    cluster = release.cluster
     release.install({**values, **_QUICK_START})
     cluster.await_rollout()
     release.await_verdicts()
-    scene, pods = Scene(cluster, "shop"), Pods(cluster, "shop")
+    scene, pods = Scene(cluster, namespace), Pods(cluster, namespace)
     _protect_busy_pods(pods)
-    databases, runners = ["db-0", "db-1"], [f"runner-{number}" for number in range(10)]
-    for name in databases:
+    for name in _DATABASES:
         pods.create(name, responder=True)
-    for name in runners:
+    for name in _RUNNERS:
         pods.create(name, app="runner", busy="true")
-    held = {*databases, *runners}
+    held = {*_DATABASES, *_RUNNERS}
     scene.wait_for_gate("db-0")
     _hold(pods, *held)
     _wait_for_policy(pods, "db-0")
@@ -137,22 +148,28 @@ def test_held_pods_stay_while_replicas_hang_or_stop(cluster, release, values):
     code, errors = pods.drain()
     assert (code, pods.names()) == (1, held)
     assert all(f"pod {name} {STILL_HELD}" in errors for name in held)
+    return scene, pods
 
+
+def test_held_pods_stay_while_replicas_hang_or_stop(cluster, release, values):
+    scene, pods = _install_and_fail(release, values, "shop")
     _scale(cluster, 1)
     scene.wait_for_gate("db-0")
-    for name in runners[1:]:
+    for name in _RUNNERS[1:]:
         idle = {"metadata": {"labels": {"busy": "false"}}}
         path = f"/api/v1/namespaces/shop/pods/{name}"
         cluster.call("PATCH", path, idle, content_type=MERGE_PATCH)
     with ThreadPoolExecutor() as threads:
         drain = threads.submit(pods.drain, "--pod-selector=busy!=true", "--timeout=10m")
-        for name in databases:
+        for name in _DATABASES:
             scene.finish(scene.await_turn(name))
     assert drain.result()[0] == 0, drain.result()
     eventually(lambda: pods.held() == pods.names() == {"runner-0"}, "only the busy pod is held")
 
     release.uninstall()
     eventually(lambda: pods.evict("runner-0") == 201, "nothing blocks after the uninstallation")
+    eventually(release.is_gone, "the pods are gone")
+    _install_and_fail(release, values, "reinstalled")
 
 
 def _scale(cluster, replicas):
@@ -161,10 +178,10 @@ def _scale(cluster, replicas):
     cluster.await_rollout()
 
 
-@pytest.fixture(scope="module")
-def released_source():
-    """The source of 72d18a9, in a directory that containers can read."""
-    git = ("git", "-c", "safe.directory=*", "archive", "72d18a9")
+@pytest.fixture
+def released_source(chart):
+    """The source that was released with ``chart``, in a directory that containers can read."""
+    git = ("git", "-c", "safe.directory=*", "archive", chart.stem)
     archive = subprocess.run(git, cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
         pytest.skip("needs the repository's history")
@@ -175,17 +192,17 @@ def released_source():
         yield folder
 
 
-def test_upgrade_and_rollback_during_a_hold(cluster, release, values, released_source):
-    # Generous, because 72d18a9 evicts the pod if a call times out on a loaded machine.
-    patient = {
-        "registration.gate.timeoutSeconds": 30,
-        "webhook.drainSeconds": 10,
-        "probes.readiness.failureThreshold": 30,
-    }
-    old_code = {"extraEnv": [{"name": "PYTHONPATH", "value": released_source}]}
-    old_values = flags({**values, **SMALL, **patient, **old_code})
-    release.helm("install", RELEASE, str(THIRD), "--create-namespace", *old_values)
-    cluster.await_rollout()
+def _install_released(release, chart, source, values):
+    old_code = {"extraEnv": [{"name": "PYTHONPATH", "value": source}]}
+    old_values = flags({**values, **SMALL, **_PATIENT, **old_code})
+    release.helm("install", RELEASE, str(chart), "--create-namespace", *old_values)
+    release.cluster.await_rollout()
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("chart", [THIRD], ids=["72d18a9"])
+def test_upgrade_and_rollback_during_a_hold(cluster, release, values, chart, released_source):
+    _install_released(release, chart, released_source, values)
     scene, pods = Scene(cluster, "upgraded"), Pods(cluster, "upgraded")
     for name in ("db-0", "db-1"):
         pods.create(name, responder=True)
@@ -195,7 +212,6 @@ def test_upgrade_and_rollback_during_a_hold(cluster, release, values, released_s
     eventually(lambda: pods.evict("runner") == 429 and "busy=true" in str(pods.answer), "it waits")
     assert [pods.evict("db-0"), pods.evict("db-1")] == [429, 429]
     turns = {name: scene.await_turn(name) for name in ("db-0", "db-1")}
-    assert pods.held() == set(), "72d18a9 does not label its holds"
 
     names = cycle(("db-1", "runner"))
     with repeatedly(lambda: pods.evict(next(names)), 0.2) as codes:
@@ -209,8 +225,107 @@ def test_upgrade_and_rollback_during_a_hold(cluster, release, values, released_s
         cluster.await_rollout()
     assert 429 in codes
     assert set(codes) <= {403, 429}
-    assert pods.held() == {"db-1", "runner"}, "the label outlives the rollback"
+    assert pods.held() == {"db-1", "runner"}, "the records outlive the rollback"
     cluster.plane.kubectl("label", "pod", "-n", pods.namespace, "runner", "busy-", check=True)
     eventually(lambda: pods.evict("runner") == 201, "the old gate admits the idle runner")
     scene.finish(turns["db-1"])
     eventually(lambda: pods.evict("db-1") == 201, "the old gate admits the finished pod")
+
+
+class _BusyRunner(Pods):
+    """A busy pod under a policy, and one way of evicting it: kubectl, usher or request."""
+
+    def __init__(self, cluster, namespace, tool, source):
+        self._scene = Scene(cluster, namespace)
+        super().__init__(cluster, namespace)
+        self._tool, self._source = tool, source
+        self._drain = ChildProcess(tool, cluster.folder / f"{namespace}.log")
+        _protect_busy_pods(self)
+        self._uid = self.create("runner", app="runner", busy="true")
+        if tool == "usher":  # it queues a pod that has a PDB
+            ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
+            cluster.call("PATCH", f"{self._path}/runner/status", ready, content_type=MERGE_PATCH)
+            flags = ("-n", namespace, "--selector=app=runner", "--min-available=0")
+            cluster.plane.kubectl("create", "pdb", "runners", *flags, check=True)
+
+    def __enter__(self):
+        self._scene.wait_for_gate("runner")
+        plane = self.cluster.plane
+        if self._tool == "request":
+            self._scene.ask("runner", self._uid)
+            return self
+        old_usher = [sys.executable, "-P", "-m", "cli.main"]
+        program = old_usher if self._tool == "usher" else [str(plane.binary("kubectl"))]
+        environment = {"KUBECONFIG": str(plane.kubeconfig()), "HOME": str(self.cluster.folder)}
+        self._drain.start(
+            [*program, "drain", self.namespace, "--force"],
+            {**os.environ, **environment, "PYTHONPATH": self._source},
+        )
+        return self
+
+    def __exit__(self, *_):
+        self._drain.stop(patience=0)
+
+    def shown_limits(self):
+        """The limits that the user has seen so far."""
+        is_request = self._tool == "request"
+        text = str(self._scene.eviction("runner")) if is_request else self._drain.log.read_text()
+        return re.findall(_LIMIT, text)
+
+    def gate_limit(self):
+        """The limit that the gate enforces now."""
+
+        def limits():
+            assert self.try_evict("runner") in (403, 429), self.answer
+            return re.findall(_LIMIT, self.answer["message"])
+
+        return eventually(limits, f"the gate names the limit in {self.namespace}")[0]
+
+    def finish(self):
+        self.cluster.plane.kubectl("label", "pod", "-n", self.namespace, "runner", "busy-")
+
+    def wait_until_gone(self):
+        try:
+            eventually(lambda: not self.names(), f"the pod in {self.namespace} leaves")
+        except AssertionError as error:
+            eviction = self._scene.eviction("runner")
+            raise AssertionError(f"{error}\n{eviction}\n{self._drain.tail()}") from None
+
+
+@pytest.mark.parametrize("chart", [FOURTH], ids=["05c503a4"])
+def test_upgrade_keeps_each_limit_and_rollback_shortens_none(
+    cluster, release, values, chart, released_source
+):
+    _install_released(release, chart, released_source, values)
+    with ExitStack() as drains:
+
+        def start(version):
+            """Hold one pod for each tool, and return the limits that are shown."""
+            runners = [
+                drains.enter_context(
+                    _BusyRunner(cluster, f"{version}-{tool}", tool, released_source)
+                )
+                for tool in ("kubectl", "request", "usher")
+            ]
+            return {each: eventually(each.shown_limits, each.namespace)[0] for each in runners}
+
+        old = start("old")
+        assert "usher.dev/queued-time" in str(cluster.call("GET", [*old][-1].requests))
+        release.upgrade({"extraEnv": []})
+        cluster.await_rollout()
+        for runner, limit in old.items():
+            eventually(runner.held, f"{runner.namespace} has a record")
+            assert runner.gate_limit() == runner.hold_statuses()["runner"]["limitTime"] == limit
+            assert set(runner.shown_limits()) == {limit}
+
+        new = start("new")
+        release.helm("rollback", RELEASE)
+        cluster.await_rollout()
+        for runner, limit in (old | new).items():
+            assert runner.names() == {"runner"}
+            shown = runner.shown_limits()
+            assert min(shown) == limit
+            assert max(shown) == limit or runner in new, "only a newer hold starts again"
+            runner.finish()
+        for runner in old | new:
+            runner.wait_until_gone()

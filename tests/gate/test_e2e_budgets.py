@@ -17,6 +17,7 @@ from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, controlled, gated
 from tests.gate.tools import KubectlDrain, UsherDrain, usher
 from tests.gate.workload import LABELS, compare
+from tests.wait.scene import hold_start
 
 pytestmark = pytest.mark.e2e
 
@@ -176,7 +177,7 @@ def waiting_pod_of_usher_drain_holds_no_slot(pdb, db, folder):
         eventually(lambda: "queued-time" in str(db.list("evictionrequests")), "db-0 is queued")
     assert db.get("pods", "db-0")["spec"]["nodeName"] == db.name
     assert drain.count("while its labels match busy=true")
-    assert "usher.dev/wait-start-time" in str(db.list("evictionrequests"))
+    assert hold_start(db, db.get("pods", "db-0"))
     db.patch(db.path("pods", "db-0"), {"metadata": {"labels": {"busy": None}}})
     drain.wait_with(db.respond)
 
