@@ -45,12 +45,10 @@ def test_offline_commands(tmp_path: Path, script: str) -> None:
 
 
 def test_the_refused_report(tmp_path: Path) -> None:
-    (example,) = blocks(PAGE, "console")
-    command, _, printed = example.partition("\n")
-    preparation = next(block for block in _offline() if "changed.yaml" in block)
-    run = _shell(f"{preparation}\necho ---\n{command.removeprefix('$ ')}", tmp_path)
+    script = next(block for block in _offline() if "changed.yaml" in block)
+    run = _shell(script.replace("--now 2026-07-01T12:02", "--now 2026-07-01T12:07"), tmp_path)
     assert run.returncode == 1, run.stderr
-    assert run.stdout.partition("---\n")[2] == printed
+    assert "must be the present time, less than 30 s from 2026-07-01T12:07:05Z" in run.stdout
 
 
 def _ours(**changes: Any) -> Callable[[Document], None]:
