@@ -94,7 +94,8 @@ class _Drain:
             return _Shortage(pods)
         rivals = {p.key: (p, m) for m in own.avoids for p in self._moving[m] if p.key not in names}
         needed, contested = count if apart else 1, {mark for _, mark in rivals.values()}
-        if not any(self._places(own, scheduler.count_marks(pods) if is_surge else ())):
+        staying = scheduler.count_marks(pods)
+        if not any(self._places(own, staying if is_surge else ())):
             least = most = count
         elif not self._lacks(needed + len(rivals), self._places(own), apart | contested):
             return _Shortage(pods)
@@ -102,6 +103,8 @@ class _Drain:
             places = list(self._places(own))
             least = self._lacks(needed, places, apart)
             is_raced = any(self._may_take(*rival, places) for rival in rivals.values())
+            # A replacement may also wait for the zone of a sibling, which the PDB then holds.
+            is_raced |= least > 0 and list(self._places(own, staying)) != places
             most = count if is_raced else least
             scheduler.causes[own] |= {mark[1] for mark in apart | contested}
         return _Shortage(pods, least, most, scheduler.causes[own])

@@ -159,3 +159,11 @@ def test_surges_that_race_for_one_node_may_block():
     objects = [pod(each, 0, SURGE_RESPONDER, spec=port()) for each in (WEB, OTHER)]
     outcome, _ = verdict(OLD, node("node-2"), *objects, pdb(WEB, 1, 1))
     assert outcome == "may-block"
+
+
+def test_place_that_a_sibling_must_leave_first_may_block():
+    """If the pod of zone b goes first, its replacement waits for the one that the PDB now holds."""
+    nodes = [node(f"node-{n}", {ZONE: zone}) for n, zone in enumerate("aba")]
+    pods = [pod(WEB, n, node=f"node-{n}", spec=apart("web", ZONE)) for n in range(2)]
+    found = verdict(*nodes, *pods, pdb(WEB, 2, 1), nodes=("node-0", "node-1"))
+    assert found == ("may-block", ["unschedulable-replacement"])
