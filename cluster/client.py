@@ -11,7 +11,7 @@ from msgspec import Raw, field
 from cluster.backoff import jittered
 from cluster.failures import NotFound, ServerFailure, Unreachable
 from cluster.key import Key
-from cluster.resources import PODS, Resource
+from cluster.resources import NODES, PODS, Resource
 from cluster.responses import RequestAttributes, decode, describe_error, raise_for_status
 from cluster.transport import JSON, STREAM_TIMEOUT, HttpRequest, Transport
 from cluster.watch import WATCH_SECONDS, WatchEvent, read_events
@@ -21,6 +21,8 @@ from rules.decode import Encoded
 Document = dict[str, Any]
 PAGE_SIZE: Final = 500
 """The page size for lists, as in client-go."""
+_NODE_PAGE_SIZE: Final = 100
+"""A node lists up to 50 images, so 500 nodes would add 20 MiB to the peak memory."""
 _APPLY: Final = "application/apply-patch+yaml"
 _MERGE: Final = "application/merge-patch+json"
 _METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
@@ -91,9 +93,9 @@ class Cluster(Transport):
         watch cache, in a single page.
         """
         call = RequestAttributes("list", resource, namespace)
-        token = ""
+        token, limit = "", _NODE_PAGE_SIZE if resource == NODES else PAGE_SIZE
         while True:
-            query = _selector_params(selector, fields) | {"limit": str(PAGE_SIZE)}
+            query = _selector_params(selector, fields) | {"limit": str(limit)}
             query |= {"continue": token} if token else _watch_cache_params(is_cache_enough)
             request = HttpRequest("GET", call, resource.path(namespace), query, accept=accept)
             page = decode(_ListResponse, await self._request(request))

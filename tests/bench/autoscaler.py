@@ -8,9 +8,10 @@ import argparse
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
-from tests.autoscaler.pool import BUSY, Pool
+from tests.autoscaler.pool import BUSY, DISABLED, Pool
 from tests.bench.contenders import peak_megabytes
 from tests.controller.program import running
 from tests.controlplane import Mode
@@ -44,14 +45,19 @@ def main() -> None:
             pool.wait_for_annotations(_HELD)
             pool.mark_unneeded()
             slowest = 0.0
-            for done, name in enumerate(_HELD, 1):
+            for name in _HELD:
                 pool.finish_work(name)
                 began = time.monotonic()
-                pool.wait_for_annotations(_HELD[done:])
+                eventually(partial(_is_released, pool, name), "the annotation is removed")
                 slowest = max(slowest, time.monotonic() - began)
             added = peak_megabytes(controller.pid) - baseline
     print(f"{count} nodes add {added:.0f} MiB to the controller's peak of {baseline:.0f}")
     print(f"a node loses its annotation at most {slowest:.1f} s after its hold ends")
+
+
+def _is_released(pool: Pool, name: str) -> bool:
+    metadata = pool.call("GET", f"/api/v1/nodes/{pool.real(name)}").body["metadata"]
+    return DISABLED not in metadata.get("annotations", {})
 
 
 def _node(number: int) -> dict[str, object]:

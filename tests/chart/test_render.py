@@ -832,6 +832,7 @@ def test_a_name_to_act_under_is_given_by_name_only() -> None:
         ({"controller": {"waitLimit": "365d1s"}}, "controller.waitLimit is 365d1s"),
         ({"controller": {"gatePatience": "0.5m"}}, "It must be 0 or at least 1m"),
         ({"controller": {"enabled": False, "waitProbes": True}}, "controller.waitProbes is true"),
+        ({"controller": {"enabled": False, "annotateHeldNodes": True}}, "HeldNodes is true"),
         ({"webhook": {"port": 8081}}, "must differ"),
         (
             {"controller": {"enabled": False, "nodeHealth": {"enabled": True}}},
