@@ -146,7 +146,10 @@ def _pdb_objection(
     status = budget.status
     is_first = not any(each.needs_slot for each in holders)
     if is_first and not candidate.needs_slot:
-        return ""  # the API server decides
+        # The API server decides, but it learns of a surge's scale-down only afterwards.
+        surges = [SURGE_RESPONDER in each.responders for each in (candidate, *holders)]
+        is_beside_surge = any(surges) and not surges[0]
+        return _USED_UP if is_beside_surge and len(holders) >= status.disruptions_allowed else ""
     if status.observed_generation < budget.metadata.generation:
         return _USED_UP
     # The status already accounts for the holders that are unready.

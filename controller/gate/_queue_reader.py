@@ -95,9 +95,14 @@ class QueueReader:
         return drains, {each: await self._read_replicas(namespace, each) for each in workloads}
 
     async def _check_wait(self, request: EvictionRequest) -> WaitDecision:
-        """Decide whether a policy holds the pod of a request that ``usher drain`` has queued."""
-        pod = request.spec.target.pod
-        if request.spec.requester == GATE_REQUESTER or not is_queued(request) or pod is None:
+        """Decide whether a policy holds the pod. Only for a queued drain is this an attempt."""
+        if (pod := request.spec.target.pod) is None:
+            return NOT_HELD
+        if not is_queued(request):
+            hold = self._core.waits.holds.get(request.metadata.namespace, pod.uid)
+            if hold and hold.is_waiting:
+                return WaitDecision(hold.status.reason, hold.status.limit_time)
+        if request.spec.requester == GATE_REQUESTER or not is_queued(request):
             return NOT_HELD
         # A blocked request is not granted in this pass, so a recent decision is good enough.
         decision = self._waits.get(pod.uid) if queued_reason(request) else None

@@ -185,6 +185,8 @@ class _EvictionSlotAllocator:
             each
             for each in state.held
             if wants_eviction(each.request)
+            # A held pod that stays in service is checked again when it goes, also by surge.
+            and (each.pod.needs_slot or not each.wait.holds)
             # Under a PDB, a waiting pod counts until it is back in the queue.
             and (not each.waiting_since or pdbs_for_pod(each.pod.pod, state.budgets or ()))
         ]

@@ -185,7 +185,7 @@ def test_defaults_are_those_of_the_program(path: str, command: click.Command, op
     if isinstance(parameter.type, Duration):
         assert parse_duration(str(default)) == parse_duration(parameter.default)
     else:
-        assert default == parameter.default
+        assert default == (list(parameter.default) if parameter.multiple else parameter.default)
 
 
 def test_every_guard_stands_there_as_it_is_by_default() -> None:

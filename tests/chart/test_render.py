@@ -303,7 +303,8 @@ _DEFINITION: Final = "CustomResourceDefinition"
 
 def test_natively_only_policies_are_defined() -> None:
     names = {each["metadata"]["name"] for each in rendered("native").all(_DEFINITION)}
-    assert names == {"responderpolicies.usher.dev", "clusterresponderpolicies.usher.dev"}
+    plurals = ("responderpolicies", "clusterresponderpolicies", "evictionholds")
+    assert names == {f"{plural}.usher.dev" for plural in plurals}
 
 
 @pytest.mark.parametrize(("case", "policy"), [("defaults", "keep"), ("crd", None)])

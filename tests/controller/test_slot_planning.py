@@ -6,8 +6,10 @@ import pytest
 
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.gate.queue_planning import GatedPod, QueueSnapshot, plan_queue_updates
+from rules._hold.limits import WaitDecision
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.node_drain import NodeDrainState
+from rules.policies import SURGE_RESPONDER
 from rules.request_metadata import GATE_REQUESTER
 from rules.times import format_time
 from tests.controller.store import START
@@ -97,6 +99,13 @@ def test_waiting_pod_holds_no_slot():
     pods = held("a")._replace(waiting_since=START), held("b", queued=0)
     assert plan(*pods) == {"b": "GRANT"}
     assert plan(*pods, budgets=[budget(5, 4)]) == {"a": "YIELD", "b": "BLOCK"}
+
+
+@pytest.mark.parametrize(("until", "action"), [(None, "BLOCK"), (START, "GRANT")])
+def test_surging_pod_gives_up_its_slot_while_a_policy_holds_it(until, action):
+    surging = pod("a", responders=(SURGE_RESPONDER,))
+    pods = held("a")._replace(pod=surging, wait=WaitDecision("", until)), held("b", queued=0)
+    assert plan(*pods, budgets=[budget(5, 4)]) == {"b": action}
 
 
 def test_request_that_was_active_for_long_survives_its_requeue():

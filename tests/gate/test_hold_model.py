@@ -168,8 +168,9 @@ class Schedule:
             return
         limit = self.shown[1]
         self.check(not unmet or time >= limit - SLACK, time, f"it left before {limit}")
-        returned = self.gap[1] if self.gap[0] < limit + retry + SLACK else 0
-        due = max(limit, returned, self.refused_until) + retry + SLACK
+        due = max(limit, self.refused_until) + retry + SLACK
+        if self.gap[0] < due:
+            due = max(due, self.gap[1] + retry + SLACK)
         self.check(time <= due, time, f"it was due at {due}")
 
 

@@ -219,3 +219,11 @@ def test_evictor_takes_valid_options_only_from_requests_that_it_acts_for():
     assert requested_options(ignored) == DeleteOptions()
     background = request(stored | {"background": "true"})
     assert requested_options([*ignored, background]) == DeleteOptions(grace_period_seconds=0)
+
+
+@pytest.mark.parametrize(("healthy", "is_blocked"), [(5, True), (6, False)])
+def test_pod_without_responders_leaves_room_for_a_surges_scale_down(healthy, is_blocked):
+    plain, surging = pod("a", responders=()), pod("b", responders=(SURGE_RESPONDER,))
+    pdbs = [budget(healthy, 4)]
+    assert (find_blocker(plain, [surging], pdbs) is not None) is is_blocked
+    assert find_blocker(surging, [plain], pdbs) is None

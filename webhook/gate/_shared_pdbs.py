@@ -1,7 +1,7 @@
-"""Find out whether a pod shares a PDB with a pod whose responders may take it out of service.
+"""Find out whether a pod shares a PDB with a pod that has responders.
 
-The API server does not count such a pod until it turns unready, and the controller does not see an
-eviction that is in flight. So every pod of that PDB takes a slot in the controller's queue.
+The API server does not count such a pod until it turns unready or surge removes it, and the
+controller does not see an eviction in flight. So every pod of that PDB takes a slot.
 """
 
 import asyncio
@@ -22,12 +22,11 @@ from cluster.informer import Informer
 from cluster.lookups import LookupClient
 from cluster.resources import DISRUPTION_BUDGETS, PODS
 from cluster.store import Index, Store
-from rules._hold.responders import may_disrupt
 from rules.api import ApiType
 from rules.decode import decode
 from rules.facts import PodToEvict
 from rules.mutation import ApiMode
-from rules.policies import LabelSelector, selector_matches
+from rules.policies import WAIT_RESPONDER, LabelSelector, selector_matches
 from webhook.gate._findings import EvictionCall
 from webhook.gate.cache import GateCache
 from webhook.gate.decision import classify_pod
@@ -80,7 +79,7 @@ class SharedPdbs:
         )
 
     async def shared_pdb(self, call: EvictionCall, pod: PodToEvict) -> str:
-        """Return the name of a PDB that selects ``pod`` and a pod with such responders, or ""."""
+        """Return the name of a PDB that selects ``pod`` and a pod with responders, or ""."""
         try:
             for pdb in _selecting(await self._pdbs(call.namespace), pod):
                 if await self._has_responders(call, pdb):
@@ -120,7 +119,7 @@ class SharedPdbs:
                 pods = map(LookupClient.decode_pod_to_evict, documents)
                 lists = (classify_pod(pod, "", self._mode, call.now).responders for pod in pods)
                 found = self._is_shared[key] = any(
-                    may_disrupt(r.name for r in each) for each in lists
+                    r.name != WAIT_RESPONDER for each in lists for r in each
                 )
             return found
 

@@ -459,7 +459,8 @@ def put_plain_pod(world, name, app):
     world.put_pod(metadata={"name": name, "uid": f"uid-{name}", "labels": {"app": app}})
 
 
-def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(tmp_path):
+@pytest.mark.parametrize("responder", [FAILOVER, SURGE_RESPONDER])
+def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(tmp_path, responder):
     world = World()
     for app in ("db", "web"):
         spec = {"selector": {"matchLabels": {"app": app}}}
@@ -467,7 +468,8 @@ def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(tmp_path):
             DISRUPTION_BUDGETS, {"metadata": {"name": app, "namespace": "default"}, "spec": spec}
         )
         put_plain_pod(world, f"{app}-1", app)
-    world.put_pod(FAILOVER, metadata={"labels": {"app": "db"}})
+    world.put_pod(responder, metadata={"labels": {"app": "db"}})
+    world.put_pod(WAIT_RESPONDER, metadata={"name": "web-2", "labels": {"app": "web"}})
     with gated(tmp_path, world) as site:
         assert is_admitted(site, pod="web-1")
         assert is_admitted(site, pod="web-1")
