@@ -139,6 +139,14 @@ _ALL = (
         first_build_seconds=75,
     ),
     Binary(
+        name="aggregated",
+        title="an aggregated API server on k8s.io/apiserver 0.37.2",
+        module=TESTS,
+        sources=("chart/aggregated",),
+        first_build_seconds=20,
+        is_for_tests=False,
+    ),
+    Binary(
         name="gowebhook",
         title="Go webhook for benchmarks",
         module=TESTS,
