@@ -115,6 +115,7 @@ def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str
     eventually(lambda: cluster.plane.request(*retry)[0] == 201, "the retry is admitted")
     eventually(lambda: not cluster.exists("/api/v1/namespaces/shop/pods/db-0"), "it is evicted")
 
+    _hold_a_requested_pod_to_its_limit(cluster)
     _let_a_node_fail_and_recover(cluster, scene)
     _leave_an_eviction_without_requests(cluster)
     # Last: whoever takes over after more than 30 s removes nothing because of its age for a while.
@@ -251,6 +252,23 @@ def _leave_a_policy_of_former_values(cluster: Cluster) -> None:
         if any(each["name"] == "controller" for each in pod["spec"]["containers"]):
             kill_group(cluster.pid(pod["metadata"]["name"], "controller"))
     eventually(lambda: not cluster.exists(f"{path}/{name}"), "it is removed")
+
+
+def _hold_a_requested_pod_to_its_limit(cluster: Cluster) -> None:
+    """The controller creates and deletes its EvictionHold, and both programs read it uncached."""
+    scene, pods = Scene(cluster, "jobs"), Pods(cluster, "jobs")
+    policy = {
+        "apiVersion": POLICY_API_VERSION,
+        "kind": "ResponderPolicy",
+        "metadata": {"name": "jobs"},
+        "spec": {"podSelector": {}, "wait": {"atMost": "3s"}},
+    }
+    cluster.call("POST", f"/apis/{POLICY_API_VERSION}/namespaces/jobs/responderpolicies", policy)
+    uid = pods.create("job-0")
+    scene.wait_for_gate("job-0")
+    scene.ask("job-0", uid)
+    eventually(lambda: not pods.names() and not pods.hold_statuses(), "pod and hold are gone")
+    cluster.call("DELETE", "/api/v1/nodes/jobs")  # node health would count it as failed
 
 
 def _let_a_node_fail_and_recover(cluster: Cluster, scene: Scene) -> None:

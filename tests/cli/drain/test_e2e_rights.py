@@ -9,11 +9,13 @@ from typing import Any, Final, NamedTuple
 import pytest
 import yaml
 
+from rules.policies import POLICY_API_VERSION
 from tests.cli.drain.bed import Bed
 from tests.controller.program import prepared, running
 from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
+from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
 
@@ -55,12 +57,15 @@ class Right(NamedTuple):
 
 
 RULES: Final = _drainer()
-RIGHTS: Final = [
+_ALL: Final = [
     Right(place, resource, verb)
     for place, rule in enumerate(RULES)
     for resource in rule["resources"]
     for verb in rule["verbs"]
 ]
+RIGHTS: Final = [each for each in _ALL if each.resource != "evictionholds"]
+HOLD_RIGHTS: Final = [each for each in _ALL if each not in RIGHTS]
+"""A role that was written for an earlier release lacks these, and must still drain."""
 
 
 @pytest.fixture(scope="module")
@@ -131,6 +136,35 @@ def test_one_right_less_fails_with_its_name(bed: Bed) -> None:
         assert [each for each in pool.map(missing, RIGHTS) if each] == []
     assert bed.intents() == {}
     assert not bed.is_cordoned
+
+
+def test_missing_right_on_holds_is_named_and_stops_no_drain(bed: Bed) -> None:
+    own = Bed(bed.cluster)
+    uid = own.create_pod("db-0", "db.acme.io/failover")["metadata"]["uid"]
+    accounts = {
+        right.verb: _account(bed.cluster, f"holds-{right.verb}", right.taken_from(RULES))
+        for right in HOLD_RIGHTS
+    }
+    assert accounts.keys() == {"get", "list", "watch", "patch", "delete"}
+    said = _says(own, accounts["watch"], "drain", own.node, "--force", "--timeout=3s")
+    assert "to watch evictionholds" in said, said
+    assert own.intents() == {"db-0": "Eviction"}
+    hold = {
+        "apiVersion": POLICY_API_VERSION,
+        "kind": "EvictionHold",
+        "metadata": {"name": uid},
+        "spec": {"pod": {"name": "db-0", "uid": uid}},
+        "status": {"phase": "Waiting", "clocks": {"startTime": ago()}, "lastCallTime": ago()},
+    }
+    holds = f"/apis/{POLICY_API_VERSION}/namespaces/{own.users.namespace}/evictionholds"
+    assert own.cluster.api("POST", holds, hold).ok
+    override = ("annotate", "evictionhold", uid, "usher.dev/release=true")
+    for verb in ("get", "patch"):
+        run = own.cluster.kubectl(own.users.namespace, f"--kubeconfig={accounts[verb]}", *override)
+        assert f'cannot {verb} resource "evictionholds"' in run.stderr
+    for verb in ("list", "delete"):
+        run = own.run("drain", own.node, "--withdraw", kubeconfig=accounts[verb])
+        assert (run.returncode, f"to {verb} evictionholds" in run.stderr) == (0, True), run.stderr
 
 
 def test_the_role_is_enough(bed: Bed) -> None:
