@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, nullcontext
-from functools import partial
+from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 import msgspec
@@ -13,9 +13,9 @@ from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import Resource
-from cluster.store import Change, Index, Store
+from cluster.store import Change, CompactCachedObject, Index, Store
 from rules._hold.record import EvictionHold, new_hold
-from rules.decode import decode
+from rules.decode import Encoded, decode, read
 from rules.policies import POLICY_GROUP, POLICY_VERSION
 
 HOLDS: Final = Resource(POLICY_GROUP, POLICY_VERSION, "evictionholds")
@@ -23,6 +23,21 @@ _MAX_CONFLICTS: Final = 3
 
 HoldChange: TypeAlias = Callable[[EvictionHold], EvictionHold]
 """A pure function that returns its argument if there is nothing to write."""
+
+
+@dataclass(frozen=True, slots=True)
+class _PackedHold(CompactCachedObject[EvictionHold]):
+    """A record as JSON, which takes half the memory."""
+
+    data: bytes
+
+    def unpack(self) -> EvictionHold:
+        return read(EvictionHold, self.data)
+
+
+def _pack(document: Encoded) -> _PackedHold:
+    # The encoder's buffer is larger than its result, so keep a copy.
+    return _PackedHold(bytes(memoryview(msgspec.json.encode(decode(EvictionHold, document)))))
 
 
 class HoldStore:
@@ -43,7 +58,7 @@ class HoldStore:
             pod=Index(lambda entry: (entry.key.namespace, entry.value.spec.pod.name))
         )
         self.informer: Informer[EvictionHold] = Informer(
-            cluster, HOLDS, partial(decode, EvictionHold), by_pod, self._changed, failures
+            cluster, HOLDS, _pack, by_pod, self._changed, failures
         )
 
     def __iter__(self) -> Iterator[EvictionHold]:

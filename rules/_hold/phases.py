@@ -299,9 +299,8 @@ def _without_met_clocks(
     if running <= met and not seen.is_busy:
         hold = _without_clocks(hold, _WAIT_KINDS)
         return hold if seen.gate_call else _without_override(hold)
-    if (
-        hold.is_waiting and quiet < WAIT_RETRY_WINDOW
-    ):  # another policy's retries are recorded rarely
+    # While another policy holds the pod, retries are recorded rarely.
+    if hold.is_waiting and quiet < WAIT_RETRY_WINDOW:
         return hold
     kept = (c for c in clocks.policies if c.policy not in met or c.condition == ConditionKind.PROBE)
     hold = _with(hold, clocks=replace(clocks, policies=tuple(kept)))
