@@ -112,7 +112,7 @@ class WaitChecker:
         return self._report(hold, decision)
 
     async def check_since(self, key: Key, uid: str, since: datetime) -> WaitDecision:
-        """Decide for a pod that nobody asked to evict, and store nothing.
+        """Decide for a pod without a request, and store nothing.
 
         ``atMost`` counts from ``since``, unless the pod has a hold of its own.
         """

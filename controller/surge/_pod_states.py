@@ -30,7 +30,7 @@ class PodStates:
     async def find_hold(self, pod: Key, uid: str, since: datetime | None = None) -> str:
         """Return why a wait policy holds the pod, or "". Report a hold that ``atMost`` ends.
 
-        ``since`` starts the clock of a pod whose eviction nobody requested.
+        ``since`` starts the clock of a pod without a request.
         """
         waits = self._core.waits
         if since is None:

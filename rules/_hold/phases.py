@@ -168,7 +168,7 @@ def delays_scale_down(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> 
 def defer_scale_down(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> EvictionHold:
     """Start the clocks for a drain that cluster-autoscaler is told to put off, or return ``hold``.
 
-    This is no attempt: it opens no hold, so nobody probes the pod and no probe's clock starts.
+    This is no attempt: it opens no hold, so the pod is not probed and no probe's clock starts.
     """
     now = now.replace(microsecond=0)
     decision = decide_hold(_with(hold, probe_passed_time=now), inputs, now)
@@ -290,7 +290,7 @@ def _resumed(hold: EvictionHold, node: NodeState, now: datetime) -> EvictionHold
 def _without_met_clocks(
     hold: EvictionHold, seen: Observation, quiet: timedelta, now: datetime
 ) -> EvictionHold:
-    """Clear the clocks of the policies that have let the pod go while nobody asked."""
+    """Clear the clocks of the policies that have let the pod go without a call."""
     clocks = hold.status.clocks
     if not clocks.start_time or quiet < (RETRY_WINDOW if seen.gate_call else MET_TIME):
         return hold
