@@ -307,6 +307,7 @@ def test_pods_of_an_excluded_namespace_are_protected_in_another(bed):
 
 def test_every_kind_of_problem_has_a_case():
     elsewhere = {"gate-not-answering", "gate-wrong-secret", "paused", "missing-permission"}
+    elsewhere.add("leftover-annotation")  # tests/autoscaler removes it
     covered = {case.problem for case in CASES}.union(*INSTALLATION, {"excluded-namespace"})
     assert MEANINGS.keys() - NOTES - covered == elsewhere
 
