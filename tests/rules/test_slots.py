@@ -227,3 +227,9 @@ def test_pod_without_responders_leaves_room_for_a_surges_scale_down(healthy, is_
     pdbs = [budget(healthy, 4)]
     assert (find_blocker(plain, [surging], pdbs) is not None) is is_blocked
     assert find_blocker(surging, [plain], pdbs) is None
+
+
+@pytest.mark.parametrize("disrupted", [{}, {"b": "2026-07-01T12:00:00Z"}])
+def test_last_healthy_pod_waits_for_an_eviction_that_its_pdb_has_admitted(disrupted):
+    blocker = find_blocker(pod("a"), [], [budget(1, 0, disruptedPods=disrupted)])
+    assert (blocker is not None) is bool(disrupted)
