@@ -16,7 +16,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .NOTPARALLEL:
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: test-kubernetes-1-38
-.PHONY: test-offline test-extended-e2e unit-tests rule-tests
+.PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
 	bench-check bench-footprint bench-outage \
@@ -55,7 +55,7 @@ playground: $(VENV)/.runtime $(VENV)/.playground ## Watch a real drain on a loca
 
 test: check test-core ## Lint, types, unit tests and core end-to-end tests; needs no Go
 
-test-all: test test-extended test-nodes ## All tests, of which .ci/run skips some; needs Go and root
+test-all: test test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
@@ -97,12 +97,21 @@ CORE_FILES = $(shell grep -rl --include='test_*.py' pytest.mark.core tests sdk/t
 test-core: setup ## The core end-to-end tests, on a prebuilt Kubernetes 1.30
 	$(E2E) -m "$(CORE)" $(CORE_FILES)
 
-test-extended: test-offline binaries test-extended-e2e ## The other end-to-end tests, fuzzing and the site
+# tests/fewer.py explains these markers.
+DEFAULT_RUN := USHER_TEST_FEWER=1 USHER_TEST_PREBUILT_ONLY=1
+EXTENDED := needs_go or exhaustive or scaled
 
+test-prebuilt: setup ## The other end-to-end and slow tests of .ci/run, on Kubernetes 1.30 and 1.34
+	$(DEFAULT_RUN) $(E2E) -m "(e2e or slow) and not (core or needs_go)" --durations=20
+
+test-offline: FUZZ_REQUESTS = 10000
 test-offline: image-python site fuzz
 
-test-extended-e2e: setup
-	$(E2E) -m "(e2e or slow) and not ($(CORE))" --durations=20
+test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
+	$(MAKE) fuzz
+
+test-extended-e2e: binaries
+	$(E2E) -m "($(EXTENDED)) and not real_nodes" --durations=20
 
 # The local cluster needs cgroup v1, so machines with cgroup v2 use kind.
 CLUSTER ?= $(if $(wildcard /sys/fs/cgroup/cgroup.controllers),kind,local)
@@ -111,7 +120,10 @@ ON_kind := tools/nodes/kind.sh
 ON_NODES = $(or $(ON_$(CLUSTER)),$(error CLUSTER must be local or kind))
 
 test-nodes: setup ## Build the image and test it on real kubelets (CLUSTER=local|kind)
-	$(ON_NODES) $(BIN)/pytest --verbose --durations=10 tests/nodes
+	$(ON_NODES) $(BIN)/pytest --verbose --durations=10 -m "not exhaustive" tests/nodes
+
+test-extended-nodes: setup
+	$(ON_NODES) $(BIN)/pytest --verbose -m "$(EXTENDED)" tests/nodes
 
 e2e: binaries ## All end-to-end and slow tests (E2E_PROCESSES=2 uses less memory)
 	$(E2E) -m "e2e or slow"
@@ -126,8 +138,10 @@ test-kubernetes-1-38: binaries ## Kubernetes 1.38 with and without its eviction 
 	$(BIN)/python -m tools.controlplane build kube-apiserver-1.38 kube-controller-manager-1.38
 	$(BIN)/pytest --verbose tests/upstream/optional_1_38.py
 
+# The two settings save about 30% of the compiler's time. The linker drops debug information anyway.
 binaries: setup
-	$(BIN)/python -m tools.controlplane build
+	GOGC=400 GOFLAGS="$$(go env GOFLAGS) -gcflags=all=-dwarf=false" \
+		$(BIN)/python -m tools.controlplane build
 
 fix: setup ## Format, and apply automatic lint fixes
 	$(BIN)/ruff format $(CODE)
@@ -184,7 +198,7 @@ bench-check: setup ## The time and API calls of usher check for ten times the po
 bench-footprint: setup ## Idle memory and CPU per pod on real kubelets; not part of bench
 	$(ON_NODES) $(BIN)/python -m tests.bench.footprint
 
-controlplane: setup ## Run a real API server (MODE=native|crd|crd-1.30)
+controlplane: setup ## Run a real API server (MODE=native|crd|crd-1.30|crd-1.34)
 	$(BIN)/python -m tools.controlplane up --mode $(or $(MODE),native)
 
 rule: setup ## Scaffold a rule: make rule NAME=my-rule

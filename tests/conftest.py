@@ -5,7 +5,6 @@ import os
 import re
 import secrets
 import signal
-from enum import StrEnum
 from pathlib import Path
 from typing import Any, Final
 
@@ -13,9 +12,10 @@ import pytest
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadScopeScheduling
 
-from tests.fewer import ALLOWED_SKIPS, CI_MODE, IS_FEWER
+from tests.fewer import ALLOWED_SKIPS, IS_FEWER
 from tests.reporting import Reporting
 from tests.skips import FailOnSkip, is_applicable
+from tools.controlplane import Mode
 
 # A failed assertion of a helper says as much as one of a test.
 pytest.register_assert_rewrite(
@@ -71,20 +71,20 @@ _LONGEST_FIRST = (
 """Files that take a minute or more, longest first: begun last, one would run on alone."""
 
 _ONE_MODE: Final = {
-    "cli/test_e2e_status.py": "crd",
-    "cli/test_nodes_live.py": "crd",
-    "controller/test_e2e_admission.py": "crd",
-    "controller/test_e2e_node_health.py": "native",
-    "controller/test_e2e_pause.py": "crd",
-    "controller/test_e2e_takeover.py": "crd",
-    "docs/test_e2e_requesters.py": "crd",
+    "cli/test_e2e_status.py": "crd-1.34",
+    "cli/test_nodes_live.py": "crd-1.34",
+    "controller/test_e2e_admission.py": "crd-1.34",
+    "controller/test_e2e_node_health.py": "crd-1.34",
+    "controller/test_e2e_pause.py": "crd-1.34",
+    "controller/test_e2e_takeover.py": "crd-1.34",
+    "docs/test_e2e_requesters.py": "crd-1.34",
     "e2e/test_availability.py": "crd-1.30",
 }
 """Files that share a fixture with several modes, but would prove the same thing in each."""
 
 _APART: Final = ("chart/test_random_values.py", "controller/test_schedules.py")
 """Files whose tests share nothing."""
-_MODE: Final = re.compile(r"[\[-](native|crd-1\.30|crd)(?=[\]-])")
+_MODE: Final = re.compile(r"[\[-](native|crd-1\.3\d|crd)(?=[\]-])")
 """In a test's id: the API server that it is for."""
 
 
@@ -108,21 +108,19 @@ def pytest_report_header() -> str:
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """Keep the 1.37 cases of core tests out of ``make test``."""
-    if _mode_of(item) in ("native", "crd"):
+    """Leave the cases on a compiled Kubernetes to ``make test-extended``."""
+    if (mode := _mode_of(item)) and not mode.is_prebuilt:
         item.add_marker(pytest.mark.needs_go)
 
 
-def _mode_of(item: pytest.Item) -> str | None:
+def _mode_of(item: pytest.Item) -> Mode | None:
     values = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    modes = (each for each in values if isinstance(each, StrEnum) and _MODE.match(f"[{each}]"))
-    return next(modes, None)
+    return next((each for each in values if isinstance(each, Mode)), None)
 
 
 def _without_repetitions(items: list[pytest.Item]) -> list[pytest.Item]:
     """Apply ``_ONE_MODE``. A test that has no case in the chosen mode keeps its other cases."""
-    modes = _ONE_MODE | CI_MODE if IS_FEWER else _ONE_MODE
-    chosen = {Path(__file__).parent / name: mode for name, mode in modes.items()}
+    chosen = {Path(__file__).parent / name: mode for name, mode in _ONE_MODE.items()}
     listed = [item for item in items if item.path in chosen]
     kept = {item for item in listed if _mode_of(item) == chosen[item.path]}
     covered = {item.function for item in kept}

@@ -17,9 +17,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [test, offline, extended]
+        stage: [test, offline, prebuilt, extended]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: ${{ matrix.stage == 'extended' && 150 || 45 }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -36,6 +36,10 @@ jobs:
         with:
           go-version-file: tools/binaries/drain-tools/go.mod
           cache: false
+      - uses: helm/kind-action@v1
+        if: matrix.stage == 'extended'
+        with:
+          install_only: true
       - uses: actions/cache@v5
         with:
           path: ~/.cache/usher-tests
@@ -43,7 +47,7 @@ jobs:
           restore-keys: binaries-${{ matrix.stage }}-
       - name: Run the stage
         # The chart's tests need root to run pods in Linux namespaces.
-        run: sudo env "PATH=$PATH" "USHER_TEST_CACHE=$HOME/.cache/usher-tests" .ci/run ${{ matrix.stage }}
+        run: sudo env "PATH=$PATH" "USHER_TEST_CACHE=$HOME/.cache/usher-tests" CLUSTER=kind .ci/run ${{ matrix.stage }}
 
   nodes:
     runs-on: ubuntu-24.04

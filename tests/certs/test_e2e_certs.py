@@ -36,7 +36,7 @@ _LIVES: Final = ("--ca-life", "66s", "--leaf-life", "60s", "--wait", "5s")
 @pytest.fixture(scope="module")
 def started(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     try:
-        with ControlPlane(Mode.CRD) as plane:
+        with ControlPlane(Mode.CRD_1_34) as plane:
             site = Site(plane, tmp_path_factory.mktemp("logs"))
             site.prepare()
             yield site

@@ -21,7 +21,7 @@ FAILS: Final = 'failed calling webhook "validate.usher.dev"'
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with running_cluster(Mode.CRD, tmp_path_factory.mktemp("chart")) as cluster:
+    with running_cluster(Mode.CRD_1_34, tmp_path_factory.mktemp("chart")) as cluster:
         yield cluster
 
 

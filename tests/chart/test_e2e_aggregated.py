@@ -18,7 +18,7 @@ from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
 from tools.controlplane.ports import free_port
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 
 USER = "viewer"
 READS = (

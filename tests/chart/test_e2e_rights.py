@@ -75,7 +75,7 @@ _PROBE: Final = "usher-upstream-probe"
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    with running_cluster(Mode.CRD, tmp_path, audit=True) as cluster:
+    with running_cluster(Mode.CRD_1_34, tmp_path, audit=True) as cluster:
         yield cluster
 
 

@@ -64,6 +64,7 @@ def _statuses(pod: dict[str, Any]) -> list[dict[str, Any]]:
 @pytest.mark.parametrize(
     "topology", ["sidecar", pytest.param("separate", marks=pytest.mark.exhaustive)]
 )
+@pytest.mark.scaled
 def test_the_webhook_serves_on_while_the_others_crash(
     cluster: Cluster, release: Release, topology: str
 ) -> None:

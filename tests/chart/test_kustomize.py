@@ -39,7 +39,7 @@ spec:
 @pytest.fixture(scope="module")
 def kubectl() -> str:
     try:
-        return str(binary_path("kubectl"))
+        return str(binary_path("kubectl-1.34"))
     except NoToolchainError as error:
         skip_or_fail(str(error))
 
@@ -139,7 +139,7 @@ def test_the_gate_secret_component_matches_the_chart(kubectl: str, tmp_path: Pat
 def plane() -> Iterator[ControlPlane]:
     """A cluster of its own: nobody answers the webhook that is installed here."""
     try:
-        with ControlPlane(Mode.CRD, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(Mode.CRD_1_34, extra_arguments=NO_DIALING) as plane:
             yield plane
     except NoToolchainError as error:
         skip_or_fail(str(error))

@@ -31,7 +31,7 @@ def test_kubectl_reads_the_same(tmp_path: Path) -> None:
     named = [part for name in files for part in ("-f", name)]
     run = subprocess.run(
         [
-            binary_path("kubectl"),
+            binary_path("kubectl-1.34"),
             "label",
             "--local",
             "--dry-run=client",

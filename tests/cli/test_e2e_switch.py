@@ -47,13 +47,13 @@ UID: Final = "11111111-2222-3333-4444-555555555555"
 _KEPT: Final = ("name", "namespace", "labels", "annotations")
 
 
-@pytest.fixture(scope="module")
-def cluster() -> Iterator[Cluster]:
+@pytest.fixture
+def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     page = (Path(__file__).parents[2] / "docs" / "migration-and-backup.md").read_text(
         encoding="utf-8"
     )
     rules = yaml.safe_load(page.partition("```yaml\n")[2].partition("```")[0])["rules"]
-    with prepared(Mode.CRD) as cluster:
+    with prepared(getattr(request, "param", Mode.CRD)) as cluster:
         rbac.grant_everywhere(cluster, CARRIER, *rules)
         yield cluster
 
@@ -85,6 +85,28 @@ def names(users: Users, resource: str) -> set[str]:
     return {each["metadata"]["name"] for each in users.list(resource)}
 
 
+@pytest.mark.parametrize("cluster", [Mode.CRD_1_34], indirect=True, ids=str)
+def test_restore_brings_back_lost_requests(cluster: Cluster, tmp_path: Path) -> None:
+    file = str(tmp_path / "evictions.jsonl")
+    users = Users(cluster)
+    with running(cluster, tmp_path) as controller:
+        controller.wait_for_lead()
+        pods = begin(users)
+        before = {name: users.get("evictionrequests", name) for name in pods}
+        export(cluster, file, set(pods))
+
+    deletion = cluster.kubectl(users.namespace, "delete", "evictionrequests,evictions", "--all")
+    assert deletion.returncode == 0, deletion.stderr
+
+    with running(cluster, tmp_path) as controller:
+        controller.wait_for_lead()
+        restore(cluster, users, file)
+        compare(users, before)
+        finish(users)
+    assert users.get("pods", "calm") is not None
+
+
+@pytest.mark.needs_go
 def test_what_matters_survives_the_switch_and_the_way_back(
     cluster: Cluster, tmp_path: Path
 ) -> None:

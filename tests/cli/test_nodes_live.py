@@ -38,7 +38,7 @@ NODES: Final = 2
 LEASE: Final = ("--lease", "kube-system/usher-controller")
 
 
-@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD], ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     with running_bed(request.param) as cluster:
         Bed(cluster).create_nodes(NODES)
@@ -257,7 +257,7 @@ def test_the_api_server_is_away(usher: Usher, bed: Bed, tmp_path: Path) -> None:
 
 def test_without_the_api_the_zones_are_shown_all_the_same(usher: Usher) -> None:
     """Neither definitions nor the native API; and no node at first."""
-    with ControlPlane(Mode.CRD) as plane:
+    with ControlPlane(Mode.CRD_1_34) as plane:
         empty = usher("nodes", "--kubeconfig", plane.kubeconfig())
         assert (empty.exit_code, empty.stdout) == (3, "")
         assert "the cluster has no nodes" in empty.stderr

@@ -47,7 +47,7 @@ FLOWS: Final = "/apis/flowcontrol.apiserver.k8s.io/v1"
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
     try:
-        with running_cluster(Mode.NATIVE) as running:
+        with running_cluster(Mode.CRD_1_34) as running:
             rule = {"apiGroups": [""], "resources": ["pods", "pods/eviction"], "verbs": ["*"]}
             rbac.grant_everywhere(running, USER, rule)
             yield running

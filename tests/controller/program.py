@@ -370,7 +370,7 @@ def prepared(mode: Mode, *, workloads: bool = False) -> Iterator[Cluster]:
         skip_or_fail(str(error))
 
 
-@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD], ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """Each way to have the API, in 1.37.2."""
     with prepared(request.param) as cluster:

@@ -35,7 +35,7 @@ RESPONDER: Final = "db.acme.io/failover"
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    with prepared(Mode.NATIVE) as cluster:
+    with prepared(Mode.CRD_1_34) as cluster:
         yield cluster
 
 

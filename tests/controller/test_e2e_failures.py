@@ -29,7 +29,7 @@ RESPONDER = "db.acme.io/failover"
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    with prepared(Mode.NATIVE) as cluster:
+    with prepared(Mode.CRD_1_34) as cluster:
         yield cluster
 
 
@@ -153,7 +153,7 @@ def test_namespace_is_being_deleted(cluster: Cluster, tmp_path: Path) -> None:
 
 
 def test_definitions_appear_later(tmp_path: Path) -> None:
-    with ControlPlane(Mode.CRD) as plane:
+    with ControlPlane(Mode.CRD_1_34) as plane:
         cluster = Cluster(plane)
         with running(cluster, tmp_path) as program:
             wanted = "waiting for evictions.lifecycle.k8s.io to be served"

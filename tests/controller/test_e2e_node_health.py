@@ -43,7 +43,7 @@ METRICS: Final = "usher_controller_node_health_"
 NODES_PATH: Final = "/api/v1/nodes"
 
 
-@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD], ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     with running_bed(request.param) as cluster:
         Bed(cluster).create_nodes(NODES)
@@ -306,7 +306,7 @@ def test_what_is_left_behind_is_removed_as_the_page_says(
     end(program)
     (script,) = (block for block in blocks(page("node-health.md"), "sh") if "delete" in block)
     kubeconfig = str(bed.cluster.plane.kubeconfig())
-    run = run_shell(script, tmp_path, binary_path("kubectl").parent, KUBECONFIG=kubeconfig)
+    run = run_shell(script, tmp_path, binary_path("kubectl-1.34").parent, KUBECONFIG=kubeconfig)
     assert run.returncode == 0, run.stderr
     assert bed.requests() == {}
 

@@ -23,7 +23,7 @@ from tests.e2e import rbac
 from tests.e2e.waiting import eventually
 from tests.fewer import count
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
+pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.scaled]
 
 NODES_OF_A_ZONE: Final = 40
 PODS: Final = count(2000, in_ci=600)
@@ -37,7 +37,7 @@ FLAGS: Final = (
 
 @pytest.fixture(scope="module")
 def bed() -> Iterator[Bed]:
-    with running_bed(Mode.NATIVE) as cluster:
+    with running_bed(Mode.CRD_1_34) as cluster:
         rbac.grant_everywhere(cluster, CONTROLLER, *PERMISSIONS, *NODE_HEALTH)
         bed = Bed(cluster)
         bed.create_nodes(NODES_OF_A_ZONE)

@@ -503,6 +503,7 @@ class Course:
 
 
 @pytest.mark.slow
+@pytest.mark.scaled
 @settings(max_examples=count(300, in_ci=100))
 @given(st.sampled_from(RATES), OUTAGES, STEPS, FATES, LATENCIES)
 def test_laws(

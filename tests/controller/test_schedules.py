@@ -19,6 +19,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("chunk", range(max(COUNT // CHUNK, 1)))
+@pytest.mark.scaled
 def test_what_is_said_for_good_is_true_whatever_happens(chunk: int) -> None:
     """No live pod is called gone, no wish is lost, nobody who shows life is passed over."""
     dice = random.Random(f"{os.environ['USHER_TEST_SEED']}/{chunk}")

@@ -48,6 +48,13 @@ def test_a_second_request_builds_nothing(calls: Path, capsys: pytest.CaptureFixt
     assert capsys.readouterr().err == ""
 
 
+def test_default_run_refuses_a_compiled_binary_even_from_the_cache(calls, monkeypatch):
+    binary_path("kubectl")
+    monkeypatch.setenv("USHER_TEST_PREBUILT_ONLY", "1")
+    with pytest.raises(BuildError, match="mark the test needs_go"):
+        binary_path("kubectl")
+
+
 def test_the_version_is_stamped(calls: Path) -> None:
     binary_path("kubectl")
     assert "version.gitVersion=v1.37.2" in calls.read_text()

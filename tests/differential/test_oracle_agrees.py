@@ -21,7 +21,7 @@ from tests.oracle import Oracle
 from tests.vectors import BUILT_IN_ONLY, causes
 
 pytest_plugins = ("tests.oracle.fixtures",)
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
+pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.needs_go]
 
 COUNT: Final = count(20_000, in_ci=2_500)
 

@@ -24,7 +24,7 @@ def typed(users: Users, folder: Path, script: str) -> subprocess.CompletedProces
     script = script.replace("namespace: db", f"namespace: {users.namespace}")
     script = script.replace("-n db", f"-n {users.namespace}")
     kubeconfig = str(users.cluster.plane.kubeconfig())
-    run = run_shell(script, folder, binary_path("kubectl").parent, KUBECONFIG=kubeconfig)
+    run = run_shell(script, folder, binary_path("kubectl-1.34").parent, KUBECONFIG=kubeconfig)
     assert run.returncode == 0, run.stdout + run.stderr
     return run
 

@@ -12,6 +12,7 @@ import pytest
 from certs.issue import issue_authority
 from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
+from tests.e2e.cluster import running_cluster
 from tests.e2e.times import now
 from tests.e2e.usher import HOST, WEBHOOK, Usher
 from tests.e2e.waiting import eventually
@@ -36,8 +37,8 @@ spec:
 def plane() -> Iterator[ControlPlane]:
     """A cluster of its own: what is installed here fails everybody's writes."""
     try:
-        with ControlPlane(Mode.NATIVE) as plane:
-            yield plane
+        with running_cluster(Mode.CRD_1_34) as cluster:
+            yield cluster.plane
     except NoToolchainError as error:
         skip_or_fail(str(error))
 
@@ -50,7 +51,7 @@ def usher(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> Iter
     (folder / "kubeconfig").write_text(silent)
     usher = Usher(
         folder,
-        *("--kubeconfig", str(folder / "kubeconfig"), "--bind", OTHER_ADDRESS, "--mode", "native"),
+        *("--kubeconfig", str(folder / "kubeconfig"), "--bind", OTHER_ADDRESS, "--mode", "crd"),
         readiness=False,  # it does not know the API server's time
     )
     yield usher

@@ -17,7 +17,7 @@ from tests.e2e.times import ago
 pytestmark = [
     pytest.mark.e2e,
     # kubectl 1.30 has no `apply --subresource`.
-    pytest.mark.parametrize("cluster", [Mode.NATIVE, Mode.CRD], indirect=True, ids=str),
+    pytest.mark.parametrize("cluster", [Mode.NATIVE, Mode.CRD_1_34], indirect=True, ids=str),
 ]
 
 CONTROLLER, RESPONDER = "controller", "failover"

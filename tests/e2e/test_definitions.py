@@ -82,6 +82,7 @@ def dry_runs(cluster: Cluster, cases: Iterable[Case]) -> list[Answer | None]:
         return [future.result() for future in futures]
 
 
+@pytest.mark.scaled
 def test_every_admitted_vector_is_admitted(bare: Cluster) -> None:
     admitted = [vector for vector in admission_vectors() if vector["want"]["allowed"]]
     chance = random.Random(os.environ["USHER_TEST_SEED"])
@@ -106,6 +107,7 @@ def test_the_definitions_alone_refuse_most_of_what_is_wrong(bare: Cluster) -> No
     assert sum(not answer.ok for answer in answers) == 3254
 
 
+@pytest.mark.needs_go
 def test_whatever_the_oracle_admits_is_admitted(bare: Cluster, oracle: Oracle) -> None:
     seed = int(os.environ["USHER_TEST_SEED"])
     print(f"{RANDOM_CASES} random cases, USHER_TEST_SEED={seed}")

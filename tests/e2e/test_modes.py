@@ -14,7 +14,7 @@ from tests.e2e.objects import eviction, initial_status, request
 pytestmark = [
     pytest.mark.e2e,
     # The same release in both modes, so that only the mode differs.
-    pytest.mark.parametrize("cluster", [Mode.NATIVE, Mode.CRD], indirect=True, ids=str),
+    pytest.mark.parametrize("cluster", [Mode.NATIVE, Mode.CRD_1_34], indirect=True, ids=str),
 ]
 
 

@@ -62,7 +62,9 @@ def _take_first_steps(cluster: Cluster, folder: Path) -> None:
     (home / ".kube").mkdir(parents=True)
     (home / ".kube" / "config").write_bytes(cluster.plane.kubeconfig().read_bytes())
     (folder / "examples").symlink_to(EXAMPLES)
-    run = run_shell(script, folder, binary_path("kubectl").parent, HOME=str(home), KUBECONFIG="")
+    run = run_shell(
+        script, folder, binary_path("kubectl-1.34").parent, HOME=str(home), KUBECONFIG=""
+    )
     assert run.returncode == 0, run.stdout + run.stderr
     assert "Drained: promoting a replica of db-0" in run.stdout
 

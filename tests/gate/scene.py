@@ -248,7 +248,7 @@ def controlled(cluster: Cluster, folder: Path, *flags: str) -> Iterator[Program]
         eventually(program.has_ended, "the controller ends")
 
 
-@pytest.fixture(scope="module", params=[Mode.CRD], ids=str)
+@pytest.fixture(scope="module", params=[Mode.CRD_1_34], ids=str)
 def bed(request: pytest.FixtureRequest) -> Iterator[tuple[Cluster, Webhook]]:
     """One mode: test_e2e_invariant.py covers the native API and the oldest release."""
     with gated(request.param) as bed:

@@ -13,7 +13,7 @@ from tests.gate.replicas import WITH_RESPONDER, Replicas
 from tests.gate.scene import controlled, gated
 from tests.patience import PATIENCE
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 
 _IN_BACKGROUND = {"descheduler.alpha.kubernetes.io/request-evict-only": "true"}
 

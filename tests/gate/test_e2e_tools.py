@@ -41,3 +41,19 @@ def test_responders_outlast_the_autoscaler(node: Node) -> None:
     assert node.evictions_called() == {"db-0": 1, "db-1": 1}
     assert ClusterAutoscaler(node).ask()
     node.check_order()
+
+
+def test_deschedulers_background_eviction_needs_one_call(node: Node) -> None:
+    """test_e2e_descheduler.py runs the real program, which has to be compiled."""
+    evict_only = {"descheduler.alpha.kubernetes.io/request-evict-only": "true"}
+    node.run_pod("db-0", FIRST, annotations=evict_only)
+    metadata = {"name": "db-0", "annotations": {"requested-by": "sigs.k8s.io/descheduler"}}
+    body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": metadata}
+
+    answer = node.cluster.api("POST", node.path("pods", "db-0", "eviction"), body)
+
+    assert answer.code == 429
+    assert "Eviction triggered evacuation" in answer.message
+    node.wait_for_turn("db-0")
+    node.respond()
+    eventually(lambda: node.list("pods") == [], "Usher's evictor evicts the pod")

@@ -11,7 +11,7 @@ from tests.controlplane.availability import skip_or_fail
 from tests.oracle import Oracle, OracleError
 
 pytest_plugins = ("tests.oracle.fixtures",)
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 
 _VECTORS = Path(__file__).parent.parent / "vectors" / "admission.jsonl.gz"
 _NOW = "2026-07-01T12:00:00Z"

@@ -1,18 +1,18 @@
-""".ci/run with stand-ins for the programs that it calls, and the selection of fewer tests."""
+""".ci/run with stand-ins for the programs that it calls, and the tests that each run selects."""
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
 
 import pytest
 
-from tests.fewer import CI_MODE
 from tools import ROOT
 
 STAND_IN = """#!/bin/sh
-echo "${0##*/} $* fewer=$USHER_TEST_FEWER" >> calls
+echo "${0##*/} $*" >> calls
 [ "$1" != "$FAILING" ]
 """
 
@@ -38,11 +38,19 @@ def results(done):
     return dict(re.findall(r"^(\w+) +(passed|FAILED) in +\d+ s", done.stdout, re.MULTILINE))
 
 
-def test_make_test_runs_whole_and_later_stages_run_fewer_cases(ci, tmp_path):
+def make_targets(folder):
+    return re.findall(r"^make (.*)", (folder / "calls").read_text(), re.MULTILINE)
+
+
+def test_default_run_calls_make_test_and_no_extended_tests(ci, tmp_path):
     assert ci().returncode == 0
-    calls = (tmp_path / "calls").read_text().splitlines()
-    assert {"make test fewer=", "make test-nodes fewer=1"} <= set(calls)
-    assert calls[-1] == "make test-extended-e2e fewer=1"
+    wanted = ["setup", "test", "test-nodes", "test-offline", "test-prebuilt"]
+    assert sorted(make_targets(tmp_path)) == wanted
+
+
+def test_extended_stage_calls_the_named_command(ci, tmp_path):
+    assert ci("extended").returncode == 0
+    assert make_targets(tmp_path) == ["setup", "test-extended"]
 
 
 @pytest.mark.parametrize(("target", "stage"), [("test", "test"), ("test-offline", "offline")])
@@ -50,32 +58,45 @@ def test_failed_stage_fails_the_run_after_the_other_stages(ci, target, stage):
     done = ci(failing=target)
     assert done.returncode == 1
     assert [name for name, result in results(done).items() if result == "FAILED"] == [stage]
-    assert results(done)["extended"] == "passed"
+    assert results(done)["prebuilt"] == "passed"
 
 
 def test_arguments_choose_stages(ci):
-    assert results(ci("test")) == {"setup": "passed", "test": "passed"}
+    assert results(ci("test")) == dict.fromkeys(("setup", "download", "test"), "passed")
     unknown = ci("tests")
     assert unknown.returncode == 2
     assert "there is no stage tests" in unknown.stderr
 
 
-def test_files_with_a_ci_mode_exist():
-    assert [name for name in CI_MODE if not (ROOT / "tests" / name).exists()] == []
+def test_files_that_lower_a_count_are_repeated_in_the_extended_run():
+    texts = {file: file.read_text() for file in (ROOT / "tests").rglob("test_*.py")}
+    lowered = [file for file, text in texts.items() if re.search(r"count\(.*in_ci=", text)]
+    assert lowered
+    assert [f for f in lowered if not re.search(r"mark\.(scaled|needs_go)", texts[f])] == []
+
+
+def collected(files, *flags, fewer=False):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *flags, *files]
+    env = os.environ | {"USHER_TEST_FEWER": "1" if fewer else ""}
+    text = subprocess.check_output(command, cwd=ROOT, env=env, text=True)
+    return {line for line in text.splitlines() if "::" in line}
+
+
+def collected_by(target, files):
+    """Return the tests in ``files`` that a target of the Makefile selects."""
+    command = ["make", "--dry-run", "--no-print-directory", target]
+    recipe = subprocess.check_output(command, cwd=ROOT, text=True)
+    words = shlex.split(recipe.splitlines()[-1])
+    markers = words[words.index("-m") + 1]
+    return collected(files, "-m", markers, fewer="USHER_TEST_FEWER=1" in words)
 
 
 @pytest.mark.slow
-def test_fewer_tests_are_selected_only_on_request():
-    files = ("tests/controller/test_e2e_chaos.py", "tests/controller/test_e2e_truth.py")
+def test_each_case_is_in_exactly_one_run():
+    files = ("tests/controller/test_e2e_chaos.py", "tests/gate/test_e2e_invariant.py")
+    targets = ("test-core", "test-prebuilt", "test-extended-e2e")
+    core, prebuilt, extended = (collected_by(target, files) for target in targets)
 
-    def collected(fewer):
-        command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *files]
-        env = os.environ | {"USHER_TEST_FEWER": fewer}
-        text = subprocess.check_output(command, cwd=ROOT, env=env, text=True)
-        return {line for line in text.splitlines() if "::" in line}
-
-    everything = collected("")
-    native = {each for each in everything if "native]" in each or "[native" in each}
-    crd_only = f"{files[1]}::test_a_role_that_is_left_over_stops_nobody[crd]"
-    assert collected("1") == native | {crd_only}
-    assert any("chaos" in each for each in everything)
+    assert sorted([*core, *prebuilt, *extended]) == sorted(collected(files))
+    assert all("crd-1.30" in each for each in core | prebuilt)
+    assert all("native" in each or "chaos" in each for each in extended)

@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from controller.surge.model import FIRST_TO_GO
 from controller.surge.registration import NAME, PRIORITY
+from rules.api import RESPONDERS_ANNOTATION
 from tests.chart.rendering import NAMESPACE
 from tests.controlplane import Mode
 from tests.e2e.api import MERGE_PATCH, Object
@@ -127,11 +128,11 @@ class Shop(Node):
 
     def deploy(self, *names: str, replicas: int = 1, **spec: Any) -> None:
         """Deployments whose pods are all ready; by default one, ``web``."""
-        responders = [{"name": NAME, "priority": PRIORITY}]
-        pod = {"containers": [{"name": "c", "image": "c"}], "evictionResponders": responders}
+        annotations = {RESPONDERS_ANNOTATION: json.dumps([{"name": NAME, "priority": PRIORITY}])}
+        pod = {"containers": [{"name": "c", "image": "c"}]}
         for name in names or ("web",):
             labels = {"app": name}
-            template = {"metadata": {"labels": labels}, "spec": pod}
+            template = {"metadata": {"labels": labels, "annotations": annotations}, "spec": pod}
             filled = {"selector": {"matchLabels": labels}, "template": template}
             document = {"metadata": {"name": name}, "spec": {"replicas": replicas} | filled | spec}
             self.call("POST", self.path("deployments"), document)
@@ -280,5 +281,5 @@ def is_ready(pod: Object) -> bool:
 @contextmanager
 def surging() -> Iterator[Cluster]:
     """A cluster with Deployments behind the gate, and the rights that the chart gives."""
-    with gated(Mode.NATIVE, VALUES, workloads=True) as (cluster, _), Scheduler(cluster).running():
+    with gated(Mode.CRD_1_34, VALUES, workloads=True) as (cluster, _), Scheduler(cluster).running():
         yield cluster

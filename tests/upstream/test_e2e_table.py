@@ -10,7 +10,7 @@ from tests.upstream.scene import POD, PROBE, Subject, play, usher, wait_for_stat
 from tests.upstream.stand_in import answering_the_probe, create_role
 from tests.upstream.table import TABLE
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 
 
 @pytest.fixture(scope="module")

@@ -16,7 +16,7 @@ def binary_path(name: str) -> Path:
     this machine, and ``BuildError`` if the build or the checksum fails.
     """
     if name in PREBUILT:
-        # Imported late: Go builds start before its dependencies are installed.
+        # Imported late: Go builds do not need its dependencies.
         from tools.binaries.download import downloaded  # noqa: PLC0415
 
         package, file = PREBUILT[name]

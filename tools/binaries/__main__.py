@@ -1,4 +1,4 @@
-"""Fill the cache for tests. ``build`` needs no virtual environment, so CI can start it first."""
+"""Fill the cache for tests. ``build`` needs no virtual environment."""
 
 import argparse
 import sys

@@ -24,6 +24,8 @@ from tools.binaries.go_programs import Binary, Tool
 _BUILD_FLAGS = ("-trimpath", "-buildvcs=false", "-mod=readonly")
 _BUILD_ENVIRONMENT: Mapping[str, str] = {"CGO_ENABLED": "0"}
 
+_PREBUILT_ONLY_VARIABLE = "USHER_TEST_PREBUILT_ONLY"
+"""The default run sets it, or a warm cache would hide that one of its tests needs a long build."""
 
 _NO_TOOLCHAIN = (
     "Go is not installed; install it, "
@@ -33,6 +35,11 @@ _NO_TOOLCHAIN = (
 
 def built(binary: Binary) -> Path:
     """Return the executable, building it unless the cache has a matching build."""
+    if os.environ.get(_PREBUILT_ONLY_VARIABLE):
+        raise BuildError(
+            f"{binary.title} is compiled, but {_PREBUILT_ONLY_VARIABLE} is set; "
+            "use a prebuilt release, or mark the test needs_go"
+        )
     go = shutil.which("go")
     if go is None:
         raise NoToolchainError(_NO_TOOLCHAIN)

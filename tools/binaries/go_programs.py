@@ -48,7 +48,7 @@ class Binary:
     toolchain: str | None = None
     """Release of Go to fetch and build with, where an installed one would be too old."""
     is_for_tests: bool = True
-    """Whether ``.ci/run`` needs it. The others are built on demand."""
+    """Whether ``make test-extended`` needs it. The others are built on demand."""
 
     @property
     def package(self) -> str:

@@ -45,6 +45,13 @@ _CLIENT = Package(
     sha256="88b0ac855600f255ae60a4c58a11ceee2258e520e3f9d2a90dead86ffe89f1a5",
     megabytes=23,
 )
+_CLIENT_1_34 = Package(
+    name="kubernetes-client",
+    version="1.34.3",
+    build="h6950dcc_0.conda",
+    sha256="1d64241b9bc5bd6513094543b98e19ce80918b9df392cee6e001aebaafadcc8e",
+    megabytes=26,
+)
 _HELM_3 = Package(
     name="kubernetes-helm",
     version="3.19.0",
@@ -73,13 +80,24 @@ _SERVER = Package(
     sha256="f56586392571c56af013cdf364167ae8dc7d7ab93acc06bab90d5133f62a60f6",
     megabytes=70,
 )
+_SERVER_1_34 = Package(
+    name="kubernetes-server",
+    version="1.34.3",
+    build="h6950dcc_0.conda",
+    sha256="631a0431adb3dde7c9599b4dc0f8b8b2c53d2c7bb3b1dc558f66adef0024c907",
+    megabytes=62,
+)
 
 PREBUILT: Mapping[str, tuple[Package, str]] = {
     "etcd-1.30": (_ETCD, "etcd"),
     "kube-apiserver-1.30": (_SERVER, "kube-apiserver"),
     "kube-controller-manager-1.30": (_SERVER, "kube-controller-manager"),
     "kubectl-1.30": (_CLIENT, "kubectl"),
-    # It only uses stable APIs, so it also schedules for 1.37.
+    "etcd-1.34": (_ETCD, "etcd"),
+    "kube-apiserver-1.34": (_SERVER_1_34, "kube-apiserver"),
+    "kube-controller-manager-1.34": (_SERVER_1_34, "kube-controller-manager"),
+    "kubectl-1.34": (_CLIENT_1_34, "kubectl"),
+    # It only uses stable APIs, so it also schedules for the newer releases.
     "kube-scheduler": (_SERVER, "kube-scheduler"),
     "kubelet": (_NODE, "kubelet"),
     "kube-proxy": (_NODE, "kube-proxy"),

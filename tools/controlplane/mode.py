@@ -11,14 +11,15 @@ class Mode(StrEnum):
     """What serves ``lifecycle.k8s.io``, and in which release.
 
     ``NATIVE``: 1.37.2 with the built-in API. ``CRD``: 1.37.2 with the built-in API off.
-    ``CRD_1_30``: the oldest supported release, prebuilt, so it needs no Go. ``NATIVE_1_38`` and
-    ``CRD_1_38``: 1.38.0-rc.0, which ``.ci/run`` does not build. In the CRD modes nothing serves the
-    group until a test installs the CustomResourceDefinitions.
+    ``CRD_1_30`` and ``CRD_1_34``: prebuilt releases, of which 1.30 is the oldest supported one.
+    ``NATIVE_1_38`` and ``CRD_1_38``: 1.38.0-rc.0. In the CRD modes nothing serves the group until a
+    test installs the CustomResourceDefinitions.
     """
 
     NATIVE = "native"
     CRD = "crd"
     CRD_1_30 = "crd-1.30"
+    CRD_1_34 = "crd-1.34"
     NATIVE_1_38 = "native-1.38"
     CRD_1_38 = "crd-1.38"
 
@@ -27,11 +28,16 @@ class Mode(StrEnum):
         """Whether the API server serves the group itself."""
         return self in (Mode.NATIVE, Mode.NATIVE_1_38)
 
+    @property
+    def is_prebuilt(self) -> bool:
+        """Whether its binaries are downloaded. The others are compiled, which needs Go."""
+        return self in (Mode.CRD_1_30, Mode.CRD_1_34)
+
     def binary(self, program: str) -> str:
         """Return the name of this release's build of ``program``, for ``binary_path``."""
         if self in (Mode.NATIVE_1_38, Mode.CRD_1_38) and program in _BUILT_FOR_1_38:
             return f"{program}-1.38"
-        return f"{program}-1.30" if self is Mode.CRD_1_30 else program
+        return f"{program}-{self.removeprefix('crd-')}" if self.is_prebuilt else program
 
     @property
     def apiserver(self) -> str:

@@ -32,7 +32,7 @@ NAME: Final = "usher-audit"
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
     """Without a webhook, so that anything can be stored."""
-    with running_cluster(Mode.CRD) as cluster:
+    with running_cluster(Mode.CRD_1_34) as cluster:
         yield cluster
 
 

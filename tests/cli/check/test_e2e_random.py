@@ -377,6 +377,7 @@ def cluster():
 
 
 @pytest.mark.parametrize("has_usher", [False, True], ids=["without Usher", "with Usher"])
+@pytest.mark.scaled
 def test_kubectl_drain_does_what_was_predicted(usher, cluster, has_usher, tmp_path):
     kubeconfig, tested = ("--kubeconfig", cluster.plane.kubeconfig()), Counter()
     with ExitStack() as stack, ThreadPoolExecutor(AT_ONCE) as threads:

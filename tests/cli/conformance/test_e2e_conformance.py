@@ -40,7 +40,7 @@ _timeless: Final = partial(re.compile(r"\d+ s\)").sub, "")
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    with prepared(Mode.CRD) as cluster:
+    with prepared(Mode.CRD_1_34) as cluster:
         yield cluster
 
 
@@ -156,7 +156,7 @@ def test_never_cancels(database: Database) -> None:
 
 @pytest.mark.parametrize("seconds", [1, 600], ids=["reported", "silent"])
 def test_a_pod_that_goes_leaves_nothing_to_stop(database: Database, seconds: int) -> None:
-    kubectl = f"{binary_path('kubectl')} --kubeconfig {database.cluster.plane.kubeconfig()}"
+    kubectl = f"{binary_path('kubectl-1.34')} --kubeconfig {database.cluster.plane.kubeconfig()}"
     delete = f'{kubectl} -n {database.namespace} delete pod "$POD_NAME"'
     with responding(database, database.script(f"{delete}; sleep {seconds}")):
         run = tried(database, "-o", "json", "--turn", "5s")

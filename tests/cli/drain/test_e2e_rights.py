@@ -81,7 +81,10 @@ RIGHTS: Final = [each for each in _ALL if each not in (*HOLD_RIGHTS, *VOLUME_RIG
 @pytest.fixture(scope="module")
 def bed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bed]:
     """A node with a pod, and a controller that leads."""
-    with prepared(Mode.CRD) as cluster, running(cluster, tmp_path_factory.mktemp("rights")) as own:
+    with (
+        prepared(Mode.CRD_1_34) as cluster,
+        running(cluster, tmp_path_factory.mktemp("rights")) as own,
+    ):
         own.wait_for_lead()
         bed = Bed(cluster, {LABEL: "old"})
         bed.create_pod("web-0")
