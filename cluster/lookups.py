@@ -58,6 +58,7 @@ _REVIEW: Final = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAcces
 
 class _PodSpec(ScheduledPodSpec):
     init_containers: tuple[ContainerSpec, ...] = ()
+    restart_policy: str = ""
 
 
 class _PodStatus(StatusWithInitContainers):
@@ -226,7 +227,8 @@ def _pod_class(pod: _Pod) -> type[PodToEvict]:
     if pod.status.is_initializing(pod.spec.init_containers):
         return InitializingPod
     workload = workload_of(pod.metadata.owner_references, pod.metadata.labels)
-    return ServingPod if is_ready(pod.status.conditions) and is_service(workload) else PodToEvict
+    is_replica = is_service(workload, pod.spec.restart_policy)
+    return ServingPod if is_replica and is_ready(pod.status.conditions) else PodToEvict
 
 
 def _decode_pod_to_evict(pod: _Pod) -> PodToEvict:

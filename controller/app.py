@@ -129,9 +129,6 @@ class Controller:
         updaters = {each.resource.name: each.cache_response for each in self._own_informers}
         writer = Writer(cluster, metrics, updaters, leader.leads)
         verifier = AssumptionVerifier(cluster, caches, updaters, self._stale_cache_reason)
-        self._evictor = Evictor(
-            caches, writer, verifier, metrics, record, now, partial(termination_cause, cluster)
-        )
         core = AddOnContext(
             cluster,
             settings.mode,
@@ -144,6 +141,16 @@ class Controller:
             self._enqueue,
             settings.wait,
             lambda: self._stand_down.is_in_effect,
+        )
+        self._evictor = Evictor(
+            caches,
+            writer,
+            verifier,
+            metrics,
+            record,
+            now,
+            partial(termination_cause, cluster),
+            core.waits.goes_last,
         )
         self._policies, self._holds = core.policies, core.waits.holds
         self._reconciler = Reconciler(

@@ -10,6 +10,10 @@ from rules.policies import SURGE_RESPONDER
 SURGE: Final = EvictionResponder(SURGE_RESPONDER, 1000)
 """It has the lowest allowed priority. Surge removes the pod, so it must be the last responder."""
 
+WORKERS_KIND: Final = "DeploymentWorkers"
+"""The pods that a Deployment controls without a ReplicaSet. Its own pods start and replace them."""
+
+_COMPLETING_RESTART_POLICIES: Final = frozenset({"Never", "OnFailure"})
 _UNPROTECTED_KINDS: Final = frozenset({"", "Job", "DaemonSet"})
 _REPLICA_SET_KINDS: Final = frozenset(
     {"Deployment", "Rollout", "workload", "ReplicaSet", "DeploymentConfig", "ReplicationController"}
@@ -26,12 +30,18 @@ class Protection(StrEnum):
     """A replacement starts first."""
     PDB = "PodDisruptionBudget"
     NONE = "None"
-    """The workload will have no ready pod for a time."""
+    """The workload will have no ready pod for a time, so its pod goes last on its node."""
 
 
-def is_service(workload: str) -> bool:
-    """Whether a workload, given as ``Kind/name``, is meant to have a ready pod at all times."""
-    return _kind(workload) not in _UNPROTECTED_KINDS
+def is_service(workload: str, restart_policy: str = "") -> bool:
+    """Whether a pod is a replica of its workload, which is meant to have a ready pod at all times.
+
+    The workload is given as ``Kind/name``. A pod that the kubelet does not always restart runs to
+    completion, unless it is a worker that its manager replaces.
+    """
+    if _kind(workload) in _UNPROTECTED_KINDS:
+        return False
+    return restart_policy not in _COMPLETING_RESTART_POLICIES or _kind(workload) == WORKERS_KIND
 
 
 def replaces_early(workload: str) -> bool:

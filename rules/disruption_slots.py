@@ -20,6 +20,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
+from rules._availability import WORKERS_KIND
 from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._pdb_outlook import (
     UNBLOCK_ANNOTATION,
@@ -89,6 +90,8 @@ def workload_of(owners: Iterable[OwnerReference], labels: Mapping[str, str]) -> 
                 return f"{_HASH_LABELS.get(label, 'workload')}/{name}"
     if owner.kind == "ReplicationController" and (name := labels.get("deploymentconfig", "")):
         return f"DeploymentConfig/{name}"
+    if owner.kind == "Deployment":
+        return f"{WORKERS_KIND}/{owner.name}"
     return f"{owner.kind}/{owner.name}"
 
 

@@ -21,7 +21,8 @@ def with_workload_sizes(context: PreflightContext, pods: Iterable[DrainedPod]) -
     replicas = (
         pod
         for pod in pods
-        if counts_as_replica(
+        if is_service(pod.workload, pod.spec.restart_policy)
+        and counts_as_replica(
             pod.workload, is_terminating=pod.is_terminating, has_ended=pod.has_ended
         )
     )
@@ -33,7 +34,7 @@ def keeps_available(policy: AnyPolicy) -> bool:
 
 
 def is_serving(pod: DrainedPod) -> bool:
-    return pod.pdb_check_input.is_ready and is_service(pod.workload)
+    return pod.pdb_check_input.is_ready and is_service(pod.workload, pod.spec.restart_policy)
 
 
 def predict_protection(pod: DrainedPod, context: PreflightContext) -> Protection:

@@ -41,6 +41,7 @@ class DrainedPodSpec(ScheduledPodSpec):
     scheduler_name: str = ""
     priority: int = 0
     priority_class_name: str = ""
+    restart_policy: str = ""
 
 
 class _DrainedPodStatus(StatusWithInitContainers):

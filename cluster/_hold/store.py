@@ -22,6 +22,9 @@ from rules.policies import POLICY_GROUP, POLICY_VERSION
 
 HOLDS: Final = Resource(POLICY_GROUP, POLICY_VERSION, "evictionholds")
 _MAX_CONFLICTS: Final = 3
+_OLD_CRD: Final = (
+    "the EvictionHold CRD is out of date, so {effect}; run: usher crds | kubectl apply -f -"
+)
 _UNCOUNTED: Final = Counter("unused", "", ("resource", "kind"), registry=None)
 
 _log = structlog.get_logger()
@@ -77,6 +80,9 @@ class HoldStore:
     def on_node(self, node: str) -> list[EvictionHold]:
         return [entry.value for entry in self.informer.store.find("node", node)]
 
+    def keys_on_node(self, node: str) -> list[Key]:
+        return [entry.key for entry in self.informer.store.find("node", node)]
+
     @property
     def is_stale(self) -> bool:
         return self.informer.not_ready_reason is not None
@@ -124,15 +130,9 @@ class HoldStore:
                 document = await self._cluster.create(HOLDS, hold.metadata.namespace, document)
         self.informer.cache_response(document)
         stored = decode(EvictionHold, document)
-        if (
-            stored.status.clocks.started_by != hold.status.clocks.started_by
-            and not self._has_warned
-        ):
+        if not self._has_warned and (effect := _effect_of_pruning(hold, stored)):
             self._has_warned = True
-            _log.warning(
-                "the EvictionHold CRD is out of date, so no clock is reset after a minute of met "
-                "conditions; run: usher crds | kubectl apply -f -"
-            )
+            _log.warning(_OLD_CRD.format(effect=effect))
         return in_current_format(stored, self._cluster.time.now())
 
     async def delete(self, hold: EvictionHold) -> None:
@@ -168,6 +168,15 @@ def write_problem(failure: ClusterFailure) -> str:
     if isinstance(failure, NotFound):
         cause = "its CRD is not installed (usher crds | kubectl apply -f -)"
     return f"cannot write the pod's EvictionHold: {cause}"
+
+
+def _effect_of_pruning(written: EvictionHold, stored: EvictionHold) -> str:
+    """Say what is lost if the API server has dropped fields that its CRD does not have."""
+    if stored.status.clocks.started_by != written.status.clocks.started_by:
+        return "no clock is reset after a minute of met conditions"
+    if written.status.workload.last and not stored.status.workload.last:
+        return "a pod that must go down does not go last"
+    return ""
 
 
 def _key(hold: EvictionHold) -> Key:

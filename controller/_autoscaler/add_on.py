@@ -9,7 +9,7 @@ import structlog
 
 from cluster.key import Key
 from controller._autoscaler.nodes import Node, NodeMarker
-from controller._autoscaler.pods import read_pod
+from controller._hold.pods import read_pod
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.routing import WorkItem
 from rules._hold.autoscaler import (

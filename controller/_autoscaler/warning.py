@@ -4,7 +4,7 @@ from typing import Final
 
 from cluster.event import Event, pod_reference
 from cluster.key import Key
-from controller._autoscaler.pods import read_pod
+from controller._hold.pods import read_pod
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.routing import WorkItem
 from rules._hold.autoscaler import is_scale_down_denied, scale_down_remedy

@@ -32,7 +32,7 @@ from rules._hold.node import NodeState
 from rules._hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
 from rules._hold.record import Clocks, EvictionHold, new_hold
 from rules._hold.requests import first_hold, is_open
-from rules._hold.responders import has_disruption_started
+from rules._hold.responders import has_disruption_started, has_surge_ended
 from rules.api import Eviction, EvictionRequest, EvictionResponder, PodReference
 from rules.current_eviction import has_ended, relevant_eviction
 from rules.decode import DecodeError, decode
@@ -174,6 +174,7 @@ class WaitChecker:
             cap=self._settings.limit,
             has_probes=self._settings.probes,
             is_disrupted=self.has_disruption_started(key.namespace, pod.pod.uid),
+            has_surge_ended=has_surge_ended(self.unfinished_eviction(key.namespace, pod.pod.uid)),
         )
         if not policies:
             return inputs
@@ -208,6 +209,11 @@ class WaitChecker:
         return [
             r for r in requests if is_open(r) and not (is_done(r) or has_request_expired(r, now))
         ]
+
+    def goes_last(self, namespace: str, uid: str) -> bool:
+        """Whether the pod's record says that it waits for the other pods of its node."""
+        hold = self.holds.get(namespace, uid)
+        return bool(hold and hold.status.workload.last_place(self._cluster.time.now()))
 
     def has_disruption_started(self, namespace: str, uid: str) -> bool:
         eviction = self.unfinished_eviction(namespace, uid)

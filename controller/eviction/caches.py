@@ -25,6 +25,7 @@ from controller.eviction.planning.snapshot import (
     TargetPodSpec,
     TargetPodStatus,
 )
+from rules._availability import is_service
 from rules._hold.requests import has_old_hold
 from rules._readiness import PodCondition, is_ready
 from rules.api import (
@@ -68,8 +69,20 @@ class PodHealth(NamedTuple):
     is_ready: bool = False
     is_deleted: bool = False
 
+    @property
+    def is_service(self) -> bool:
+        """Whether the pod is a replica of a workload that ``keepAvailable`` protects."""
+        return not isinstance(self, _TaskHealth)
+
+
+class _TaskHealth(PodHealth):
+    """Marks a pod that is no replica of a service. The released tuple has no field for it."""
+
+    __slots__ = ()
+
 
 _shared_health: Final = lru_cache(maxsize=4096)(PodHealth)
+_shared_task_health: Final = lru_cache(maxsize=4096)(_TaskHealth)
 
 
 class PodCacheEntry(NamedTuple):
@@ -253,6 +266,7 @@ class _WatchedPodMeta(BasePodMeta):
 
 class _WatchedPodSpec(TargetPodSpec):
     node_name: str = ""
+    restart_policy: str = ""
 
 
 class _WatchedPodStatus(TargetPodStatus):
@@ -269,9 +283,13 @@ def read_pod(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:
     """Reduce a pod to its cache entry. Raises DecodeError."""
     pod = decode(_WatchedPod, document)
     metadata = pod.metadata
-    health = _shared_health(
+    workload = workload_of(metadata.owner_references, metadata.labels)
+    shared = (
+        _shared_health if is_service(workload, pod.spec.restart_policy) else _shared_task_health
+    )
+    health = shared(
         sys.intern(pod.spec.node_name),
-        sys.intern(workload_of(metadata.owner_references, metadata.labels)),
+        sys.intern(workload),
         sys.intern(pod.status.phase),
         is_ready(pod.status.conditions),
         metadata.deletion_timestamp is not None,

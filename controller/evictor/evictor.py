@@ -61,6 +61,7 @@ class _SeenPdbsAndEvents:
     denied_since: datetime | None = None
     """Since when the cached PDBs have denied the eviction without a break."""
     switchover: Switchover | None = None
+    goes_last: bool = False
     event_reasons: set[str] = field(default_factory=set)
 
 
@@ -76,8 +77,13 @@ class Evictor:
         record: Record,
         now: Callable[[], datetime],
         termination_cause: Callable[[Key], Awaitable[str]] | None = None,
+        goes_last: Callable[[str, str], bool] | None = None,
     ) -> None:
-        """Create an evictor that sends Events to ``record``. ``now`` is the API server's time."""
+        """Create an evictor that sends Events to ``record``. ``now`` is the API server's time.
+
+        ``goes_last(namespace, uid)`` says whether a pod waits for the other pods of its node.
+        """
+        self._goes_last = goes_last
         self._cache = view
         self._writer = writer
         self._verifier = verifier
@@ -112,6 +118,7 @@ class Evictor:
         pod_key = Key(key.namespace, pod.name)
         denial = self._check_pdbs(uid, pod_key)
         switchover = self._await_switchover(uid, pod_key)
+        self._follow_last_place(uid, key.namespace, pod)
         seen.denied_since = denial and (seen.denied_since or self._now())
         snapshot = self._cache.snapshot(key.namespace, eviction, {})
         target = ResolvedTarget.find(snapshot, key.namespace, pod)
@@ -145,7 +152,15 @@ class Evictor:
             await self._writer.apply(
                 responder_status_write(key, plan.report), admission, EVICTOR_MANAGER
             )
-        return RECHECK if switchover else plan.requeue_after
+        return RECHECK if switchover or seen.goes_last else plan.requeue_after
+
+    def _follow_last_place(self, uid: str, namespace: str, pod: PodReference) -> None:
+        """End the backoff of a pod that went last, because others are down until it has left."""
+        seen, attempts = self._seen[uid], self._attempts[uid]
+        goes_last = self._goes_last is not None and self._goes_last(namespace, pod.uid)
+        if seen.goes_last and not goes_last and attempts.answer is AttemptResult.NOT_YET:
+            self._attempts[uid] = replace(attempts, count=0, last_time=None)
+        seen.goes_last = goes_last
 
     def _await_switchover(self, uid: str, pod_key: Key) -> str:
         """Return why the pod waits for its successor in a PDB, or "". Then end the backoff."""

@@ -9,10 +9,9 @@ from typing import Final
 import structlog
 from cachetools import TTLCache
 
-from cluster.failures import ClusterFailure
 from cluster.key import Key
-from cluster.resources import DEPLOYMENTS
 from cluster.store import Entry
+from controller._deployments import read_replicas
 from controller.add_on import AddOnContext
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.pdbs import pod_for_pdb_check
@@ -90,7 +89,8 @@ class QueueReader:
             if is_queued(request) and pod.needs_slot and SURGE_RESPONDER in pod.responders:
                 workloads.add(pod.workload)
         drains = {node: await self._read_drain_state(node) for node in nodes if node}
-        return drains, {each: await self._read_replicas(namespace, each) for each in workloads}
+        cluster = self._core.cluster
+        return drains, {each: await read_replicas(cluster, namespace, each) for each in workloads}
 
     async def _check_wait(self, request: EvictionRequest) -> WaitDecision:
         """Decide whether a policy holds the pod. Only for a queued drain is this an attempt."""
@@ -114,17 +114,6 @@ class QueueReader:
         if (drain := await self._core.waits.nodes.drain_state(node)) is None:
             _log.warning("cannot read the node of a held pod", node=node)
         return drain
-
-    async def _read_replicas(self, namespace: str, workload: str) -> int | None:
-        kind, _, name = workload.partition("/")
-        if kind != "Deployment":
-            return None
-        try:
-            deployment = await self._core.cluster.get(DEPLOYMENTS, Key(namespace, name))
-        except ClusterFailure as failure:  # the permission comes with surge
-            _log.debug("cannot read the Deployment of a held pod", name=name, error=str(failure))
-            return None
-        return int(deployment["spec"]["replicas"])
 
     def _gated_pod(
         self,

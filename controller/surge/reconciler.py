@@ -64,6 +64,8 @@ RESYNC_INTERVAL: Final = timedelta(seconds=10)
 """The resync interval, which catches timeouts and replica changes by other clients."""
 _DEBOUNCE_SECONDS: Final = 0.2
 _PDB_DEBOUNCE_SECONDS: Final = 2.0
+_LAST_POD_SECONDS: Final = 2.0
+"""How soon surge hands over a pod that is past ``atMost``, once its neighbors have left."""
 _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
 _QUOTA_RELEASE_SECONDS: Final = 60.0
 """How long after a pod's deletion a quota may still make room for a replacement."""
@@ -475,7 +477,9 @@ class SurgeReconciler:
         waiter.limit_text = "" if turn.keeps_turn else decision.surge_limit_text
         if decision.holds or turn.keeps_turn:
             return False
-        if decision.surge_until is not None:
+        if decision.goes_last:
+            self._enqueue(item, _LAST_POD_SECONDS)
+        elif decision.surge_until is not None:
             self._enqueue(item, (decision.surge_until - self._cluster.time.now()).total_seconds())
         if decision.surge_until is not None or not decision.reason:
             return False

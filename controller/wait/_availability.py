@@ -8,13 +8,16 @@ from typing import Final, NamedTuple
 from cluster.event import pod_reference
 from cluster.key import Key
 from cluster.store import Change
+from controller._deployments import read_replicas
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.routing import WorkItem
 from controller.gate.queue_inputs import to_eviction_candidate
 from controller.wait._availability_plan import Applicant, Replica, Workload, plan_answers
+from controller.wait._neighbors import Neighbors
 from controller.wait._turns import WorkloadTurn, last_turn_call
+from controller.wait._unready import UnreadyTimes
 from controller.wait._workloads import (
     CachedPod,
     WorkloadIndex,
@@ -22,13 +25,16 @@ from controller.wait._workloads import (
     template_of,
     workload_key,
 )
+from rules._availability import Protection
 from rules._hold.availability import (
     WorkloadAnswer,
+    availability_limit,
     concerns_workload,
     record_answer,
     record_replacement,
     wants_turn,
 )
+from rules._hold.order import plan_last_place
 from rules._hold.phases import HoldInputs
 from rules._hold.record import LAPSE_TIME, EvictionHold, is_recent
 from rules._hold.responders import started_responders
@@ -38,6 +44,8 @@ from rules.policies import SURGE_RESPONDER
 _WORK_ITEM_KIND: Final = "availability"
 _RESYNC: Final = timedelta(seconds=2)
 """Turns must be renewed, and they lapse without any event."""
+_ARRIVAL_RESYNC: Final = timedelta(seconds=1)
+"""A pod that only awaits the drain's other calls must be free before its caller retries."""
 
 
 class _HeldPod(NamedTuple):
@@ -57,6 +65,8 @@ class AvailabilityAddOn(AddOn):
         self._records: defaultdict[Key, set[str]] = defaultdict(set)
         """The names of the records that concern each workload."""
         self._turns: dict[Key, WorkloadTurn] = {}
+        self._neighbors = Neighbors(core)
+        self._unready = UnreadyTimes(core.cluster)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
 
@@ -64,12 +74,13 @@ class AvailabilityAddOn(AddOn):
         await self._holds.informer.catch_up()  # the previous leader's turns still count
         self._is_running = True
         for hold in self._holds:
-            self._follow(hold)
+            self._hold_changed(Key(hold.metadata.namespace, hold.metadata.name))
 
     def stop(self) -> None:
         self._is_running = False
         self._records.clear()
         self._turns.clear()
+        self._neighbors.clear()
         self._index.follow(())
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
@@ -85,13 +96,18 @@ class AvailabilityAddOn(AddOn):
             self._index.note_arrival(after)
         if new and new.value.health.is_ready and not (old and old.value.health.is_ready):
             self._index.note_ready_pod(workload_key(new))
+        if old and old.value.health.is_ready:
+            self._unready.forget(old)
         if new and not old:  # its record may have come first
             self._hold_changed(Key(new.key.namespace, new.uid))
         for workload in self._records.keys() & {before, after}:
             self._enqueue(workload)
 
     def _hold_changed(self, key: Key) -> None:
-        if self._is_running and (hold := self._holds.get(*key)):
+        if not self._is_running:
+            return
+        self._neighbors.hold_changed(key)
+        if hold := self._holds.get(*key):
             self._follow(hold)
 
     def _follow(self, hold: EvictionHold) -> None:
@@ -111,6 +127,8 @@ class AvailabilityAddOn(AddOn):
         """Raises ClusterFailure, DecodeError and NotLeadingError."""
         key = item.key
         inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in self._holds_of(key)}
+        self._index.follow(self._records)
+        desired = await self._read_unready_pods(key) if inputs else None
         # Nothing is awaited until the turns are taken, so the caches are read at one moment.
         now, holds = self._core.cluster.time.now(), self._holds_of(key)
         if not holds:
@@ -118,7 +136,6 @@ class AvailabilityAddOn(AddOn):
             self._records.pop(key, None)
             self._index.follow(self._records)
             return None
-        self._index.follow(self._records)
         pods = {pod.uid: pod for pod in self._index.replicas(key)}
         evicted = [hold for hold in holds if hold.metadata.name not in pods]
         sizes = (hold.status.workload.size for hold in evicted)
@@ -128,20 +145,61 @@ class AvailabilityAddOn(AddOn):
             max(len(pods) + self._index.missing(key), *sizes, 0),
             self._has_surge and not self._core.is_standing_down(),
             self._index.has_newly_ready_pod(key),
+            max((hold.status.workload.ready for hold in evicted), default=0),
+            desired,
         )
-        held = {
+        called = {
             uid: _HeldPod(hold, inputs[uid])
             for hold in holds
-            if (uid := hold.metadata.name) in inputs and self._needs_answer(pods.get(uid), hold)
+            if (uid := hold.metadata.name) in inputs and uid in pods and hold.is_open
         }
-        applicants = [self._applicant(pods[uid], pod, now) for uid, pod in held.items()]
+        # A pod that is leaving keeps its last answer. One that surge is replacing may yet go down.
+        applicants = [
+            self._applicant(pods[uid], pod, now)
+            for uid, pod in called.items()
+            if not self._is_leaving(pods[uid])
+        ]
         answers = plan_answers(workload, applicants, self._turn_of(key, holds, now), now)
+        for uid in sorted(called.keys() - answers.keys()):
+            if called[uid].hold.status.workload.is_surged:
+                answers[uid] = WorkloadAnswer(key.name, Protection.SURGE, may_go_down=True)
         for uid, answer in sorted(answers.items(), key=lambda each: not each[1].has_turn):
-            await self._publish(held[uid], answer, now)
+            await self._publish(called[uid], await self._with_last_place(called[uid], answer), now)
         for hold in evicted:
-            if not pods or len(pods) >= hold.status.workload.size:
-                await self._holds.update(hold, record_replacement)
-        return _RESYNC
+            await self._note_replacement(hold, workload)
+        nodes = {called[uid].hold.spec.node for uid, each in answers.items() if each.may_go_down}
+        return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
+
+    async def _read_unready_pods(self, key: Key) -> int | None:
+        """Read since when each is unready. In a rollout, return the desired replicas if known."""
+        pods = self._index.replicas(key)
+        unready = [pod for pod in pods if not pod.value.health.is_ready]
+        if len(pods) - len(unready) <= 1:  # the last ready pod gets no turn anyway
+            return None
+        for pod in unready:
+            await self._unready.read(pod)
+        if unready and self._has_surge and len(set(map(template_of, pods))) > 1:
+            return await read_replicas(self._core.cluster, *key)
+        return None
+
+    async def _with_last_place(self, held: _HeldPod, answer: WorkloadAnswer) -> WorkloadAnswer:
+        if not answer.may_go_down:
+            return answer
+        node = held.hold.spec.node
+        neighbors, now = await self._neighbors.held_on(node), self._core.cluster.time.now()
+        are_calls_arriving = self._neighbors.are_calls_arriving(node)
+        last = plan_last_place(
+            held.hold, answer, held.inputs, neighbors, now, are_calls_arriving=are_calls_arriving
+        )
+        return answer._replace(last=last)
+
+    async def _note_replacement(self, evicted: EvictionHold, workload: Workload) -> None:
+        before, replicas = evicted.status.workload, len(workload.replicas)
+        if not replicas:
+            await self._holds.update(evicted, record_replacement)
+        elif replicas >= before.size:
+            is_ready = len(workload.available) >= min(before.ready, workload.size)
+            await self._holds.update(evicted, partial(record_replacement, is_ready=is_ready))
 
     def _holds_of(self, workload: Key) -> list[EvictionHold]:
         """Return the records that still concern a workload, and forget the others."""
@@ -156,13 +214,11 @@ class AvailabilityAddOn(AddOn):
         pod = await waits.cached_pod(key, hold.spec.pod.uid) if hold.is_open else None
         return await waits.inputs(key, pod)
 
-    def _needs_answer(self, pod: CachedPod | None, hold: EvictionHold) -> bool:
-        """The last answer for a pod that is leaving must stay as it is."""
-        return pod is not None and hold.is_open and not self._is_leaving(pod)
-
     def _replica(self, pod: CachedPod) -> Replica:
         is_available = pod.value.health.is_ready and not self._is_leaving(pod)
-        return Replica(pod.key.name, pod.uid, is_available, template_of(pod))
+        return Replica(
+            pod.key.name, pod.uid, is_available, template_of(pod), self._unready.since(pod)
+        )
 
     def _is_leaving(self, pod: CachedPod) -> bool:
         namespace, waits = pod.key.namespace, self._core.waits
@@ -185,6 +241,8 @@ class AvailabilityAddOn(AddOn):
             last_turn_call(held.hold.status, now),
             has_pdb=bool(pdbs_for_pod(pod_for_pdb_check(pod), pdbs)),
             lists_surge=SURGE_RESPONDER in to_eviction_candidate(pod, now).responders,
+            first_call=held.hold.metadata.creation_timestamp,
+            at_most=availability_limit(held.inputs),
         )
 
     def _turn_of(self, key: Key, holds: list[EvictionHold], now: datetime) -> WorkloadTurn:
@@ -201,6 +259,13 @@ class AvailabilityAddOn(AddOn):
         change = partial(record_answer, answer=answer, inputs=held.inputs, now=now)
         before, after = await self._holds.update(held.hold, change)
         has_new_problem = after.status.workload.problem and not before.status.workload.problem
-        if answer.problem and has_new_problem:
+        has_new_neighbor = _awaited_pod(after) and not _awaited_pod(before)
+        goes_last = answer.protection is Protection.NONE and has_new_neighbor
+        if goes_last or (answer.problem and has_new_problem):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
+
+
+def _awaited_pod(hold: EvictionHold) -> str:
+    last = hold.status.workload.last
+    return last.after if last else ""

@@ -1,7 +1,7 @@
 """Decide which pods a workload can spare under ``keepAvailable``. No I/O."""
 
 from collections.abc import Collection
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from controller.wait._turns import WorkloadState, WorkloadTurn
@@ -18,6 +18,7 @@ class Replica(NamedTuple):
     """Whether it is ready, and neither terminating nor being removed by a responder."""
     template: str = ""
     """Tells the old and the new pods of a rollout apart."""
+    unready_since: datetime | None = None
 
 
 class Applicant(NamedTuple):
@@ -30,6 +31,8 @@ class Applicant(NamedTuple):
     has_pdb: bool = False
     lists_surge: bool = False
     """Whether it has surge among its own responders, so that its replacement comes first."""
+    first_call: datetime | None = None
+    at_most: timedelta = timedelta.max
 
 
 class Workload(NamedTuple):
@@ -39,6 +42,18 @@ class Workload(NamedTuple):
     """Its replicas, and the pods that have left without a replacement so far."""
     has_surge: bool
     has_newly_ready_pod: bool = False
+    ready_before: int = 0
+    """Its ready pods before the evictions from which it has not recovered."""
+    desired: int | None = None
+    """Its ``spec.replicas``, if that was read."""
+
+    @property
+    def available(self) -> frozenset[str]:
+        return frozenset(each.uid for each in self.replicas if each.is_available)
+
+    @property
+    def has_extra_pods(self) -> bool:
+        return self.is_rolling_out and replaces_early(self.name)
 
     @property
     def is_rolling_out(self) -> bool:
@@ -57,45 +72,96 @@ def plan_answers(
     workload: Workload, applicants: Collection[Applicant], turn: WorkloadTurn, now: datetime
 ) -> dict[str, WorkloadAnswer]:
     """Return the answer for each applicant by UID, and hand out turns in ``turn``."""
-    available = frozenset(each.uid for each in workload.replicas if each.is_available)
-    places = max_unavailable(workload.size) - (workload.size - len(available))
-    if workload.may_lose_a_pod_to_its_rollout:
-        places -= 1
+    available, places = workload.available, _free_places(workload, applicants, now)
     turn.observe(WorkloadState(available, places=places), now)
     answers, in_line = {}, []
     for pod in applicants:
         protection = choose_protection(
             workload.name, workload.size, has_pdb=pod.has_pdb, has_surge=workload.has_surge
         )
-        answers[pod.uid] = WorkloadAnswer(workload.name, protection)
+        is_alone = protection in (Protection.SURGE, Protection.NONE)
+        answers[pod.uid] = WorkloadAnswer(workload.name, protection, may_go_down=is_alone)
         if protection is Protection.TURNS and pod.wants_turn and pod.uid in available:
             turn.note_yes(pod.name, pod.uid, pod.last_call, now)
             in_line.append(pod)
     for pod in in_line:
         ahead = turn.pod_ahead_of(pod.uid, now)
         if places <= 0 or ahead:
-            answers[pod.uid] = answers[pod.uid]._replace(problem=_problem(workload, ahead))
+            answers[pod.uid] = answers[pod.uid]._replace(
+                problem=_problem(workload, ahead, places),
+                room_since=turn.room_since,
+                may_go_down=len(in_line) == len(available),
+            )
         else:
             turn.take(pod.name, pod.uid, now)
             size = _size_to_restore(workload, pod)
-            answers[pod.uid] = answers[pod.uid]._replace(has_turn=True, size=size)
+            answers[pod.uid] = answers[pod.uid]._replace(
+                has_turn=True, size=size, ready=len(available)
+            )
     return answers
+
+
+def _free_places(workload: Workload, applicants: Collection[Applicant], now: datetime) -> int:
+    """Count the pods that the workload can spare now, including those that have a turn."""
+    available = len(workload.available)
+    unavailable = workload.size - available
+    emptied = min(max(workload.ready_before - available, 0), unavailable)
+    waiting = [each for each in applicants if each.wants_turn]
+    stuck, broken = _stuck_pods(workload, waiting, now), _broken_pods(workload, waiting, now)
+
+    size = workload.size - min(len(stuck), unavailable - emptied)
+    size = min(size, workload.desired or size)
+    places = max_unavailable(size) - max(size - available, 0)
+    if not emptied and len(stuck | broken) == unavailable:
+        places = max(places, 1)
+    if workload.may_lose_a_pod_to_its_rollout:
+        places -= 1
+    return min(places, available - 1)
+
+
+def _stuck_pods(workload: Workload, waiting: Collection[Applicant], now: datetime) -> set[str]:
+    """Return the pods of a rollout whose template has had no ready pod for half of ``atMost``."""
+    if not (waiting and workload.has_extra_pods):
+        return set()
+    patience = max(each.at_most for each in waiting) / 2
+    working = {each.template for each in workload.replicas if each.is_available}
+    candidates = [each for each in workload.replicas if each.template not in working]
+    stuck_templates = {
+        each.template
+        for each in candidates
+        if each.unready_since and now - each.unready_since >= patience
+    }
+    return {each.uid for each in candidates if each.template in stuck_templates}
+
+
+def _broken_pods(workload: Workload, waiting: Collection[Applicant], now: datetime) -> set[str]:
+    """Return the pods that were unready before a drain which has waited half of ``atMost``."""
+    starts = [
+        each.first_call
+        for each in waiting
+        if each.first_call and now - each.first_call >= each.at_most / 2
+    ]
+    if not starts:
+        return set()
+    start = max(starts)
+    return {
+        each.uid for each in workload.replicas if each.unready_since and each.unready_since < start
+    }
 
 
 def _size_to_restore(workload: Workload, pod: Applicant) -> int:
     """A surge and a rollout add extra pods, so the workload will not return to its present size."""
-    has_extra_pods = pod.lists_surge or (workload.is_rolling_out and replaces_early(workload.name))
-    return 0 if has_extra_pods else workload.size
+    return 0 if pod.lists_surge or workload.has_extra_pods else workload.size
 
 
-def _problem(workload: Workload, ahead: str) -> str:
+def _problem(workload: Workload, ahead: str, places: int) -> str:
     """Name a pod only in a small workload: each new message costs a write per waiting pod."""
     if (limit := max_unavailable(workload.size)) > 1:
         return f"{limit} of its pods are already unavailable or being evicted"
+    if places > 0:
+        return f"pod {ahead} goes first"
     if unavailable := [each.name for each in workload.replicas if not each.is_available]:
         return f"pod {min(unavailable)} is unavailable"
     if len(workload.replicas) < workload.size:
         return "one of its pods has not been replaced yet"
-    if workload.may_lose_a_pod_to_its_rollout:
-        return "its rollout may be about to delete one of its two pods"
-    return f"pod {ahead} goes first"
+    return "its rollout may be about to delete one of its two pods"

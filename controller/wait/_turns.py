@@ -71,9 +71,12 @@ class WorkloadTurn:
         """By UID, in the order in which they got their turns."""
         self._candidates: dict[str, _Candidate] = {}
         """By UID. The pod that has gone longest without the turn is first."""
+        self.room_since: datetime | None = None
+        """Since when the workload has had a place for a turn."""
 
     def observe(self, state: WorkloadState, now: datetime) -> None:
         self._state = state
+        self.room_since = (self.room_since or now) if state.places > 0 else None
         for uid, candidate in list(self._candidates.items()):
             if uid not in state.pods or now - candidate.answered >= LAPSE_TIME:
                 del self._candidates[uid]

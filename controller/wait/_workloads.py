@@ -34,7 +34,7 @@ def template_of(pod: CachedPod) -> str:
 
 
 def is_replica(pod: CachedPod | None) -> bool:
-    if pod is None:
+    if pod is None or not pod.value.health.is_service:
         return False
     health = pod.value.health
     has_ended = health.phase in TERMINAL_PHASES
@@ -64,7 +64,7 @@ class WorkloadIndex:
         self._members = {key: self._members.get(key) or new.get(key, set()) for key in workloads}
 
     def replicas(self, workload: Key) -> list[CachedPod]:
-        pods = map(self._pods.get, self._members[workload])
+        pods = map(self._pods.get, self._members.get(workload, ()))
         return [pod for pod in pods if pod is not None and is_replica(pod)]
 
     def missing(self, workload: Key) -> int:

@@ -46,7 +46,8 @@ def is_node_paused(pods: Collection[PodOnNode], now: datetime) -> bool:
     """Decide whether to pause a node's scale-down: only while an attempt could achieve nothing.
 
     A pod that is free, has responders to run, or is held by a condition that comes and goes needs
-    the next attempt. The node is paused again once that attempt has evicted the pod.
+    the next attempt. The node is paused again once that attempt has evicted the pod. A pod that
+    goes last only follows the others.
     """
     running = [pod for pod in pods if pod.inputs.pod is not None]
     if any(map(_has_started_responders, running)):
@@ -54,11 +55,15 @@ def is_node_paused(pods: Collection[PodOnNode], now: datetime) -> bool:
     awaited = [pod for pod in running if not pod.is_node_bound]
     if not any(is_scale_down_denied(reset_clocks(pod.hold, now)) for pod in awaited):
         return False
-    return all(decide_hold(pod.hold, pod.inputs, now).is_lasting for pod in awaited)
+    decisions = (decide_hold(pod.hold, pod.inputs, now) for pod in awaited)
+    ahead = [each for each in decisions if not each.goes_last]
+    return bool(ahead) and all(each.is_lasting for each in ahead)
 
 
 def _has_started_responders(pod: PodOnNode) -> bool:
     """Whether its responders work, or have finished, for a call of the autoscaler."""
+    if pod.hold.status.workload.last and pod.inputs.has_surge_ended:
+        return False
     return any(
         pod.hold.status.autoscaler or AUTOSCALER_ANNOTATION in request.metadata.annotations
         for request in pod.requests
@@ -119,6 +124,10 @@ def scale_down_remedy(hold: EvictionHold, decision: WaitDecision, *, can_pause: 
     is_recent = hold.status.phase in (Phase.WAITING, Phase.ABANDONED)
     if not (is_recent and hold.status.autoscaler and decision.holds):
         return ""
+    if decision.goes_last:  # the pod that it waits for has the remedy
+        return ""
+    if decision.awaits_workload and not hold.status.workload.problem:
+        return ""  # the leader has yet to answer, and most pods then go at once
     if decision.is_lasting:
         return "" if can_pause else f"set Usher's chart value {CHART_VALUE}=true"
     return (

@@ -9,27 +9,46 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from rules._availability import Protection
-from rules._hold.clock import reset_clocks, without_clocks
-from rules._hold.conditions import NO_TURN
+from rules._hold.clock import note_conditions, reset_clocks, without_clocks
+from rules._hold.conditions import NO_TURN, policy_waits
 from rules._hold.phases import HoldInputs, decide_hold, note_inputs
-from rules._hold.record import LAPSE_TIME, MAX_TEXT, EvictionHold, WorkloadStatus, is_recent
+from rules._hold.record import (
+    LAPSE_TIME,
+    MAX_TEXT,
+    ConditionKind,
+    EvictionHold,
+    LastPlace,
+    PolicyClock,
+    WorkloadStatus,
+    is_recent,
+)
 from rules.texts import truncate
 
 _TURN_RENEWAL: Final = timedelta(seconds=4)
 """The age at which a stored turn is written again."""
+_BRIEF_ROOM: Final = timedelta(seconds=15)
+"""A running drain fills a free place sooner. Recording that would cost two writes per held pod."""
 
 
 def concerns_workload(hold: EvictionHold) -> bool:
     """Whether the leader must follow the pod's workload for this record."""
     status = hold.status
     has_clock = any(clock.is_availability for clock in status.clocks.policies)
-    return bool(status.workload.size or (hold.is_open and (has_clock or status.workload.name)))
+    is_called = hold.is_open and (has_clock or bool(status.workload.name))
+    return is_called or status.workload.awaits_replacement
 
 
 def wants_turn(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> bool:
     """Whether nothing but a turn keeps the pod from being evicted."""
     without_turn = hold.with_status(workload=WorkloadStatus())
     return hold.is_open and decide_hold(without_turn, inputs, now).awaits_workload
+
+
+def availability_limit(inputs: HoldInputs) -> timedelta:
+    """Return the longest ``atMost`` of the pod's ``keepAvailable`` policies, within the cap."""
+    waits = policy_waits(inputs.pod.policies if inputs.pod else ())
+    limits = (wait.at_most for wait in waits if ConditionKind.AVAILABILITY in wait.kinds)
+    return min(max(limits, default=timedelta()), inputs.cap)
 
 
 class WorkloadAnswer(NamedTuple):
@@ -40,6 +59,13 @@ class WorkloadAnswer(NamedTuple):
     """With a turn, the number of pods that the workload must have again after the eviction."""
     problem: str = ""
     """Why a pod that wants a turn has none."""
+    ready: int = 0
+    """With a turn, the number of pods that must be ready again before its place is free."""
+    room_since: datetime | None = None
+    """Since when the workload has had a free place, which another pod may get first."""
+    may_go_down: bool = False
+    """Whether the workload has no ready pod left if this wait ends without success."""
+    last: LastPlace | None = None
 
 
 def record_answer(
@@ -48,12 +74,15 @@ def record_answer(
     """Return the record with the leader's answer, or ``hold`` itself if it has that already."""
     stored, now = hold.status.workload, now.replace(microsecond=0)
     workload = _next_status(stored, answer, now)
-    if workload == stored or not hold.is_open:
+    is_recorded = workload == stored and _note_room(hold, answer, now) == hold
+    if is_recorded or not hold.is_open:
         return hold
     new = reset_clocks(hold, now).with_status(workload=workload)
-    if workload.leaves_pod_alone:
+    # The time in which a pod only waited to go last must not count against a turn or a replacement.
+    has_gained_protection = stored.protection == Protection.NONE != workload.protection
+    if workload.leaves_pod_alone(now) or has_gained_protection:
         new = without_clocks(new, lambda clock: clock.is_availability)
-    new = note_inputs(new, inputs, now)
+    new = _note_room(note_inputs(new, inputs, now), answer, now)
     decision = decide_hold(new, inputs, now)
     if not new.is_waiting or new.status.deferred or decision.is_provisional:
         return new
@@ -61,19 +90,42 @@ def record_answer(
     return new.with_status(reason=reason, limit_time=decision.recorded_limit)
 
 
+def _note_room(hold: EvictionHold, answer: WorkloadAnswer, now: datetime) -> EvictionHold:
+    """A pod that only waits for its turn has met its condition, so a silence resets its clock."""
+    if not answer.problem:
+        return hold
+    since = answer.room_since
+    if since is not None and now - since < _BRIEF_ROOM:
+        return hold
+
+    def is_met(clock: PolicyClock) -> bool | None:
+        return since is not None if clock.is_availability else None
+
+    return note_conditions(hold, is_met, (since or now).replace(microsecond=0))
+
+
 def _next_status(stored: WorkloadStatus, answer: WorkloadAnswer, now: datetime) -> WorkloadStatus:
-    status = WorkloadStatus(answer.workload, answer.protection.value, problem=answer.problem)
+    status = WorkloadStatus(
+        answer.workload, answer.protection.value, problem=answer.problem, last=answer.last
+    )
     if answer.has_turn:
         time = stored.turn_time if is_recent(_TURN_RENEWAL, stored.turn_time, now) else now
-        return replace(status, turn_time=time, size=answer.size)
+        return replace(status, turn_time=time, size=answer.size, ready=answer.ready)
     if answer.protection is Protection.TURNS and is_recent(LAPSE_TIME, stored.turn_time, now):
         # The pod may have been evicted on the turn that is withdrawn here, so the size must stay.
         problem = answer.problem or NO_TURN
-        return replace(status, turn_time=stored.turn_time, size=stored.size, problem=problem)
+        return replace(
+            status,
+            turn_time=stored.turn_time,
+            size=stored.size,
+            ready=stored.ready,
+            problem=problem,
+        )
     return status
 
 
-def record_replacement(hold: EvictionHold) -> EvictionHold:
-    """Record that the workload of an evicted pod has its size again."""
-    workload = hold.status.workload
-    return hold.with_status(workload=replace(workload, size=0)) if workload.size else hold
+def record_replacement(hold: EvictionHold, *, is_ready: bool = True) -> EvictionHold:
+    """Record that an evicted pod's workload has its size again, and perhaps its ready pods."""
+    stored = hold.status.workload
+    workload = replace(stored, size=0, ready=0 if is_ready else stored.ready)
+    return hold if workload == stored else hold.with_status(workload=workload)

@@ -10,7 +10,7 @@ from cachetools import LRUCache, cached
 
 from rules._durations import policy_duration
 from rules._hold.annotations import holding_annotations
-from rules._hold.record import ConditionKind
+from rules._hold.record import ConditionKind, LastPlace
 from rules._hold.windows import next_open_time
 from rules._selector_text import format_selector
 from rules.api import ApiType
@@ -45,6 +45,10 @@ class WaitingPod(NamedTuple):
     """What to call the workload that ``keepAvailable`` protects, or "" if it ignores the pod."""
     turn_problem: str = NO_TURN
     """Why ``keepAvailable`` is not met, or "" if the pod has a turn."""
+    last: LastPlace | None = None
+    """What it waits for if ``keepAvailable`` cannot keep its workload up."""
+    must_go_down: bool = False
+    """Whether it can get neither a turn nor a replacement, and so waits only to go last."""
 
 
 class _ContainerState(ApiType):
@@ -213,7 +217,15 @@ def _unmet_probe(wait: WaitSpec, pod: WaitingPod, _now: datetime) -> Unmet | Non
 def _unmet_availability(_wait: WaitSpec, pod: WaitingPod, _now: datetime) -> Unmet | None:
     if not pod.turn_problem:
         return None
-    return Unmet(f"to keep {pod.workload} available ({pod.turn_problem})")
+    if pod.last and pod.must_go_down:
+        return Unmet(f"because {pod.workload} goes down without it ({_describe_place(pod.last)})")
+    otherwise = f"; otherwise {_describe_place(pod.last)}" if pod.last else ""
+    return Unmet(f"to keep {pod.workload} available ({pod.turn_problem}{otherwise})")
+
+
+def _describe_place(last: LastPlace) -> str:
+    awaited = f"pod {last.after}" if last.after else "any pod that a policy holds"
+    return f"it goes last on its node, after {awaited}"
 
 
 _CHECKS: Final = {

@@ -41,9 +41,11 @@ class WaitDecision(NamedTuple):
     expired_clock: PolicyClock | None = None
     """The clock that has released the pod."""
     awaits_workload: bool = False
-    """Whether ``keepAvailable`` is the only condition that holds the pod."""
+    """Whether ``keepAvailable`` alone holds the pod, for a turn or a replacement."""
     surge_until: datetime | None = None
     """Until when the eviction of a released pod may wait for its replacement."""
+    goes_last: bool = False
+    """Whether the pod's own wait is over, and it stays only for the other pods of its node."""
 
     @property
     def holds(self) -> bool:
@@ -93,6 +95,7 @@ class _Claim(NamedTuple):
     clock: PolicyClock
     start: datetime
     limit: datetime
+    is_capped: bool
 
     @property
     def end(self) -> datetime:
@@ -108,6 +111,8 @@ def decide_wait(pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime) 
         return _expired(claims, clocks, cap) if claims else NOT_HELD._replace(clocks=clocks)
     until, later = _look_ahead(waits, pod, claims, clocks, cap, now)
     reason = _reason(holding, cap, now)
+    is_availability = all(each.clock.is_availability for each in holding)
+    is_past_at_most = all(add_duration(each.start, each.policy.at_most) <= now for each in holding)
     return WaitDecision(
         f"{reason}; waiting until {format_time(until)} at most" if later else reason,
         until,
@@ -120,7 +125,8 @@ def decide_wait(pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime) 
         ),
         probes=_probes(holding) if all(each.clock.ends_with_drain for each in holding) else (),
         is_lasting=any(each.unmet.is_lasting for each in holding),
-        awaits_workload=all(each.clock.is_availability for each in holding),
+        awaits_workload=is_availability and not pod.must_go_down,
+        goes_last=is_availability and (pod.must_go_down or is_past_at_most),
     )
 
 
@@ -162,11 +168,19 @@ def _claims(
             own = max((own, *(each.end for each in ahead if each.policy is not wait)))
             clocks.append(replace(clock, start_time=own))
             if unmet := wait.unmet(kind, pod, now):
-                limit = min(add_duration(own, wait.at_most), add_duration(origin, cap))
-                claims.append(_Claim(wait, kind, unmet, clocks[-1], own, limit))
+                wanted = _uncapped_limit(kind, pod, add_duration(own, wait.at_most))
+                limit = min(wanted, add_duration(origin, cap))
+                claims.append(_Claim(wait, kind, unmet, clocks[-1], own, limit, limit < wanted))
     has_start = stored.start_time or not all(each.ends_with_drain for each in clocks)
     clocks.sort(key=lambda each: each.policy)  # caches list policies in any order
     return claims, Clocks(start if has_start else None, attempt, stored.started_by, tuple(clocks))
+
+
+def _uncapped_limit(kind: ConditionKind, pod: WaitingPod, at_most: datetime) -> datetime:
+    """The wait of a pod that goes last ends with that of its neighbors, even after ``atMost``."""
+    if kind is not ConditionKind.AVAILABILITY or pod.last is None:
+        return at_most
+    return pod.last.limit_time if pod.must_go_down else max(at_most, pod.last.limit_time)
 
 
 def _look_ahead(
@@ -196,7 +210,7 @@ def _started(stored: datetime | None, now: datetime) -> datetime:
 def _expired(claims: Sequence[_Claim], clocks: Clocks, cap: timedelta) -> WaitDecision:
     last = max(claims, key=lambda each: each.limit)
     length, clock = last.policy.at_most, last.clock
-    if _is_capped(last):
+    if last.is_capped:
         start = clocks.attempt_time if last.clock.ends_with_drain else clocks.start_time
         length, clock = cap, PolicyClock(start_time=start, started_by=clocks.started_by)
     reason = _describe(last, cap)
@@ -226,12 +240,8 @@ def _probes(claims: Sequence[_Claim]) -> tuple[HttpGet, ...]:
     return tuple(dict.fromkeys(filter(None, (each.http_get for each in questions))))
 
 
-def _is_capped(claim: _Claim) -> bool:
-    return claim.limit < add_duration(claim.start, claim.policy.at_most)
-
-
 def _describe(claim: _Claim, cap: timedelta) -> str:
-    if _is_capped(claim) and claim.end == claim.limit and not claim.policy.error:
+    if claim.is_capped and claim.end == claim.limit and not claim.policy.error:
         return (
             f"{claim.unmet.reason} (controller.waitLimit caps its atMost at {format_duration(cap)})"
         )

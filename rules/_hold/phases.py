@@ -104,6 +104,7 @@ class HoldInputs(NamedTuple):
     has_probes: bool = True
     is_disrupted: bool = False
     """Whether a responder may have stopped the pod serving, so a hold would prolong an outage."""
+    has_surge_ended: bool = False
 
 
 def decide_hold(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDecision:
@@ -119,7 +120,9 @@ def decide_hold(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDe
         # Surge is a responder, which can start only when no policy holds the pod.
         others = decide_wait(pod._replace(turn_problem=""), hold.status.clocks, inputs.cap, now)
         message = others.message if others.reason else "keepAvailable asks surge for a replacement"
-        return others._replace(message=message, surge_until=decision.until)
+        return others._replace(
+            message=message, surge_until=decision.until, goes_last=decision.goes_last
+        )
     if inputs.is_disrupted:
         return decision.released("a responder may already have taken it out of service")
     return decision.released(cause) if cause else decision
@@ -139,11 +142,15 @@ def _with_answers(
         turn_problem = ""
     else:
         turn_problem = workload.problem or NO_TURN
-    is_protected = pod.workload and not workload.leaves_pod_alone
+    is_protected = pod.workload and not workload.leaves_pod_alone(now)
+    last = None if inputs.is_disrupted else workload.last_place(now)
+    may_be_saved = workload.takes_turns or (workload.is_surged and not inputs.has_surge_ended)
     return pod._replace(
         probe_problem=probe_problem,
         workload=(workload.name or pod.workload) if is_protected else "",
         turn_problem=turn_problem,
+        last=last,
+        must_go_down=last is not None and not may_be_saved,
     )
 
 
@@ -208,9 +215,12 @@ def note_inputs(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> Evicti
     unmet = unmet_conditions(pod, now) if pod else frozenset()
 
     def is_met(clock: PolicyClock) -> bool | None:
-        if not clock.is_probe:
-            return (clock.policy, clock.condition) not in unmet
-        return None if inputs.has_probes else False  # see rules._hold.probes
+        if clock.is_probe:
+            return None if inputs.has_probes else False  # see rules._hold.probes
+        if (clock.policy, clock.condition) not in unmet:
+            return True
+        # Only the leader knows whether the workload has room; see rules._hold.availability.
+        return None if clock.is_availability and hold.status.workload.takes_turns else False
 
     if inputs.node.is_known:
         hold = hold.with_status(node_not_ready_time=_not_ready_since(hold.status, inputs.node, now))

@@ -14,6 +14,7 @@ from rules._availability import Protection
 from rules.api import ApiType, Int32, ObjectMeta, PodReference, Time
 from rules.constraints import Immutable, Required
 from rules.policies import POLICY_API_VERSION
+from rules.times import ZERO
 
 HOLD_KIND: Final = "EvictionHold"
 RELEASE_ANNOTATION: Final = "usher.dev/release"
@@ -98,6 +99,13 @@ class HoldSpec(ApiType):
     node: str = ""
 
 
+class LastPlace(ApiType):
+    """What a pod that must go down waits for. See :mod:`rules._hold.order`."""
+
+    after: str = ""
+    limit_time: Time = ZERO
+
+
 class WorkloadStatus(ApiType):
     """The leader's answer for ``keepAvailable``. See :mod:`rules._hold.availability`."""
 
@@ -106,10 +114,17 @@ class WorkloadStatus(ApiType):
     turn_time: Time | None = None
     size: Int32 = 0
     problem: str = ""
+    ready: Int32 = 0
+    last: LastPlace | None = None
 
     @property
-    def leaves_pod_alone(self) -> bool:
-        return self.protection in (Protection.PDB, Protection.NONE)
+    def takes_turns(self) -> bool:
+        return self.protection == Protection.TURNS
+
+    @property
+    def awaits_replacement(self) -> bool:
+        """Whether the pod has had a turn, and its workload has not recovered from that."""
+        return bool(self.size or self.ready)
 
     @property
     def is_surged(self) -> bool:
@@ -117,6 +132,12 @@ class WorkloadStatus(ApiType):
 
     def has_turn(self, now: datetime) -> bool:
         return not self.problem and is_recent(PROBE_LIFETIME, self.turn_time, now)
+
+    def last_place(self, now: datetime) -> LastPlace | None:
+        return self.last if self.last and now < self.last.limit_time else None
+
+    def leaves_pod_alone(self, now: datetime) -> bool:
+        return self.protection in (Protection.PDB, Protection.NONE) and not self.last_place(now)
 
 
 class HoldStatus(ApiType):

@@ -22,3 +22,10 @@ def started_responders(eviction: Eviction) -> list[str]:
 
 def has_disruption_started(eviction: Eviction) -> bool:
     return may_disrupt(started_responders(eviction))
+
+
+def has_surge_ended(eviction: Eviction | None) -> bool:
+    """Whether surge has had its turn. If the pod is still there, it has not been replaced."""
+    responders = eviction.status.target_responders if eviction else ()
+    unfinished = (ResponderState.INACTIVE, ResponderState.ACTIVE)
+    return any(each.name == SURGE_RESPONDER and each.state not in unfinished for each in responders)

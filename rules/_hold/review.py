@@ -96,7 +96,8 @@ def review_hold(
 def _is_needed(hold: EvictionHold, seen: Observation, now: datetime) -> bool:
     """A record exists while its drain runs or a clock is left. Otherwise it is deleted."""
     status = hold.status
-    if status.workload.size and is_recent(LONGEST_SILENCE, status.workload.turn_time, now):
+    workload = status.workload
+    if workload.awaits_replacement and is_recent(LONGEST_SILENCE, workload.turn_time, now):
         return True  # its workload counts the pod as unavailable until it is replaced
     match status.phase:
         case Phase.NONE:

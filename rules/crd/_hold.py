@@ -9,6 +9,7 @@ from rules._hold.record import (
     EvictionHold,
     HoldSpec,
     HoldStatus,
+    LastPlace,
     PolicyClock,
     WorkloadStatus,
 )
@@ -51,6 +52,15 @@ HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "size": "The workload's pods at that turn. After the eviction, the pod counts as "
         "unavailable until there are this many again.",
         "problem": "Why the pod has no turn. While this is set, turnTime allows no eviction.",
+        "ready": "The workload's ready pods at that turn. After the eviction, the pod's place "
+        "stays taken until there are this many again.",
+        "last": "Set if the pod's eviction can take its workload down, so that it goes last.",
+    },
+    LastPlace: {
+        "": "What a pod that goes last on its node waits for.",
+        "after": "The namespace and name of the held pod with the latest limit. It is empty while "
+        "the drain's first calls arrive.",
+        "limitTime": "When that wait ends at the latest.",
     },
     Clocks: {
         "": "The pod's clocks. They are all reset after two hours without a call.",

@@ -29,7 +29,7 @@ from rules._hold.conditions import is_at_work, waiting_pod
 from rules._hold.node import NodeState
 from rules._hold.phases import HoldInputs, decide_hold
 from rules._hold.record import CLOCK_ERROR, EvictionHold
-from rules._hold.responders import has_disruption_started
+from rules._hold.responders import has_disruption_started, has_surge_ended
 from rules.api import PodReference
 from rules.decode import DecodeError
 from rules.facts import PodToEvict, PodToEvictLookup
@@ -315,6 +315,7 @@ class Gatherer:
             cap=settings.wait_limit,
             has_probes=settings.wait_probes,
             is_disrupted=may_be_out_of_service(findings.found, progress),
+            has_surge_ended=has_surge_ended(progress.eviction),
         )
         wait = decide_hold(hold, inputs, call.now)
         if _may_have_to_wait(findings._replace(hold=hold, wait=wait)):

@@ -576,6 +576,19 @@ spec:
               workload:
                 description: What the controller has decided for keepAvailable.
                 properties:
+                  last:
+                    description: Set if the pod's eviction can take its workload down, so that it goes last.
+                    properties:
+                      after:
+                        description: The namespace and name of the held pod with the latest limit. It is empty while the drain's
+                          first calls arrive.
+                        type: string
+                      limitTime:
+                        description: When that wait ends at the latest.
+                        format: date-time
+                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                        type: string
+                    type: object
                   name:
                     description: The workload's kind and name.
                     type: string
@@ -585,6 +598,11 @@ spec:
                   protection:
                     description: Turns, Surge, PodDisruptionBudget or None.
                     type: string
+                  ready:
+                    description: The workload's ready pods at that turn. After the eviction, the pod's place stays taken until
+                      there are this many again.
+                    format: int32
+                    type: integer
                   size:
                     description: The workload's pods at that turn. After the eviction, the pod counts as unavailable until
                       there are this many again.

@@ -215,6 +215,25 @@ spec:
                   problem:
                     type: string
                     description: Why the pod has no turn. While this is set, turnTime allows no eviction.
+                  ready:
+                    type: integer
+                    format: int32
+                    description: The workload's ready pods at that turn. After the eviction, the pod's
+                      place stays taken until there are this many again.
+                  last:
+                    type: object
+                    description: Set if the pod's eviction can take its workload down, so that it goes
+                      last.
+                    properties:
+                      after:
+                        type: string
+                        description: The namespace and name of the held pod with the latest limit. It
+                          is empty while the drain's first calls arrive.
+                      limitTime:
+                        type: string
+                        format: date-time
+                        pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                        description: When that wait ends at the latest.
             default: {}
         x-kubernetes-validations:
         - rule: has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))

@@ -1,4 +1,4 @@
-"""Reads what a pod means for its node's scale-down."""
+"""Reads what a pod with a record means for the drain of its node."""
 
 from typing import Final
 

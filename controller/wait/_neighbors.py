@@ -1,0 +1,65 @@
+"""Tells which pods of a node a policy holds, for the pods that go last there."""
+
+from time import monotonic
+from typing import Final
+
+from cachetools import TTLCache
+
+from cluster.key import Key
+from controller._hold.pods import read_pod
+from controller.add_on import AddOnContext
+from rules._hold.order import HeldNeighbor, held_neighbor
+
+_ARRIVAL_SECONDS: Final = 2.5
+"""A drain's first calls have all arrived after a pause of this length. kubectl retries after 5."""
+_CACHE_SECONDS: Final = 1.0
+"""Many pods of a node may go last, and each of them needs the decisions for all the others."""
+_MAX_PODS: Final = 20_000
+_MAX_NODES: Final = 5000
+
+
+class Neighbors:
+    def __init__(self, core: AddOnContext) -> None:
+        self._core = core
+        self._holds = core.waits.holds
+        self._called: set[Key] = set()
+        """The keys of the open records."""
+        self._arrivals: TTLCache[str, None] = TTLCache(_MAX_NODES, _ARRIVAL_SECONDS, monotonic)
+        self._decisions: TTLCache[Key, list[HeldNeighbor]] = TTLCache(
+            _MAX_PODS, _CACHE_SECONDS, monotonic
+        )
+
+    def hold_changed(self, key: Key) -> None:
+        self._decisions.pop(key, None)
+        hold = self._holds.get(*key)
+        if hold is None or not hold.is_open:
+            self._called.discard(key)
+        elif key not in self._called:
+            self._called.add(key)
+            self._arrivals[hold.spec.node] = None
+
+    def clear(self) -> None:
+        self._called.clear()
+        self._decisions.clear()
+
+    def are_calls_arriving(self, node: str) -> bool:
+        """Whether a drain has just called for another pod of the node, so that more may follow."""
+        return node in self._arrivals
+
+    async def held_on(self, node: str) -> list[HeldNeighbor]:
+        """Raises ClusterFailure and DecodeError."""
+        held = []
+        for key in self._holds.keys_on_node(node):
+            if (decision := self._decisions.get(key)) is None:
+                decision = self._decisions[key] = await self._decide(key)
+            held += decision
+        return held
+
+    async def _decide(self, key: Key) -> list[HeldNeighbor]:
+        """Return the pod if others must wait for it. No drain waits for a DaemonSet's pod."""
+        hold = self._holds.get(*key)
+        if hold is None or not hold.is_open:
+            return []
+        pod = await read_pod(self._core, hold)
+        neighbor = held_neighbor(hold, pod.inputs, self._core.cluster.time.now())
+        return [neighbor] if neighbor and not pod.is_node_bound else []

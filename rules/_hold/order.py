@@ -1,0 +1,121 @@
+"""A pod that must go down goes last: whom it waits for, and until when.
+
+If it went first, it could stay down for as long as Usher holds the node's other pods. It may be
+able to run only on this node, and their replacements may need it in order to start.
+"""
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from rules._hold.availability import WorkloadAnswer, record_answer
+from rules._hold.clock import last_call_time
+from rules._hold.limits import WaitDecision
+from rules._hold.phases import HoldInputs, decide_hold, record_interval
+from rules._hold.record import EvictionHold, LastPlace
+from rules.node_drain import NodeDrainState
+
+_CALL_DELAY: Final = timedelta(minutes=1)
+"""How much later than usual a call may be recorded, because it is first stored on a request."""
+_ARRIVAL_LIMIT: Final = timedelta(minutes=1)
+"""How long a pod awaits the drain's other calls if the leader stops. A takeover is shorter."""
+_RENEWAL_TIME: Final = timedelta(seconds=30)
+"""A limit that moves with the time is written again only this long before it would pass."""
+
+
+class HeldNeighbor(NamedTuple):
+    """A pod that a policy holds for its own sake, and not only to let it go last."""
+
+    pod: str
+    """Its ``namespace/name``."""
+    workload: str
+    """Its workload's ``namespace/Kind/name``, if ``keepAvailable`` protects it."""
+    limit: datetime
+    is_provisional: bool
+    called_until: datetime
+    """The latest time at which its last call can have come. Not every call is recorded."""
+
+
+def held_neighbor(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> HeldNeighbor | None:
+    """Describe a pod that others must wait for. None waits for a PDB or a user's responder."""
+    decision = _own_decision(hold, inputs, now)
+    limit = _own_limit(decision, inputs)
+    if limit is None or inputs.is_disrupted or not hold.is_open:
+        return None
+    status = hold.status
+    called_until = last_call_time(status, now) + record_interval(status, now) + _CALL_DELAY
+    return HeldNeighbor(
+        _pod_name(hold), _workload_name(hold), limit, decision.is_provisional, called_until
+    )
+
+
+def plan_last_place(
+    hold: EvictionHold,
+    answer: WorkloadAnswer,
+    inputs: HoldInputs,
+    neighbors: Iterable[HeldNeighbor],
+    now: datetime,
+    *,
+    are_calls_arriving: bool,
+) -> LastPlace | None:
+    """Return what a pod waits for if its eviction would leave its workload without a ready pod.
+
+    It is stored before the pod's own wait ends, because the gate ends that without the leader.
+    """
+    if not _is_on_drained_node(hold, inputs):
+        return None
+    now, stored = now.replace(microsecond=0), hold.status.workload.last
+    hold = record_answer(hold, answer, inputs, now)
+    awaited = [each for each in neighbors if _must_wait_for(hold, each, now)]
+    if awaited:
+        latest = max(awaited, key=lambda each: (each.limit, each.pod))
+        place = LastPlace(latest.pod, latest.limit)
+        place = _keep_stored(stored, place, now) if latest.is_provisional else place
+    elif are_calls_arriving and not hold.status.workload.takes_turns:
+        place = _keep_stored(stored, LastPlace("", now + _ARRIVAL_LIMIT), now)
+    else:
+        return None
+    if hold.status.workload.takes_turns:
+        own_limit = _own_decision(hold, inputs, now).until
+        if own_limit is not None and own_limit >= place.limit_time:
+            return None
+    return place
+
+
+def _is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
+    """cluster-autoscaler removes its taint between two attempts, and while it is paused."""
+    is_cordoned = inputs.node.drain not in (None, NodeDrainState.NONE)
+    return is_cordoned or hold.status.cordoned or hold.status.deferred
+
+
+def _must_wait_for(hold: EvictionHold, neighbor: HeldNeighbor, now: datetime) -> bool:
+    """A tool that calls for this pod alone may not turn to the neighbor until this one is gone."""
+    if neighbor.pod == _pod_name(hold) or neighbor.workload == _workload_name(hold):
+        return False
+    return neighbor.limit > now and neighbor.called_until >= last_call_time(hold.status, now)
+
+
+def _keep_stored(stored: LastPlace | None, place: LastPlace, now: datetime) -> LastPlace:
+    """Spare a write for each second by which a limit moves while its clock has not started."""
+    if stored is None or stored.after != place.after:
+        return place
+    return stored if now + _RENEWAL_TIME <= stored.limit_time <= place.limit_time else place
+
+
+def _own_decision(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDecision:
+    workload = replace(hold.status.workload, last=None)
+    return decide_hold(hold.with_status(workload=workload), inputs, now)
+
+
+def _own_limit(decision: WaitDecision, inputs: HoldInputs) -> datetime | None:
+    return decision.until or (None if inputs.has_surge_ended else decision.surge_until)
+
+
+def _pod_name(hold: EvictionHold) -> str:
+    return f"{hold.metadata.namespace}/{hold.spec.pod.name}"
+
+
+def _workload_name(hold: EvictionHold) -> str:
+    return f"{hold.metadata.namespace}/{hold.status.workload.name}"
