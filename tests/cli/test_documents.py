@@ -52,6 +52,7 @@ _JSON = st.recursive(
 
 
 @given(st.lists(_JSON) | st.dictionaries(_TEXT, _JSON))
+@pytest.mark.slow
 def test_json_means_the_same_when_it_is_read_as_yaml(value: Any) -> None:
     text = json.dumps(value)
     assert _values(f"--- {text}") == [load(text.encode())]

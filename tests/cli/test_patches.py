@@ -129,6 +129,7 @@ _JSON = st.recursive(
 
 
 @given(_JSON, _JSON)
+@pytest.mark.slow
 def test_a_merge_patch_of_everything_makes_everything(stored: Any, wanted: Any) -> None:
     """RFC 7386: a patch without nulls, applied twice, changes nothing the second time."""
     once = merge(stored, wanted)

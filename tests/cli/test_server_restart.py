@@ -22,6 +22,7 @@ AGENT = ("certs", "agent", "--name=localhost")
 
 
 @pytest.mark.parametrize("environment", [IN_POD, OUTSIDE], ids=["in a pod", "outside"])
+@pytest.mark.slow
 def test_servers_drop_pydantic_only_in_a_pod(tmp_path, environment):
     servers = {"certificate issued": (*AGENT, "--dir=."), "serving": (*SERVE, "--port=0")}
     for event, arguments in servers.items():
@@ -47,6 +48,7 @@ def test_servers_drop_pydantic_only_in_a_pod(tmp_path, environment):
     ],
     ids=["serve", "agent", "controller"],
 )
+@pytest.mark.slow
 def test_start_up_errors_are_explained_after_the_restart(tmp_path, arguments, message):
     done = subprocess.run(
         [USHER, *arguments], env=IN_POD, cwd=tmp_path, capture_output=True, text=True, check=False
@@ -72,6 +74,7 @@ print(*sorted({"click", "pydantic", "yaml", "kubernetes_asyncio"} & set(sys.modu
     ],
     ids=lambda arguments: arguments[0],
 )
+@pytest.mark.slow
 def test_servers_import_no_command_line_library(monkeypatch, tmp_path, arguments):
     def capture(server, _explain):
         raise SystemExit(pickle.dumps(server))

@@ -134,6 +134,7 @@ def test_patterns_may_stand_in_the_configuration(usher: Usher) -> None:
 @pytest.mark.parametrize(
     "arguments", ["plan -", "restore -", "replay -", "nodes -", "audit -", "validate -", "test -"]
 )
+@pytest.mark.slow
 def test_no_command_minds_a_closed_standard_input(arguments: str) -> None:
     run = subprocess.run(
         ["sh", "-c", f"{sys.executable} -m cli.main {arguments} <&-"],

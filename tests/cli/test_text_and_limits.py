@@ -19,6 +19,7 @@ ESCAPED = r"x\x1b]0;title\x07\x0a::error::forged"
 
 
 @pytest.mark.parametrize("output", ["text", "json", "junit", "github"])
+@pytest.mark.slow
 def test_redirected_output_is_utf8_in_a_windows_code_page(output):
     run = subprocess.run(
         [sys.executable, "-m", "cli.main", "validate", "-o", output, "-"],

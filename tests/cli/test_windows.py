@@ -58,6 +58,7 @@ def test_manifests_are_judged(tmp_path: Path) -> None:
         (("serve", "--self-signed", "--offline", "--port", "0", "--health-port", "0"), "resource"),
     ],
 )
+@pytest.mark.slow
 def test_what_can_not_run_says_where_it_can(
     tmp_path: Path, arguments: tuple[str, ...], missing: str
 ) -> None:

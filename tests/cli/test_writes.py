@@ -23,6 +23,7 @@ def _found(run: Run) -> list[tuple[str, str, str]]:
 # --- as they stand ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_what_has_been_admitted_may_stand() -> None:
     """Every status write that Kubernetes admits in the vectors, at once and a day later."""
     wrong = []

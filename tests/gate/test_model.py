@@ -317,6 +317,7 @@ def test_every_drain_that_keeps_retrying_finishes(seed):
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.slow
 def test_holds_survive_changing_conditions_and_failed_webhook_calls(seed):
     async def scenario(model):
         model.deletes, model.failures = 0, model.chance.choice([0.1, 0.5])

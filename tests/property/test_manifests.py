@@ -3,6 +3,7 @@
 import json
 from typing import Any, Final
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -87,6 +88,7 @@ _TERMS: Final = st.builds(
 
 @settings(max_examples=1000)
 @given(_NAMES, _CONTENT, _TERMS)
+@pytest.mark.slow
 def test_every_object_has_a_report(
     name: tuple[str, str], content: Any, terms: ValidationSettings
 ) -> None:

@@ -94,6 +94,7 @@ def run_pytest(tmp_path):
 
 
 @pytest.mark.parametrize("processes", [0, 1], ids=["one process", "xdist"])
+@pytest.mark.slow
 def test_every_unlisted_skip_fails_and_names_the_remedy(run_pytest, processes):
     done = run_pytest(f"--numprocesses={processes}", "--continue-on-collection-errors")
     assert done.returncode == pytest.ExitCode.TESTS_FAILED, done.stdout + done.stderr

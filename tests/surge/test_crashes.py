@@ -53,6 +53,7 @@ async def test_killed_at_any_write_and_canceled_meanwhile(number: int, *, is_mad
 
 
 @pytest.mark.parametrize("seed", range(5))
+@pytest.mark.slow
 async def test_many_replacements_and_a_crash_every_few_writes(seed: int) -> None:
     chance = random.Random(seed)
     world = World(**{f"web{number}": chance.randint(1, 3) for number in range(MANY)})

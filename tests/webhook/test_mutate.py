@@ -421,6 +421,7 @@ def test_other_methods_media_and_sizes_are_refused(site: Running) -> None:
 
 
 @pytest.mark.parametrize("start", range(0, 400, 100))
+@pytest.mark.slow
 def test_any_mutation_of_a_review_is_answered(
     site: Running, cluster: FakeCluster, start: int
 ) -> None:

@@ -53,6 +53,7 @@ def test_any_bytes(connection: ssl.SSLSocket, body: bytes) -> None:
 
 @_THOROUGH
 @given(_VALUES)
+@pytest.mark.slow
 def test_any_json(connection: ssl.SSLSocket, document: Any) -> None:
     assert judged(connection, encoded(document)) == 400
 

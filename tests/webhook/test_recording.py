@@ -30,6 +30,7 @@ def read(path: Path) -> list[Any]:
     return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
 
 
+@pytest.mark.slow
 def test_replay_gives_the_answers_of_a_recording(
     tmp_path: Path, usher: Usher, monkeypatch: pytest.MonkeyPatch
 ) -> None:

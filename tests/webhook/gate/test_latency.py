@@ -56,6 +56,7 @@ def drain_beside_held_nodes(world, nodes, plain_start, seconds):
     return run(world, scene), held_answers
 
 
+@pytest.mark.slow
 def test_thousand_held_nodes_delay_no_unprotected_pod():
     plain, held = drain_beside_held_nodes(SlowWorld(0.04), 1000, plain_start=0, seconds=20)
     assert set(plain) == {""}
@@ -63,6 +64,7 @@ def test_thousand_held_nodes_delay_no_unprotected_pod():
     assert all(HELD in answer for answer in held)
 
 
+@pytest.mark.slow
 def test_retries_that_overload_the_gate_delay_no_unprotected_pod():
     plain, held = drain_beside_held_nodes(SlowWorld(0.5), 250, plain_start=60, seconds=10)
     assert set(plain) == {""}

@@ -81,6 +81,7 @@ def test_lookups_get_a_quarter_of_a_long_timeout(timeout, seconds):
 
 
 @pytest.mark.parametrize("calls", [MAX_ACTIVE, 3 * MAX_ACTIVE], ids=["control", "burst"])
+@pytest.mark.slow
 def test_burst_is_denied_without_adding_to_the_api_servers_load(tmp_path, calls):
     world, names = World(), [f"web-{number}" for number in range(calls)]
     for name in names:
