@@ -173,6 +173,7 @@ bench-drain: setup ## usher drain compared with kubectl drain under a PDB
 
 bench-outage: setup ## Downtime and drain time with no protection, with PDBs, and with keepAvailable
 	$(BIN)/python -m tests.bench.outage
+	$(BIN)/python -m tests.bench.node_bound
 
 SIZES ?= 250 1000 4000
 bench-controller: setup ## The controller compared with upstream (SIZES=…); writes build/bench-controller.json

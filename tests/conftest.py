@@ -35,6 +35,7 @@ _LONGEST_FIRST = (
     "chart/test_e2e_helm.py",
     "chart/test_e2e_topology.py",
     "outage/test_e2e_pool_upgrade.py",
+    "outage/test_e2e_troubled_drains.py",
     "gate/test_e2e_budgets.py",
     "gate/test_e2e_invariant.py",
     "wait/test_e2e_wait.py",

@@ -244,7 +244,8 @@ def controlled(cluster: Cluster, folder: Path, *flags: str) -> Iterator[Program]
     with running(cluster, folder, *lease, *flags, identity=CONTROLLER) as program:
         program.wait_for_lead()
         yield program
-        program.terminate()
+        if not program.has_ended():  # a test may have killed it
+            program.terminate()
         eventually(program.has_ended, "the controller ends")
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from rules._availability import (
     Protection,
+    can_surge,
     choose_protection,
     counts_as_replica,
     is_service,
@@ -11,6 +12,7 @@ from rules._availability import (
 )
 from rules._hold.availability import (
     WorkloadAnswer,
+    availability_limit,
     concerns_workload,
     record_answer,
     record_replacement,
@@ -22,11 +24,12 @@ from rules._hold.phases import Attempt, Step, decide_hold, record_attempt
 from rules._hold.record import Phase, WorkloadStatus
 from rules._hold.review import Observation, review_hold
 from rules._readiness import PodCondition, is_ready
-from rules.api import Pod
+from rules.api import OwnerReference, Pod
 from rules.decode import decode_model
+from rules.disruption_slots import workload_of
 from rules.facts import LivePod, PodToEvict
 from rules.policies import ResponderPolicy
-from tests.rules.test_holds import NEW, OPEN, PATIENCE, SECOND, at, inputs, stored
+from tests.rules.test_holds import MINUTE, NEW, OPEN, PATIENCE, SECOND, at, inputs, stored
 
 KEEP = decode_model(
     ResponderPolicy,
@@ -218,3 +221,52 @@ def test_limit_does_not_run_out_while_usher_is_paused(is_paused, limit):
     seen = Observation(serving(), is_usher_paused=is_paused)
     hold = review_hold(called(serving(), answered(NO_ROOM), 5), seen, PATIENCE, at(5)).hold
     assert called(serving(), hold, 5).status.limit_time == at(limit)
+
+
+@pytest.mark.parametrize("restart_policy", ["Never", "OnFailure"])
+def test_pod_that_runs_to_completion_is_no_service(restart_policy):
+    assert not is_service("Workflow/build", restart_policy)
+    assert is_service("Workflow/build", "Always")
+
+
+def test_workers_of_a_deployment_are_a_service_of_their_own():
+    workers = workload_of([OwnerReference(kind="Deployment", name="web", controller=True)], {})
+    assert workers == "DeploymentWorkers/web"
+    assert is_service(workers, "Never")
+    assert not can_surge(workers)
+
+
+def with_room(hold, since, minutes):
+    answer = NO_ROOM._replace(problem="pod web-1 goes first", room_since=at(since))
+    return record_answer(hold, answer, serving(), at(minutes))
+
+
+def test_resumed_drain_has_a_new_clock_if_the_workload_had_room():
+    assert called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15).status.limit_time == at(25)
+    assert called(serving(), answered(NO_ROOM), 15).status.expired
+
+
+def test_room_that_is_brief_or_lost_again_resets_no_clock():
+    brief = with_room(answered(NO_ROOM), 1, 1)
+    assert with_room(brief, 1, 1.2) is brief
+    lost = record_answer(with_room(brief, 1, 1.5), NO_ROOM, serving(), at(1.75))
+    assert called(serving(), lost, 15).status.expired
+
+
+def test_room_that_a_stopped_leader_recorded_resets_the_clock_only_once():
+    hold = called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15)
+    assert called(serving(), hold, 30).status.expired
+
+
+def test_record_of_an_evicted_pod_stays_until_its_replacement_is_ready():
+    leaving = Observation(is_leaving=True)
+    gone = review_hold(answered(TURN._replace(ready=2)), leaving, PATIENCE, at(30)).hold
+    starting = record_replacement(gone, is_ready=False)
+    assert (starting.status.workload.size, starting.status.workload.ready) == (0, 2)
+    assert review_hold(starting, leaving, PATIENCE, at(30)).hold == starting
+    assert review_hold(record_replacement(starting), leaving, PATIENCE, at(30)).hold is None
+
+
+def test_limit_for_turns_ignores_other_policies_and_respects_the_cap():
+    assert availability_limit(serving("job")) == 10 * MINUTE
+    assert availability_limit(serving(cap=MINUTE)) == MINUTE

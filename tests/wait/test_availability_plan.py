@@ -1,5 +1,7 @@
 """Which pods a workload can spare under ``keepAvailable``, and the responders that it adds."""
 
+from datetime import timedelta
+
 import pytest
 
 from controller.eviction.planning._policy_responders import policy_responders
@@ -112,3 +114,41 @@ def test_pair_gets_no_turn_while_its_rollout_may_delete_a_pod(state, wanted, pro
 def test_surge_is_added_only_for_deployments(policies, owner, has_surge, wanted):
     found = policy_responders(policies, owner, has_surge=has_surge)
     assert [each.name for each in found] == wanted
+
+
+def troubled(names, unready, since=-10, new="", **changes):
+    """A workload whose ``unready`` pods have been so since that second of the drain."""
+    state = workload(names, unready, new=new)
+    replicas = [
+        e if e.is_available else e._replace(unready_since=at(since)) for e in state.replicas
+    ]
+    return state._replace(replicas=replicas, **changes)
+
+
+@pytest.mark.parametrize(
+    ("state", "seconds", "wanted"),
+    [
+        pytest.param(troubled("abcd", "d"), 299, "", id="broken, before half of atMost"),
+        pytest.param(troubled("abcd", "d"), 300, "a", id="broken, after it"),
+        pytest.param(troubled("abcdefgh", "fgh"), 300, "a", id="one at a time"),
+        pytest.param(troubled("abcd", "d", since=5), 599, "", id="broke during the drain"),
+        pytest.param(troubled("abcd", "d", ready_before=4), 599, "", id="emptied on another node"),
+        pytest.param(troubled("ab", "b"), 599, "", id="last ready pod"),
+        pytest.param(troubled("abcde", "de", -300, "de"), 0, "a", id="stuck rollout"),
+        pytest.param(troubled("ab", "b", -300, "b"), 0, "", id="stuck, last ready pod"),
+        pytest.param(troubled("abcd", "d", -300, "abc", ready_before=4), 0, "", id="old template"),
+        pytest.param(troubled("abc", "c", -300, "c", name="StatefulSet/web"), 0, "", id="no extra"),
+        pytest.param(troubled("abcd", "d", new="d", desired=3), 0, "a", id="extra pod"),
+        pytest.param(troubled("abcd", "d", new="d", desired=4), 0, "", id="maxSurge 0"),
+        pytest.param(troubled("abcd", "d", new="d"), 0, "", id="unknown replicas"),
+    ],
+)
+def test_which_unready_pods_keep_their_places(state, seconds, wanted):
+    answers = plan(state, "ab", seconds=seconds, first_call=at(0), at_most=timedelta(minutes=10))
+    assert turns(answers) == wanted
+
+
+def test_pods_may_go_down_only_if_all_ready_pods_wait():
+    state = workload("abc", unavailable="c")
+    assert plan(state, "ab")["a"].may_go_down
+    assert not plan(state, "a")["a"].may_go_down

@@ -153,12 +153,22 @@ class Pool:
         self.call("POST", self.path("persistentvolumeclaims"), {"metadata": metadata, "spec": spec})
 
     def create(
-        self, name, replicas, pod=None, *, kind="deployments", responder="", labels=None, **spec
+        self,
+        name,
+        replicas,
+        pod=None,
+        *,
+        kind="deployments",
+        responder="",
+        labels=None,
+        annotations=None,
+        **spec,
     ):
         pod = {"containers": [{"name": "c", "image": "c"}], **(pod or {})}
         pod["tolerations"] = [self.taint, *pod.get("tolerations", ())]
         declared = json.dumps([{"name": responder, "priority": 1000}])
-        annotations = {RESPONDERS_ANNOTATION: declared} if responder else {}
+        annotations = dict(annotations or {})
+        annotations |= {RESPONDERS_ANNOTATION: declared} if responder else {}
         metadata = {"labels": {"app": name} | (labels or {}), "annotations": annotations}
         spec |= {"replicas": replicas, "selector": {"matchLabels": {"app": name}}}
         spec["template"] = {"metadata": metadata, "spec": pod}

@@ -1,0 +1,167 @@
+"""A pod that must go down goes last on its node."""
+
+import pytest
+
+from rules._availability import Protection
+from rules._hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
+from rules._hold.availability import WorkloadAnswer, record_answer
+from rules._hold.node import DELETED_NODE, NodeState
+from rules._hold.order import held_neighbor, plan_last_place
+from rules._hold.phases import decide_hold
+from rules._hold.record import LastPlace, new_hold
+from rules._hold.responders import has_surge_ended
+from rules.api import Eviction, EvictionRequest, PodReference
+from rules.decode import decode_model
+from rules.node_drain import NodeDrainState
+from rules.policies import SURGE_RESPONDER
+from rules.request_metadata import GATE_REQUESTER
+from tests.rules.test_availability import NO_ROOM, SURGED, TURN, answered, called, serving
+from tests.rules.test_holds import MINUTE, OPEN, SECOND, at, inputs
+
+ALONE = WorkloadAnswer("StatefulSet/db", Protection.NONE)
+OTHER = new_hold("shop", PodReference(name="other", uid="other"), "node-1")
+AFTER_JOB = LastPlace("shop/other", at(60))
+SCALED_DOWN = NodeState(NodeDrainState.AUTOSCALER)
+
+
+def job():
+    return held_neighbor(called(inputs("job"), OTHER), inputs("job"), at(0) + SECOND)
+
+
+def neighbor(answer, seen=None, minutes=0):
+    seen = seen or serving()
+    hold = record_answer(called(serving(), OTHER), answer, serving(), at(0))
+    return held_neighbor(hold, seen, at(minutes))
+
+
+def plan(answer, *neighbors, hold=None, seen=None, now=None, arriving=False):
+    seen = seen or serving()
+    return plan_last_place(
+        hold or called(seen), answer, seen, neighbors, now or at(0), are_calls_arriving=arriving
+    )
+
+
+def last(answer, seen=None, place=AFTER_JOB):
+    return answered(answer._replace(last=place), seen)
+
+
+@pytest.mark.parametrize("answer", [ALONE, SURGED, NO_ROOM])
+def test_pod_waits_for_the_neighbor_with_the_latest_limit(answer):
+    earlier = job()._replace(pod="shop/zebra", limit=at(30))
+    assert plan(answer, earlier, job()) == AFTER_JOB
+    assert last(answer).status.limit_time == at(60)
+
+
+def test_single_pod_stays_past_its_own_limit_and_says_for_whom():
+    hold = last(ALONE)
+    assert hold.status.reason == (
+        "ResponderPolicy keep holds the pod because StatefulSet/db goes down without it (it goes "
+        "last on its node, after pod shop/other); waiting until 2026-07-01T13:00:00Z at most"
+    )
+    assert decide_hold(hold, serving(), at(60) - SECOND).holds
+    decision = decide_hold(hold, serving(), at(60))
+    assert (decision.holds, decision.is_expired) == (False, False)
+
+
+def test_wait_ends_with_the_neighbors_even_before_at_most():
+    assert last(ALONE, place=LastPlace("shop/other", at(2))).status.limit_time == at(2)
+    released = record_answer(last(ALONE), ALONE, serving(), at(1))
+    assert not decide_hold(released, serving(), at(1)).holds
+
+
+def test_cluster_wide_limit_a_lost_node_and_a_started_responder_end_the_wait():
+    capped = serving(cap=30 * MINUTE)
+    assert last(ALONE, capped).status.limit_time == at(30)
+    assert decide_hold(last(ALONE, capped), capped, at(30)).is_expired
+    assert not decide_hold(last(ALONE), serving(node=DELETED_NODE), at(1)).holds
+    assert not decide_hold(last(ALONE), serving(is_disrupted=True), at(1)).holds
+
+
+def test_surge_may_go_on_until_the_pod_must_go_and_the_pod_stays_if_surge_gives_up():
+    trying = decide_hold(last(SURGED), serving(), at(20))
+    assert (trying.holds, trying.surge_until, trying.goes_last) == (False, at(60), True)
+    assert decide_hold(last(SURGED), serving(has_surge_ended=True), at(1)).until == at(60)
+    assert not decide_hold(answered(SURGED), serving(has_surge_ended=True), at(1)).holds
+
+
+@pytest.mark.parametrize(
+    ("state", "wanted"), [("Inactive", False), ("Active", False), ("Completed", True)]
+)
+def test_surge_has_ended_after_its_turn(state, wanted):
+    status = {"targetResponders": [{"name": SURGE_RESPONDER, "state": state}]}
+    assert has_surge_ended(decode_model(Eviction, {"status": status})) is wanted
+    assert not has_surge_ended(None)
+
+
+def test_last_ready_pod_without_a_turn_stays_only_for_a_later_limit():
+    decision = decide_hold(last(NO_ROOM), serving(), at(20))
+    assert "(pod web-1 is unavailable; otherwise it goes last on its node" in decision.reason
+    assert (decision.until, decision.goes_last) == (at(60), True)
+    assert plan(NO_ROOM, job()._replace(limit=at(5))) is None
+
+
+def test_pod_that_gets_a_sibling_while_it_goes_last_has_its_whole_limit():
+    hold = record_answer(last(ALONE), NO_ROOM, serving(), at(30))
+    assert called(serving(), hold, 30).status.limit_time == at(40)
+
+
+@pytest.mark.parametrize(
+    ("answer", "seen", "minutes", "is_awaited"),
+    [
+        pytest.param(NO_ROOM, serving(), 0, True, id="waits for room"),
+        pytest.param(SURGED, serving(), 0, True, id="waits for surge"),
+        pytest.param(ALONE, serving("job"), 0, True, id="has another policy"),
+        pytest.param(TURN, serving(), 0, False, id="has a turn"),
+        pytest.param(ALONE._replace(last=AFTER_JOB), serving(), 0, False, id="goes last"),
+        pytest.param(NO_ROOM._replace(last=AFTER_JOB), serving(), 10, False, id="past its limit"),
+        pytest.param(SURGED, serving(has_surge_ended=True), 0, False, id="surge gave up"),
+        pytest.param(SURGED, serving(is_disrupted=True), 0, False, id="a user's responder"),
+        pytest.param(TURN._replace(protection=Protection.PDB), serving(), 0, False, id="a PDB"),
+    ],
+)
+def test_which_neighbors_are_awaited(answer, seen, minutes, is_awaited):
+    assert (neighbor(answer, seen, minutes) is not None) is is_awaited
+
+
+def test_pod_waits_neither_for_itself_nor_for_its_siblings():
+    assert plan(ALONE, job()._replace(pod="shop/runner")) is None
+    assert plan(NO_ROOM, neighbor(NO_ROOM)._replace(limit=at(60))) is None
+
+
+def test_neighbor_stops_counting_when_the_drain_calls_only_for_this_pod():
+    assert plan(ALONE, job(), hold=last(ALONE), now=at(15)) == AFTER_JOB
+    assert plan(ALONE, job(), hold=called(serving(), last(ALONE), 15), now=at(15)) is None
+
+
+def test_pod_does_not_go_last_on_a_node_that_is_not_drained():
+    assert plan(ALONE, job(), seen=serving(node=OPEN), arriving=True) is None
+
+
+def test_single_pod_awaits_the_other_calls_of_its_drain():
+    place = plan(ALONE, arriving=True)
+    hold = last(ALONE, place=place)
+    assert "after any pod that a policy holds" in hold.status.reason
+    assert plan(ALONE, hold=hold, now=at(0) + 2 * SECOND, arriving=True) == place
+    assert plan(ALONE, hold=hold, now=at(0) + 40 * SECOND, arriving=True) != place
+    assert plan(ALONE, hold=hold) is None
+    assert plan(NO_ROOM, arriving=True) is None
+
+
+def test_pod_that_goes_last_neither_prevents_nor_prolongs_the_pause_of_a_scale_down():
+    held = inputs("job", node=SCALED_DOWN)
+    seen = serving(node=SCALED_DOWN, has_surge_ended=True)
+    spec = {"requester": GATE_REQUESTER, "intent": "Eviction"}
+    request = decode_model(EvictionRequest, {"spec": spec})
+    pods = [PodOnNode(last(ALONE, seen), seen), PodOnNode(last(SURGED, seen), seen, [request])]
+    assert is_node_paused([PodOnNode(called(held, OTHER), held), *pods], at(1))
+    assert not is_node_paused(pods, at(1))
+
+
+def test_only_a_pod_without_a_turn_gets_a_remedy_for_the_autoscaler():
+    seen = serving(node=SCALED_DOWN)
+
+    def remedy(hold):
+        return scale_down_remedy(hold, decide_hold(hold, seen, at(0)), can_pause=True)
+
+    assert remedy(called(seen)) == remedy(last(ALONE, seen)) == ""
+    assert "--max-drain-parallelism" in remedy(answered(NO_ROOM, seen))
