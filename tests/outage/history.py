@@ -58,6 +58,8 @@ class History:
         self.fewest_ready = {app: len(ready) for app, ready in self._ready.items()}
         self.deletion_times = {}
         """By pod UID, when the watch first showed the pod as terminating."""
+        self.last_deletions = {}
+        """By node and workload, the latest of those times."""
         self.hold_starts = defaultdict(set)
         """By pod UID, each start time that its EvictionHold has shown."""
         self.hold_limits = defaultdict(set)
@@ -79,7 +81,9 @@ class History:
         else:
             ready.discard(metadata["uid"])
         if event == "DELETED" or "deletionTimestamp" in metadata:
-            self.deletion_times.setdefault(metadata["uid"], now)
+            deleted = self.deletion_times.setdefault(metadata["uid"], now)
+            place = pod["spec"].get("nodeName"), app
+            self.last_deletions[place] = max(deleted, self.last_deletions.get(place, 0))
         self.fewest_ready[app] = min(self.fewest_ready[app], len(ready))
         if ready:
             self._past_downtime[app] += now - self._down_since.pop(app, now)

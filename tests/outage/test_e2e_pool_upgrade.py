@@ -180,13 +180,17 @@ def test_at_most_a_quarter_of_a_workload_is_unavailable(upgrade):
 
 
 def test_last_pod_of_a_broken_workload_waits_until_its_limit_and_no_longer(upgrade):
+    """It goes last, so its wait can also last until the node's healthy workloads have left."""
     history = upgrade.history
     for app in BROKEN:
-        uids = [pod["metadata"]["uid"] for pod in upgrade.pool.first_pods if app_of(pod) == app]
-        last = max(uids, key=history.deletion_times.__getitem__)
-        start, limit = min(history.hold_starts[last]), max(history.hold_limits[last])
-        assert limit - start == pytest.approx(upgrade.limit_seconds, abs=2), app
-        assert limit - 2 <= history.deletion_times[last] <= limit + SLACK_SECONDS, app
+        pods = {p["metadata"]["uid"]: p for p in upgrade.pool.first_pods if app_of(p) == app}
+        last = max(pods, key=history.deletion_times.__getitem__)
+        limit = min(history.hold_starts[last]) + upgrade.limit_seconds
+        assert pytest.approx(limit, abs=2) in list(history.hold_limits[last]), app
+        node = pods[last]["spec"]["nodeName"]
+        others_left = max(history.last_deletions.get((node, each), 0) for each in HEALTHY)
+        latest = min(max(limit, others_left), max(history.hold_limits[last]))
+        assert limit - 2 <= history.deletion_times[last] <= latest + SLACK_SECONDS, app
 
 
 def test_every_pod_has_moved_and_no_extra_replica_is_left(upgrade):
