@@ -17,6 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: test-kubernetes-1-38
 .PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
+.PHONY: slow-tests
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
 	bench-check bench-footprint bench-outage \
@@ -93,6 +94,7 @@ E2E = GOMAXPROCS=1 GOGC=800 $(BIN)/pytest -n $(E2E_PROCESSES) --dist loadfile --
 CORE := core and not needs_go
 # Naming the files saves each process from importing all the other tests.
 CORE_FILES = $(shell grep -rl --include='test_*.py' pytest.mark.core tests sdk/tests)
+E2E_FILES = $(shell grep -rl --include='test_*.py' pytest.mark.e2e tests sdk/tests | sort)
 
 test-core: setup ## The core end-to-end tests, on a prebuilt Kubernetes 1.30
 	$(E2E) -m "$(CORE)" $(CORE_FILES)
@@ -101,11 +103,14 @@ test-core: setup ## The core end-to-end tests, on a prebuilt Kubernetes 1.30
 DEFAULT_RUN := USHER_TEST_FEWER=1 USHER_TEST_PREBUILT_ONLY=1
 EXTENDED := needs_go or exhaustive or scaled
 
-test-prebuilt: setup ## The other end-to-end and slow tests of .ci/run, on Kubernetes 1.30 and 1.34
-	$(DEFAULT_RUN) $(E2E) -m "(e2e or slow) and not (core or needs_go)" --durations=20
+test-prebuilt: setup ## The other end-to-end tests of .ci/run, on Kubernetes 1.30 and 1.34
+	$(DEFAULT_RUN) $(E2E) -m "e2e and not (core or needs_go)" --durations=20 $(E2E_FILES)
 
 test-offline: FUZZ_REQUESTS = 10000
-test-offline: image-python site fuzz
+test-offline: slow-tests image-python site fuzz
+
+slow-tests: setup
+	$(DEFAULT_RUN) $(BIN)/pytest -n 2 --dist loadfile -m "slow and not (e2e or needs_go or real_nodes)"
 
 test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
 	$(MAKE) fuzz
