@@ -22,6 +22,7 @@ nav:
       - Drain nodes: draining.md
       - Drain tools: drain-tools.md
       - Policies: policies.md
+      - When a drain goes badly: keep-available.md
       - Surge: surge.md
       - Write a responder: responders.md
       - Request evictions: requesters.md
