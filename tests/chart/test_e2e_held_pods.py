@@ -18,7 +18,7 @@ from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
-from tests.chart.released import FIFTH, FOURTH, SIXTH, THIRD
+from tests.chart.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
 from tests.chart.small import SMALL
@@ -313,7 +313,7 @@ class _BusyRunner(Pods):
 
 @pytest.mark.parametrize(
     "chart",
-    [FOURTH, pytest.param(FIFTH, marks=pytest.mark.exhaustive), SIXTH],
+    [*(pytest.param(old, marks=pytest.mark.exhaustive) for old in (FOURTH, FIFTH, SIXTH)), SEVENTH],
     ids=lambda chart: chart.stem,
 )
 def test_upgrade_keeps_each_limit_and_rollback_shortens_none(

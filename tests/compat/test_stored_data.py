@@ -6,11 +6,12 @@ come from its encoders, and the gate Secret of 72d18a9 from its chart. 364830d w
 it replayed plain AdmissionReviews.
 
 holds.jsonl of 05c503a4 is one cordoned node with five held pods, their policies, requests and
-Eviction. That of 472f305a is described in test_stored_holds.py, and that of 760a0b45 in
-test_stored_drains.py. The generated gate secrets are replaced by a value of the same format.
+Eviction. That of 472f305a is described in test_stored_holds.py, the later ones in
+test_stored_drains.py, and workloads.jsonl in test_stored_workloads.py. The generated gate secrets
+are replaced by a value of the same format.
 
-760a0b45 ran beside the imitation of KEDA in tests/surge, and with the upstream controller's
-ClusterRole but without that controller, so its probe is unanswered.
+760a0b45 and a20ca2d8 ran beside the imitation of KEDA in tests/surge, and with the upstream
+controller's ClusterRole but without that controller, so their probes are unanswered.
 """
 
 import base64
@@ -261,16 +262,21 @@ async def test_surge_under_keda_is_undone_with_the_stored_counts():
     assert (world.hpa["spec"]["minReplicas"], world.replicas("web"), world.left()) == (1, 1, [])
 
 
-def test_lease_keeps_the_state_of_the_upstream_controller():
-    (lease,) = stored("760a0b45", "Lease")
+@pytest.mark.parametrize("release", RELEASES[5:])
+def test_lease_keeps_the_state_of_the_upstream_controller(release):
+    (lease,) = stored(release, "Lease")
     settings = read_controller_settings(lease["metadata"]["annotations"])
     assert (settings.upstream, settings.annotates_nodes) == (UpstreamState.ABSENT, True)
 
 
-async def test_unanswered_upstream_probe_keeps_its_age():
-    (probe,) = stored("760a0b45", "EvictionRequest", "upstream-probe")
+@pytest.mark.parametrize("release", RELEASES[5:])
+async def test_unanswered_upstream_probe_keeps_its_age(release):
+    (probe,) = stored(release, "EvictionRequest", "upstream-probe")
     metadata, age = probe["metadata"], timedelta(minutes=5)
-    clock = Mock(now=lambda: parse_time(metadata["creationTimestamp"]) + age)
+    since = metadata["creationTimestamp"]
+    if release in RELEASES[6:]:  # they replace an unanswered probe
+        since = metadata["annotations"]["probe.usher.dev/unanswered-since"]
+    clock = Mock(now=lambda: parse_time(since) + age)
     cluster = AsyncMock(get=AsyncMock(return_value=probe), time=clock)
     reader = UpstreamProbe(cluster, metadata["namespace"], leads=lambda: True)
     assert reader.key == Key(metadata["namespace"], metadata["name"])
@@ -299,11 +305,12 @@ async def test_agent_keeps_the_generated_gate_secret(release):
 
 
 @pytest.mark.parametrize(
-    ("release", "count"), [("05c503a4", 9), ("472f305a", 23), ("760a0b45", 26)]
+    ("release", "count"), [("05c503a4", 9), ("472f305a", 23), ("760a0b45", 26), ("a20ca2d8", 47)]
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):
     crds = {crd["spec"]["names"]["kind"]: crd["spec"]["versions"] for crd in definitions()}
-    documents = [each for each in lines(release, "holds.jsonl") if each["kind"] in crds]
+    workloads = lines(release, "workloads.jsonl") if release in RELEASES[6:] else []
+    documents = [each for each in lines(release, "holds.jsonl") + workloads if each["kind"] in crds]
     assert len(documents) == count
     for document in documents:
         group, version = document["apiVersion"].split("/")

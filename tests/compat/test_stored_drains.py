@@ -1,7 +1,7 @@
-"""Today's gate and controller take over the drains of 760a0b45, which stores format 6.
+"""Today's gate and controller take over the drains of 760a0b45 and a20ca2d8 (formats 6 and 7).
 
-Its webhook and controller wrote holds.jsonl on a real API server, with ``annotateHeldNodes`` on.
-The file also has the pods, nodes, policies and requests, all read at ``RECORDED``. Each pod has a
+Each release's webhook and controller wrote holds.jsonl on a real API server, with
+``annotateHeldNodes`` on. The file also has the pods, nodes, policies and requests. Each pod has a
 node of its own, and is named after what happened to it:
 
 - ``waiting``, ``young``, ``probed``: a drain is held by a label, by ``minAge`` and by a probe.
@@ -22,8 +22,9 @@ import json
 import random
 import re
 from contextlib import asynccontextmanager, nullcontext
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
+from typing import NamedTuple
 
 import pytest
 
@@ -42,7 +43,6 @@ from tests.controller.store import START
 from tests.gate.hold_world import HoldWorld
 from tests.gate.simulation import Replica
 
-RECORDED = parse_time("2026-12-26T23:19:29Z")
 PHASES = {
     "waiting": Phase.WAITING,
     "young": Phase.WAITING,
@@ -65,10 +65,26 @@ CALLER = "admin"
 """The user of every recorded call."""
 
 
-def documents():
-    """Return the recorded objects, moved to the simulated cluster's only namespace."""
-    text = (RELEASED / "760a0b45/holds.jsonl").read_text().replace("crd-1-30-2", NAMESPACE)
-    return [json.loads(line) for line in text.splitlines()]
+class Snapshot(NamedTuple):
+    """A file with the objects of one namespace, all read at ``time``."""
+
+    file: str
+    namespace: str
+    time: datetime
+
+    def documents(self):
+        """Return the recorded objects, moved to the simulated cluster's only namespace."""
+        text = (RELEASED / self.file).read_text().replace(self.namespace, NAMESPACE)
+        return [json.loads(line) for line in text.splitlines()]
+
+
+SNAPSHOTS = (
+    Snapshot("760a0b45/holds.jsonl", "crd-1-30-2", parse_time("2026-12-26T23:19:29Z")),
+    Snapshot("a20ca2d8/holds.jsonl", "crd-1-30-3", parse_time("2026-12-28T04:10:02Z")),
+)
+pytestmark = pytest.mark.parametrize(
+    "snapshot", SNAPSHOTS, ids=lambda each: each.file.partition("/")[0]
+)
 
 
 def pod_of(document):
@@ -83,40 +99,50 @@ def pod_of(document):
     return ""
 
 
-def hold_document(pod):
-    (document,) = (e for e in documents() if (e["kind"], pod_of(e)) == ("EvictionHold", pod))
+def hold_document(snapshot, pod):
+    (document,) = (
+        e for e in snapshot.documents() if (e["kind"], pod_of(e)) == ("EvictionHold", pod)
+    )
     return document
 
 
-class Takeover:
-    """The simulated cluster with one recorded pod, from the time of the recording."""
+class RecordedCluster:
+    """The simulated cluster with recorded objects, from the time of the recording."""
 
-    def __init__(self, pod):
-        self.world, self.pod = HoldWorld(random.Random(1)), pod
-        hold = hold_document(pod)
-        self.uid, self.node = hold["spec"]["pod"]["uid"], hold["spec"]["node"]
-        self.recorded = hold["status"]
+    def __init__(self, documents, time):
+        self.world = HoldWorld(random.Random(1))
         self.gate = None
-        self.world.jumped = RECORDED - START - timedelta(seconds=self.world.seconds)
+        self.world.jumped = time - START - timedelta(seconds=self.world.seconds)
         with self.world.change() as store:
-            for each in documents():
-                if pod_of(each) in ("", pod):
-                    resource = f"{each['kind'].lower()}s".replace("policys", "policies")
-                    objects = store.pods if resource == "pods" else store.stored[resource]
-                    del each["metadata"]["resourceVersion"]
-                    each["metadata"].setdefault("generation", 1)  # the simulation counts it
-                    objects[each["metadata"]["name"]] = each
+            for each in documents:
+                resource = f"{each['kind'].lower()}s".replace("policys", "policies")
+                objects = store.pods if resource == "pods" else store.stored[resource]
+                del each["metadata"]["resourceVersion"]
+                each["metadata"].setdefault("generation", 1)  # the simulation counts it
+                objects[each["metadata"]["name"]] = each
 
     @property
     def now(self):
         return START + timedelta(seconds=self.world.seconds) + self.world.jumped
 
+    async def sleep_until(self, time):
+        await asyncio.sleep((time - self.now).total_seconds())
+
+
+class Takeover(RecordedCluster):
+    """The simulated cluster with one recorded pod."""
+
+    def __init__(self, snapshot, pod):
+        documents = [each for each in snapshot.documents() if pod_of(each) in ("", pod)]
+        super().__init__(documents, snapshot.time)
+        self.pod = pod
+        hold = hold_document(snapshot, pod)
+        self.uid, self.node = hold["spec"]["pod"]["uid"], hold["spec"]["node"]
+        self.recorded = hold["status"]
+
     @property
     def status(self):
         return json.loads(json.dumps(self.world.hold_status(self.uid)))  # tuples become lists
-
-    async def sleep_until(self, time):
-        await asyncio.sleep((time - self.now).total_seconds())
 
     async def call(self):
         """Return the gate's denial, or "" if it admits the call."""
@@ -124,11 +150,11 @@ class Takeover:
 
 
 @asynccontextmanager
-async def taken_over(pod, probe_problem="it answered 503"):
+async def taken_over(snapshot, pod, probe_problem="it answered 503"):
     async def ask(_session, _url):
         return probe_problem
 
-    takeover = Takeover(pod)
+    takeover = Takeover(snapshot, pod)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(_http_probe, "probe_session", nullcontext)
         patch.setattr(_http_probe, "ask", ask)
@@ -138,8 +164,8 @@ async def taken_over(pod, probe_problem="it answered 503"):
 
 
 @pytest.mark.parametrize("pod", PHASES)
-def test_hold_decodes_in_full(pod):
-    document = hold_document(pod)
+def test_hold_decodes_in_full(snapshot, pod):
+    document = hold_document(snapshot, pod)
     hold = decode_model(EvictionHold, document)
     assert_nothing_lost(document, hold)
     assert hold.status.phase == PHASES[pod]
@@ -147,8 +173,8 @@ def test_hold_decodes_in_full(pod):
 
 @pytest.mark.parametrize("pod", ["waiting", "young", "probed", "scaled-down", "requested"])
 @in_virtual_time
-async def test_held_pod_keeps_its_clocks_and_its_limit(pod):
-    async with taken_over(pod) as drain:
+async def test_held_pod_keeps_its_clocks_and_its_limit(snapshot, pod):
+    async with taken_over(snapshot, pod) as drain:
         for _ in range(3):
             await asyncio.sleep(90)
             assert "holds the pod" in await drain.call()
@@ -158,16 +184,16 @@ async def test_held_pod_keeps_its_clocks_and_its_limit(pod):
 
 
 @in_virtual_time
-async def test_abandoned_drain_returns_to_its_limit():
-    async with taken_over("abandoned") as drain:
+async def test_abandoned_drain_returns_to_its_limit(snapshot):
+    async with taken_over(snapshot, "abandoned") as drain:
         await asyncio.sleep(1800)
         assert drain.status == drain.recorded
         assert f"waiting until {drain.recorded['limitTime']} at most" in await drain.call()
 
 
 @in_virtual_time
-async def test_probe_that_keeps_failing_ends_at_the_recorded_limit():
-    async with taken_over("probed") as drain:
+async def test_probe_that_keeps_failing_ends_at_the_recorded_limit(snapshot):
+    async with taken_over(snapshot, "probed") as drain:
         limit = parse_time(drain.recorded["limitTime"])
         for seconds in range(-1510, 0, 300):
             await drain.sleep_until(limit + timedelta(seconds=seconds))
@@ -178,23 +204,25 @@ async def test_probe_that_keeps_failing_ends_at_the_recorded_limit():
 
 @pytest.mark.parametrize("pod", ["probed", "released", "passed", "overridden", "expired"])
 @in_virtual_time
-async def test_pod_that_may_go_is_admitted(pod):
-    async with taken_over(pod, probe_problem="") as drain:
+async def test_pod_that_may_go_is_admitted(snapshot, pod):
+    async with taken_over(snapshot, pod, probe_problem="") as drain:
         await asyncio.sleep(20)  # a new leader's first probe waits for 15 seconds
         assert await drain.call() == ""
 
 
 @in_virtual_time
-async def test_condition_that_was_met_resets_only_its_own_clock():
-    async with taken_over("met") as drain:
+async def test_condition_that_was_met_resets_only_its_own_clock(snapshot):
+    async with taken_over(snapshot, "met") as drain:
         await asyncio.sleep(90)
         unmet = [each for each in drain.recorded["clocks"]["policies"] if "metTime" not in each]
         assert drain.status["clocks"]["policies"] == unmet
 
 
 @in_virtual_time
-async def test_node_that_is_not_ready_releases_its_pod_five_minutes_after_the_recorded_time():
-    async with taken_over("not-ready") as drain:
+async def test_node_that_is_not_ready_releases_its_pod_five_minutes_after_the_recorded_time(
+    snapshot,
+):
+    async with taken_over(snapshot, "not-ready") as drain:
         since = parse_time(drain.recorded["nodeNotReadyTime"])
         await drain.sleep_until(since + timedelta(seconds=290))
         assert "holds the pod" in await drain.call()
@@ -203,8 +231,8 @@ async def test_node_that_is_not_ready_releases_its_pod_five_minutes_after_the_re
 
 
 @in_virtual_time
-async def test_responder_keeps_its_turn():
-    async with taken_over("responding") as drain:
+async def test_responder_keeps_its_turn(snapshot):
+    async with taken_over(snapshot, "responding") as drain:
         await asyncio.sleep(60)
         assert "db.acme.io/failover" in await drain.call()
         assert drain.status["phase"] == Phase.RESPONDING
@@ -212,8 +240,8 @@ async def test_responder_keeps_its_turn():
 
 
 @in_virtual_time
-async def test_record_of_a_pod_that_has_left_is_deleted_after_its_caller_has_stopped():
-    async with taken_over("gone") as drain:
+async def test_record_of_a_pod_that_has_left_is_deleted_after_its_caller_has_stopped(snapshot):
+    async with taken_over(snapshot, "gone") as drain:
         assert drain.status == drain.recorded
         await asyncio.sleep(600)
         assert drain.status == {}
@@ -221,8 +249,8 @@ async def test_record_of_a_pod_that_has_left_is_deleted_after_its_caller_has_sto
 
 @pytest.mark.parametrize("pod", ["paused", "paused-young"])
 @in_virtual_time
-async def test_pause_goes_on_until_the_recorded_end_and_leaves_no_marks(pod):
-    async with taken_over(pod) as drain:
+async def test_pause_goes_on_until_the_recorded_end_and_leaves_no_marks(snapshot, pod):
+    async with taken_over(snapshot, pod) as drain:
         end = parse_time(re.findall(r"\d{4}-\S+Z", drain.recorded["reason"])[-1])
         changes = []
         drain.world.changed = lambda resource, *_: changes.append(resource)

@@ -16,4 +16,5 @@ THIRD: Final = Path(__file__).parent / "72d18a9.tgz"
 FOURTH: Final = Path(__file__).parent / "05c503a4.tgz"
 FIFTH: Final = Path(__file__).parent / "472f305a.tgz"
 SIXTH: Final = Path(__file__).parent / "760a0b45.tgz"
-RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH)
+SEVENTH: Final = Path(__file__).parent / "a20ca2d8.tgz"
+RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH)
