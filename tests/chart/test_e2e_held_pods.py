@@ -353,3 +353,114 @@ def test_upgrade_keeps_each_limit_and_rollback_shortens_none(
             runner.finish()
         for runner in old | new:
             runner.wait_until_gone()
+
+
+class _Replicas(Pods):
+    """A ReplicaSet under ``keepAvailable``, with three ready pods on a cordoned node.
+
+    Their replacements go to another node, and are not ready until the test says so.
+    """
+
+    ORIGINAL = ("web-0", "web-1", "web-2")
+
+    def __init__(self, cluster, namespace):
+        scene, spare = Scene(cluster, namespace), f"{namespace}-spare"
+        super().__init__(cluster, namespace)
+        cluster.call("POST", "/api/v1/nodes", {"metadata": {"name": spare}})
+        for name in self.ORIGINAL:
+            self.create(name, app="web")
+            self.set_ready(name)
+        selector = {"matchLabels": {"app": "web"}}
+        template = {
+            "metadata": {"labels": {"app": "web"}},
+            "spec": {"nodeName": spare, "containers": [{"name": "app", "image": "app"}]},
+        }
+        path = self._add(
+            "apps/v1", "ReplicaSet", "replicasets", replicas=3, selector=selector, template=template
+        )
+        eventually(
+            lambda: cluster.call("GET", path)["status"].get("readyReplicas") == 3,
+            "the ReplicaSet adopts the pods",
+        )
+        wait = {"atMost": "1h", "keepAvailable": True}
+        self._add(
+            POLICY_API_VERSION,
+            "ResponderPolicy",
+            "responderpolicies",
+            podSelector=selector,
+            wait=wait,
+        )
+        cluster.plane.kubectl("cordon", namespace, check=True)
+        scene.wait_for_gate("web-0")
+
+    def _add(self, api_version, kind, resource, **spec):
+        path = f"/apis/{api_version}/namespaces/{self.namespace}/{resource}"
+        body = {"apiVersion": api_version, "kind": kind, "metadata": {"name": "web"}, "spec": spec}
+        self.cluster.call("POST", path, body)
+        return f"{path}/web"
+
+    def set_ready(self, name):
+        ready = {
+            "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+        }
+        self.cluster.call("PATCH", f"{self._path}/{name}/status", ready, content_type=MERGE_PATCH)
+
+    def delete(self, name):
+        self.cluster.call("DELETE", f"{self._path}/{name}?gracePeriodSeconds=0")
+
+    def remaining(self):
+        return sorted(self.names().intersection(self.ORIGINAL))
+
+    def retry(self):
+        """Evict each remaining pod once, and return the status codes."""
+        return [self.evict(name) for name in self.remaining()]
+
+    def await_blocker(self):
+        """Return the pending replacement, once the controller holds each remaining pod for it."""
+
+        def blocker():
+            assert 201 not in self.retry()
+            statuses, names = self.hold_statuses(), self.remaining()
+            assert names, "the pods were evicted early"
+            pending = self.cluster.call("GET", f"{self._path}?fieldSelector=status.phase=Pending")
+            for replacement in (pod["metadata"]["name"] for pod in pending["items"]):
+                if all(replacement in statuses.get(name, {}).get("reason", "") for name in names):
+                    return replacement
+            return None
+
+        return eventually(blocker, "the pods wait for the replacement")
+
+    def limits(self):
+        return {
+            name: (status["clocks"]["policies"], status["limitTime"])
+            for name, status in self.hold_statuses().items()
+            if status["phase"] == "Waiting" and name in self.remaining()
+        }
+
+
+@pytest.mark.parametrize("chart", [SEVENTH], ids=lambda chart: chart.stem)
+def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
+    cluster, release, values, chart, released_source
+):
+    _install_released(release, chart, released_source, values)
+    pods = _Replicas(cluster, f"available-{chart.stem}")
+    eventually(lambda: pods.evict("web-0") == 201, "the first pod goes")
+    replacement = pods.await_blocker()
+    limits = pods.limits()
+    assert limits.keys() == {"web-1", "web-2"}
+
+    with repeatedly(pods.retry, 0.5) as rounds:
+        release.upgrade({"extraEnv": []})
+        cluster.await_rollout()
+        # Only the new controller can name the next replacement, which proves that it has decided.
+        pods.delete(replacement)
+        replacement = pods.await_blocker()
+    assert {429} <= set().union(*rounds) <= {403, 429}
+    assert pods.limits() == limits
+
+    pods.set_ready(replacement)
+    eventually(lambda: 201 in pods.retry(), "the second pod goes")
+    replacement = pods.await_blocker()
+    assert len(pods.remaining()) == 1
+    pods.set_ready(replacement)
+    eventually(lambda: pods.retry() == [201], "the last pod goes")
