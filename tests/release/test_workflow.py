@@ -1,12 +1,92 @@
-"""The GitHub workflow."""
+"""The GitHub workflows. The release workflow's scripts run with stubs for ``make`` and ``gh``."""
 
+import os
 import subprocess
+from hashlib import sha256
+from pathlib import Path
+
+import pytest
+import yaml
 
 from tests.controlplane import binary_path
+from tools.release.artefacts import CHECKSUMS, NOTES, PYTHON
 from tools.release.sources import ROOT
+
+WORKFLOWS = ROOT / ".github/workflows"
+RELEASE = yaml.safe_load((WORKFLOWS / "release.yml").read_bytes())
 
 
 def test_workflow_passes_actionlint() -> None:
-    command = [binary_path("actionlint"), ROOT / ".github/workflows/ci.yml"]
+    command = [binary_path("actionlint"), *WORKFLOWS.glob("*.yml")]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def run_step(name: str, folder: Path, **variables: str) -> subprocess.CompletedProcess[str]:
+    """Run the step whose name starts with ``name``. The stubs print their arguments."""
+    steps = (step for job in RELEASE["jobs"].values() for step in job["steps"])
+    (script,) = (step["run"] for step in steps if step.get("name", "").startswith(name))
+    stubs = 'make() { echo "$@"; }; gh() { echo "$@"; }\n'
+    return subprocess.run(
+        ["bash", "-e", "-c", stubs + script],
+        cwd=folder,
+        env={"PATH": os.environ["PATH"], **variables},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+
+
+def test_each_release_job_has_one_write_permission_and_no_secret() -> None:
+    assert RELEASE["permissions"] == {}
+    assert {name: job["permissions"] for name, job in RELEASE["jobs"].items()} == {
+        "packages": {"contents": "read", "packages": "write"},
+        "files": {"contents": "write"},
+    }
+    assert "secrets." not in str(RELEASE)
+
+
+@pytest.mark.parametrize(
+    ("host", "status"),
+    [("registry.example.com", 0), ("", 1), ("https://example.com", 1), ("example.com/acme", 1)],
+)
+def test_release_requires_a_registry_host(tmp_path: Path, host: str, status: int) -> None:
+    done = run_step("Check", tmp_path, REGISTRY_HOST=host)
+    assert done.returncode == status
+    assert ("Set the repository variable REGISTRY_HOST" in done.stdout) == bool(status)
+
+
+def test_release_builds_the_tagged_version_for_a_lowercase_registry_path(tmp_path: Path) -> None:
+    done = run_step(
+        "Build",
+        tmp_path,
+        REGISTRY_HOST="registry.example.com",
+        GITHUB_SERVER_URL="https://example.com",
+        GITHUB_REPOSITORY_OWNER="Acme",
+        GITHUB_REPOSITORY="Acme/Usher",
+        GITHUB_REF_NAME="v1.2.0",
+    )
+    assert done.stdout.split() == [
+        "release",
+        "VERSION=1.2.0",
+        "REGISTRY=registry.example.com/acme",
+        "URL=https://example.com/Acme/Usher/releases/download/v1.2.0",
+    ]
+
+
+@pytest.mark.parametrize(("version", "is_prerelease"), [("1.2.0", False), ("1.2.0-rc.1", True)])
+def test_release_attaches_every_file_with_matching_checksums(
+    tmp_path: Path, version: str, *, is_prerelease: bool
+) -> None:
+    folder, names = tmp_path / version, (NOTES, f"{PYTHON}/usher.whl")
+    (folder / PYTHON).mkdir(parents=True)
+    for name in names:
+        (folder / name).touch()
+    (folder / CHECKSUMS).write_text("".join(f"{sha256().hexdigest()}  {name}\n" for name in names))
+
+    done = run_step("Create", tmp_path, GITHUB_REF_NAME=f"v{version}")
+    assert done.returncode == 0, done.stderr
+    arguments = done.stdout.splitlines()[-1].split()
+    assert arguments[:3] == ["release", "create", f"v{version}"]
+    assert set(arguments[-3:]) == {f"./{NOTES}", f"./{CHECKSUMS}", "./usher.whl"}
+    assert ("--prerelease" in arguments) == is_prerelease
