@@ -18,6 +18,9 @@ ALLOWED_SKIPS: Final = {
     "chart/test_e2e_held_pods.py::test_upgrade_keeps_each_limit_and_rollback_shortens_none": (
         "It runs an earlier release, whose source a shallow clone or an archive lacks."
     ),
+    "chart/test_e2e_held_pods.py::test_upgrade_during_a_drain_ends_no_keep_available_hold_early": (
+        "It runs an earlier release too."
+    ),
     "examples/test_e2e_in_pod.py::test_example_runs_on_its_service_account[3.13]": (
         "CI does not install Python 3.13. The same test always runs on the current Python."
     ),
