@@ -26,7 +26,8 @@ def _helm_versions(*, in_ci: str) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("release", versions, indirect=True)
 
 
-@_helm_versions(in_ci="helm")
+@pytest.mark.exhaustive  # tests/nodes follows the quick start from install to uninstall
+@pytest.mark.parametrize("release", HELM_VERSIONS, indirect=True)
 def test_from_install_to_reinstall(release: Release) -> None:
     assert "0 chart(s) failed" in release.helm("lint", "--strict", str(CHART)).text
     release.install(SMALL, "--wait")

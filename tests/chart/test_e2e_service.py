@@ -17,7 +17,7 @@ from tests.chart.scene import ROLES, Scene
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow]
+pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.exhaustive]
 
 _REPLICAS: Final = 3
 _VALUES: Final = {**ROLES, "replicas": _REPLICAS}
@@ -98,7 +98,6 @@ def test_a_killed_replica_is_left_when_somebody_notices(release: Release, paths:
     assert len(writes.failures) == lost
 
 
-@pytest.mark.exhaustive
 def test_a_replica_that_is_cut_off_is_left_by_its_probe(release: Release, paths: list[str]) -> None:
     cluster = release.cluster
     victim = cluster.pods()[0]["metadata"]["name"]
@@ -145,7 +144,6 @@ def _is_sound(release: Release) -> bool:
     )
 
 
-@pytest.mark.exhaustive
 def test_two_rotations_fail_no_write(cluster: Cluster) -> None:
     """Leaf and CA, twice in a row, by their own lives."""
     release = Release(cluster)

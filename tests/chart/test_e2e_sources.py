@@ -79,6 +79,7 @@ def test_certificates_of_cert_manager(release: Release) -> None:
     assert "Succeeded" in release.helm("test", RELEASE, "--timeout", "10m").output
 
 
+@pytest.mark.exhaustive
 def test_a_switch_of_the_source_refuses_nothing(release: Release) -> None:
     """The steps of docs/migration-and-backup.md, while somebody writes."""
     release.install(SMALL, "--wait")

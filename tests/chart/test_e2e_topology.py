@@ -13,14 +13,13 @@ from tests.chart.release import Release
 from tests.chart.scene import ROLES, Scene
 from tests.chart.small import cluster, release
 from tests.e2e.waiting import eventually
-from tests.fewer import count
 
 __all__ = ["cluster", "release"]
 pytestmark = pytest.mark.e2e
 
-_CALLS: Final = {"sidecar": count(5000, in_ci=1000), "separate": 1000}
+_CALLS: Final = {"sidecar": 5000, "separate": 1000}
 """Where they share a pod, a crash has more ways to the webhook."""
-_REPLICAS: Final = count(3, in_ci=2)
+_REPLICAS: Final = 3
 _CRASHES: Final = 3
 _PARTS: Final = {"controller": "controller", "certs": "certificates.own"}
 """Containers whose programs crash → their values."""
@@ -61,10 +60,8 @@ def _statuses(pod: dict[str, Any]) -> list[dict[str, Any]]:
     return [*status.get("initContainerStatuses", ()), *status["containerStatuses"]]
 
 
-@pytest.mark.parametrize(
-    "topology", ["sidecar", pytest.param("separate", marks=pytest.mark.exhaustive)]
-)
-@pytest.mark.scaled
+@pytest.mark.parametrize("topology", ["sidecar", "separate"])
+@pytest.mark.exhaustive
 def test_the_webhook_serves_on_while_the_others_crash(
     cluster: Cluster, release: Release, topology: str
 ) -> None:

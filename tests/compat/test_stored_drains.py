@@ -248,8 +248,8 @@ async def test_record_of_a_pod_that_has_left_is_deleted_after_its_caller_has_sto
 
 
 @pytest.mark.parametrize("pod", ["paused", "paused-young"])
-@in_virtual_time
 @pytest.mark.slow
+@in_virtual_time
 async def test_pause_goes_on_until_the_recorded_end_and_leaves_no_marks(snapshot, pod):
     async with taken_over(snapshot, pod) as drain:
         end = parse_time(re.findall(r"\d{4}-\S+Z", drain.recorded["reason"])[-1])

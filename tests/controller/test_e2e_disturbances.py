@@ -28,7 +28,7 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 RESPONDER: Final = "db.acme.io/failover"
 

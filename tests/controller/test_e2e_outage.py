@@ -21,12 +21,11 @@ from tests.controller.rights import CONTROLLER, NODE_HEALTH, PERMISSIONS
 from tests.controlplane import Mode
 from tests.e2e import rbac
 from tests.e2e.waiting import eventually
-from tests.fewer import count
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.scaled]
+pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.exhaustive]
 
 NODES_OF_A_ZONE: Final = 40
-PODS: Final = count(2000, in_ci=600)
+PODS: Final = 2000
 RATE, SECONDARY_RATE = 1.0, 0.5
 FLAGS: Final = (
     *("--node-health", "--events", "notable"),
@@ -87,7 +86,6 @@ def test_55_percent_of_a_zone(bed: Bed, program: Program) -> None:
     assert bed.pods() == pods
 
 
-@pytest.mark.exhaustive
 def test_a_whole_zone(bed: Bed, program: Program) -> None:
     before, pods = len(bed.asked()), bed.pods()
     failed = bed.nodes("c")
@@ -123,7 +121,6 @@ def test_everything(bed: Bed, program: Program) -> None:
     assert bed.pods() == pods
 
 
-@pytest.mark.exhaustive
 def test_leaders_are_killed(bed: Bed, tmp_path: Path) -> None:
     before, pods = len(bed.asked()), bed.pods()
     # Another one leads seconds after a death; on a busy machine it takes some to renew a Lease.

@@ -17,7 +17,7 @@ from tests.upgrade.installation import installed
 from tests.upgrade.observer import SKIPPED, label, node
 from tests.upgrade.pool import Pool
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 SEEDS = range(int(os.environ.get("USHER_UPGRADES", "1")))
 

@@ -11,13 +11,12 @@ from tests.cli.check.pools import ZONE, Pool, is_ready, node_terms
 from tests.cli.check.realistic import claim
 from tests.docs.upgrade_guide import CHECK, UpgradeGuide
 from tests.e2e.waiting import eventually, eventually_reach, repeatedly
-from tests.fewer import count
 from tests.gate.cloudnative_pg import Database
 from tools.generate.check_scene import HOSTNAME, spread
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
-INSTANCES = count(3, in_ci=2)
+INSTANCES = 3
 """With three, CloudNativePG also has a PDB for its standbys."""
 OUTCOMES = {
     "web": "evicted",
@@ -99,7 +98,6 @@ def cluster(tmp_path):
         yield cluster
 
 
-@pytest.mark.scaled
 def test_report_is_right_and_guide_empties_the_pool(cluster, tmp_path):
     pool, guide = Pool(cluster), UpgradeGuide(cluster.plane, tmp_path)
     old = [pool.add_node(zone, pool="old") for zone in "abca"]

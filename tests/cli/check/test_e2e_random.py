@@ -31,13 +31,12 @@ from tests.cli.check.pools import (
     node_terms,
 )
 from tests.e2e.waiting import eventually, eventually_reach
-from tests.fewer import count
 from tests.gate.tools import KubectlDrain
 from tools.generate.check_scene import HOSTNAME, apart, spread
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
-CLUSTERS = int(os.environ.get("USHER_CHECK_CLUSTERS", count(20, in_ci=4)))
+CLUSTERS = int(os.environ.get("USHER_CHECK_CLUSTERS", 20))
 FLOORS = {"finishes after exit code 0": math.ceil(CLUSTERS / 3), "hangs": math.ceil(CLUSTERS / 5)}
 """How many drains must test each of the two promises."""
 SPARE_CLUSTERS = 20
@@ -377,7 +376,6 @@ def cluster():
 
 
 @pytest.mark.parametrize("has_usher", [False, True], ids=["without Usher", "with Usher"])
-@pytest.mark.scaled
 def test_kubectl_drain_does_what_was_predicted(usher, cluster, has_usher, tmp_path):
     kubeconfig, tested = ("--kubeconfig", cluster.plane.kubeconfig()), Counter()
     with ExitStack() as stack, ThreadPoolExecutor(AT_ONCE) as threads:

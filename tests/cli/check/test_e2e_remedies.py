@@ -39,7 +39,7 @@ from tests.gate.tools import KubectlDrain, UsherDrain
 from tests.wait.scene import wait_for_denial
 from tools.generate.check_scene import apart
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 SSD = {"nodeSelector": {"disk": "ssd"}}
@@ -662,9 +662,7 @@ def test_every_kind_of_problem_has_a_case():
     assert problems - covered - without_remedy == elsewhere
 
 
-@pytest.mark.parametrize(
-    "tool", [KubectlDrain, pytest.param(UsherDrain, marks=pytest.mark.exhaustive)]
-)
+@pytest.mark.parametrize("tool", [KubectlDrain, UsherDrain])
 def test_status_quotes_the_scheduler_when_the_drain_hangs(bed, tool, tmp_path):
     pool = new_pool(bed, web(2, SSD, pdb={"minAvailable": 1}))
     pool.cordon(pool.nodes[0])
