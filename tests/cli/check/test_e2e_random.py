@@ -36,7 +36,7 @@ from tools.generate.check_scene import HOSTNAME, apart, spread
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
-CLUSTERS = int(os.environ.get("USHER_CHECK_CLUSTERS", 20))
+CLUSTERS = int(os.environ.get("USHER_CHECK_CLUSTERS", "20"))
 FLOORS = {"finishes after exit code 0": math.ceil(CLUSTERS / 3), "hangs": math.ceil(CLUSTERS / 5)}
 """How many drains must test each of the two promises."""
 SPARE_CLUSTERS = 20
