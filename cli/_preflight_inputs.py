@@ -1,13 +1,16 @@
 """Read what the preflight needs besides the drained pods and their PDBs."""
 
+from collections import Counter
 from collections.abc import Awaitable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final, TypeVar
 
 from cli.drain.targets import list_pods
+from cli.preflight._availability import is_serving, keeps_available
 from cli.preflight._closed_pdbs import with_all_pods
 from cli.preflight._objects import ObjectWithSpec
+from cli.preflight._waits import selecting_policies
 from cli.preflight._workloads import WorkloadObjects, volumes_by_claim
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
@@ -107,13 +110,16 @@ async def complete_context(
         node_states={n: await nodes.read(n) for n in {pod.spec.node_name for pod in pods}},
     )
     closed = [each for each in context.budgets if each.status.disruptions_allowed <= 0]
-    # Whole namespaces are long. They matter only in a pause, and for some pods beside a closed PDB.
+    # Whole namespaces are long. They matter only in a pause, for some pods beside a closed PDB,
+    # and for pods that may go last.
     kept = [
         pod
         for pod in pods
         for budget in pdbs_for_pod(pod.pdb_check_input, closed)
         if pod.responders or not _only_waits_for_pods(budget)
     ]
+    if context.is_requested:
+        kept += _possible_single_replicas(pods, context)
     wanted = {pod.metadata.namespace for pod in kept}
     with_responders = {pod.metadata.namespace for pod in pods if pod.responders}
     wanted |= with_responders & {each.metadata.namespace for each in closed}
@@ -122,6 +128,16 @@ async def complete_context(
     siblings = [p for name in wanted for p in await list_decoded(cluster, PODS, DrainedPod, name)]
     unscheduled = await list_pods(cluster, [""], "", namespace) if closed else ()
     return with_all_pods(context, siblings, unscheduled, await _workloads_of(cluster, kept))
+
+
+def _possible_single_replicas(
+    pods: Collection[DrainedPod], context: PreflightContext
+) -> list[DrainedPod]:
+    """Return the pods under ``keepAvailable`` that have no ready sibling among ``pods``."""
+    serving = [pod for pod in pods if pod.is_active and is_serving(pod)]
+    sizes = Counter(pod.workload_key for pod in serving)
+    alone = (pod for pod in serving if sizes[pod.workload_key] == 1)
+    return [pod for pod in alone if any(map(keeps_available, selecting_policies(pod, context)))]
 
 
 def _only_waits_for_pods(budget: DisruptionBudget) -> bool:

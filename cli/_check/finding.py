@@ -30,6 +30,8 @@ class Finding(NamedTuple):
     """Whether it leaves the exit code at 0."""
     flag: str = ""
     """The flag of ``kubectl drain`` that answers the note."""
+    is_abridged: bool = False
+    """Whether only wide output has all of its messages, because a healthy cluster has many."""
 
 
 def cluster_where(

@@ -1,11 +1,13 @@
 """Predict a drain, in time proportional to the cluster's size. No I/O."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
 from cli._check.platforms import Platform, find_skips, platforms_of
 from cli._check.pods import PodForecast, forecast_pod
+from cli._check.replicas import node_bound_workloads, replicas_by_workload
 from cli._check.report import Outcome, worst_outcome
 from cli._check.state import ClusterState
 from cli._check.stops import Stop, find_stops
@@ -16,6 +18,7 @@ from cli._check.warnings import SubjectWarning, find_warnings
 from cli._check.webhooks import Deadlock, EvictionWebhook, eviction_webhooks, find_deadlocks
 from cli.preflight._closed_pdbs import with_all_pods
 from cli.preflight._index import pdb_index
+from cli.preflight._order import with_last_places
 from cli.preflight.check import AcceptedRisks, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import check_pod
@@ -46,6 +49,8 @@ class Forecast:
     webhooks: Sequence[EvictionWebhook]
     deadlocks: Sequence[Deadlock]
     warnings: Sequence[SubjectWarning]
+    replicas: Mapping[Key, list[DrainedPod]]
+    """The pods that keep each workload up, on all nodes."""
 
     @property
     def gated(self) -> list[PodForecast]:
@@ -72,6 +77,14 @@ def forecast_drain(
     evictions = [_with_switchover(each, switchovers.get(each.pod.key)) for each in evictions]
     platforms = {node.metadata.name: platforms_of(node) for node in state.nodes}
     evictions = [_on_platforms(e, platforms.get(e.pod.spec.node_name, ())) for e in evictions]
+    replicas = replicas_by_workload(state)
+    stranded = {
+        workload
+        for workload in node_bound_workloads(replicas, strandings)
+        # The gate also counts the preview pods of a blue-green release.
+        if len(replicas[workload]) == state.context.ready_counts.get(workload)
+    }
+    evictions = _with_last_places(evictions, state, platforms, stranded)
     return Forecast(
         state,
         selection,
@@ -85,6 +98,7 @@ def forecast_drain(
         webhooks=eviction_webhooks(state, pods),
         deadlocks=list(find_deadlocks(state, evictions, is_pool=bool(selection))),
         warnings=list(find_warnings(state, evictions)),
+        replicas=replicas,
     )
 
 
@@ -143,3 +157,27 @@ def _on_platforms(forecast: PodForecast, platforms: Sequence[Platform]) -> PodFo
     elif is_bypassed and outcome is Outcome.HELD:
         outcome = Outcome.EVICTED
     return forecast._replace(outcome=outcome, is_bypassed=is_bypassed)
+
+
+def _with_last_places(
+    evictions: list[PodForecast],
+    state: ClusterState,
+    platforms: Mapping[str, Sequence[Platform]],
+    stranded: Collection[Key],
+) -> list[PodForecast]:
+    """A pod goes last only among the pods that its node's platform evicts together with it."""
+    if state.hold_storage.is_outdated:
+        return evictions
+    groups = defaultdict[tuple[object, ...], list[PodForecast]](list)
+    for each in (each for each in evictions if not (each.is_excluded or each.is_bypassed)):
+        own = platforms.get(each.pod.spec.node_name, ())
+        groups[tuple(platform.group(each.pod) for platform in own if platform.group)].append(each)
+    last = {}
+    for group in groups.values():
+        results = with_last_places([each.result for each in group], state.context, stranded)
+        for each, result in zip(group, results, strict=True):
+            if result.wait.after:
+                outcome = Outcome.HELD if result.wait.holds_now else Outcome.EVICTED
+                outcome = worst_outcome((each.outcome, outcome))
+                last[each.pod.key] = each._replace(result=result, outcome=outcome)
+    return [last.get(each.pod.key, each) for each in evictions]

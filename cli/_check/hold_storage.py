@@ -2,12 +2,15 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from cluster.resources import Resource
 from rules.api import ApiType, ObjectMeta
 
 QUOTAS: Final = Resource("", "v1", "resourcequotas")
+APPLY_CRDS: Final = "apply the chart with crds.enabled=true, or the output of 'usher crds'"
+SCHEMA_PATH: Final = "/openapi/v3/apis/usher.dev/v1alpha1"
+"""Every user may read it by default, unlike the CRD."""
 _HOLD_COUNT: Final = "count/evictionholds.usher.dev"
 _MULTIPLES: Final = {"": 1, "k": 1000, "M": 1_000_000, "Ki": 1024}
 _match_count: Final = re.compile(r"(\d+)(|k|M|Ki)").fullmatch
@@ -32,18 +35,30 @@ class HoldStorage(NamedTuple):
     is_served: bool = True
     full_quotas: Mapping[str, str] = {}
     """By namespace, the name of a ResourceQuota that admits no further EvictionHold."""
+    is_outdated: bool = False
+    """Whether the API server would drop the field that lets a pod go last."""
 
     def fault_in(self, namespace: str) -> StorageFault | None:
         """Return why a new EvictionHold in ``namespace`` would be rejected, or None."""
         if not self.is_served:
             cause = "the CRD evictionholds.usher.dev is not installed"
-            remedy = "apply the chart with crds.enabled=true, or the output of 'usher crds'"
+            remedy = APPLY_CRDS
         elif quota := self.full_quotas.get(namespace):
             cause = f"the ResourceQuota {quota} admits no further EvictionHold"
             remedy = f"raise or remove its {_HOLD_COUNT}"
         else:
             return None
         return StorageFault(cause, remedy)
+
+
+def is_schema_outdated(openapi: Mapping[str, Any]) -> bool:
+    """Whether the EvictionHold is published without ``status.workload.last``."""
+    schema = openapi.get("components", {}).get("schemas", {}).get("dev.usher.v1alpha1.EvictionHold")
+    if schema is None:
+        return False
+    for name in ("status", "workload", "last"):
+        schema = schema.get("properties", {}).get(name, {})
+    return not schema
 
 
 def find_full_quotas(quotas: Iterable[ResourceQuota]) -> dict[str, str]:

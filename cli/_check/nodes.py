@@ -45,8 +45,11 @@ def longest_drain(pods: Iterable[PodForecast]) -> timedelta:
 
 
 def node_report(name: str, pods: Sequence[PodForecast], stops: Sequence[Stop]) -> NodeReport:
-    holds = ((each.hold, each.pods[0].subject) for each in queue_times(pods))
-    longest, cause = max(holds, default=(timedelta(), ""))
+    # A pod that goes last is held as long as its neighbor, which is the cause.
+    holds = (
+        (q.hold, not q.slowest.result.wait.after, q.pods[0].subject) for q in queue_times(pods)
+    )
+    longest, _, cause = max(holds, default=(timedelta(), False, ""))
     outcomes = [(each.subject, each.outcome) for each in pods]
     outcomes += [(each.subject, each.outcome) for each in stops]
     outcome = worst_outcome((Outcome.EVICTED, *(each for _, each in outcomes)))

@@ -1,23 +1,21 @@
 """Find the workloads that will have no ready pod for a time. No I/O."""
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
 
 from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, is_kept_by_pdb
 from cli._check.report import Outage, OutageRemedy, Outcome
-from cli.preflight._availability import is_serving, keeps_available, predict_protection
+from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight._workloads import can_add_replica
-from cli.preflight.pods import DrainedPod
-from cluster.key import Key
 from rules._availability import Protection, can_surge
 
 
 def find_outages(forecast: Forecast) -> Iterator[Outage]:
     """A workload goes down if one drain evicts all of its ready pods, and nothing spaces them."""
     evictions = {each.pod.key: each for each in forecast.evictions}
-    for workload, pods in sorted(_ready_pods(forecast.state.pods).items()):
+    for workload, pods in sorted(forecast.replicas.items()):
+        if pods[0].is_unready:
+            continue
         is_one_drain = forecast.selection or len({pod.spec.node_name for pod in pods}) == 1
         evicted = [evictions[pod.key] for pod in pods if pod.key in evictions]
         is_kept = is_kept_by_pdb(evicted) or any(e.outcome is Outcome.BLOCKED for e in evicted)
@@ -26,20 +24,12 @@ def find_outages(forecast: Forecast) -> Iterator[Outage]:
             yield Outage(*workload, remedy)
 
 
-def _ready_pods(pods: Iterable[DrainedPod]) -> dict[Key, list[DrainedPod]]:
-    by_workload: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
-    for pod in pods:
-        if is_serving(pod) and not pod.is_terminating:
-            by_workload[pod.workload_key].append(pod)
-    return by_workload
-
-
 def _remedy(pods: Sequence[PodForecast], forecast: Forecast) -> OutageRemedy | None:
     """Return what would keep the workload of ``pods`` up, or None if something already does."""
     state, first = forecast.state, pods[0]
     pod, settings = first.pod, state.context.settings
     strandings = [forecast.strandings.get(each.pod.key) for each in pods]
-    if all(each and each.shortage.least >= len(each.shortage.pods) > 0 for each in strandings):
+    if all(each and each.fits_no_node for each in strandings):
         return OutageRemedy.NODE
     is_excluded = state.is_excluded(pod.metadata.namespace)
     has_obstacle = is_excluded or pod.workload_key in state.context.surge_obstacles
@@ -47,7 +37,7 @@ def _remedy(pods: Sequence[PodForecast], forecast: Forecast) -> OutageRemedy | N
     if_protected = OutageRemedy.EVICTION if all(each.is_bypassed for each in pods) else None
     if may_surge and settings.has_surge and all(each.has_surge for each in pods):
         return if_protected
-    protection = predict_protection(pod, replace(state.context, budgets=first.result.budgets))
+    protection = predict_protection(pod, state.context, first.result.budgets)
     if len(pods) == 1:
         is_alone = state.context.workload_sizes.get(pod.workload_key) == 1
         is_savable = is_alone and may_surge and not settings.is_standing_down

@@ -64,6 +64,8 @@ class Platform(NamedTuple):
     skip: Callable[[DrainedPod], Skip | None] | None = None
     group: Callable[[DrainedPod], tuple[bool, ...]] | None = None
     """Set if it evicts one group after the other, DaemonSet pods too. The lowest key is first."""
+    gives_up: bool = False
+    """Whether its drain can fail at the limit, so that it has to be started again."""
 
 
 def _karpenter_skip(pod: DrainedPod) -> Skip | None:
@@ -112,6 +114,7 @@ PLATFORMS: Final = (
         retries="Unknown",
         limit=timedelta(minutes=15),
         at_limit="the upgrade fails, and a forced upgrade deletes held pods",
+        gives_up=True,
         setting="",
     ),
     Platform(
@@ -130,6 +133,7 @@ PLATFORMS: Final = (
         retries="Unknown",
         limit=timedelta(minutes=30),
         at_limit="the upgrade fails",
+        gives_up=True,
         setting="the node pool's `--drain-timeout`",
     ),
     Platform(
@@ -148,6 +152,7 @@ PLATFORMS: Final = (
         retries="Every 5 seconds",
         limit=timedelta(minutes=5),
         at_limit="held pods are killed; a drain by talosctl 1.13 or newer fails instead",
+        gives_up=True,
         setting="`--drain-timeout`, which applies only to talosctl's drain",
     ),
     Platform(
@@ -157,6 +162,7 @@ PLATFORMS: Final = (
         retries="Every 5 seconds",
         limit=timedelta(minutes=15),
         at_limit="the upgrade fails",
+        gives_up=True,
         setting="the rolling update's `--drain-timeout`",
     ),
     Platform(
@@ -186,6 +192,7 @@ PLATFORMS: Final = (
         retries="Every 5 seconds",
         limit=timedelta(minutes=15),
         at_limit="the upgrade's Job fails",
+        gives_up=True,
         setting="the Plan's `jobActiveDeadlineSecs`",
     ),
 )

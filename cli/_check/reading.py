@@ -7,7 +7,15 @@ from typing import Final, TypeVar
 
 from msgspec import to_builtins
 
-from cli._check.hold_storage import QUOTAS, HoldStorage, ResourceQuota, find_full_quotas
+from cli._check.blue_green import ROLLOUTS, Rollout, active_revisions, has_release_in_progress
+from cli._check.hold_storage import (
+    QUOTAS,
+    SCHEMA_PATH,
+    HoldStorage,
+    ResourceQuota,
+    find_full_quotas,
+    is_schema_outdated,
+)
 from cli._check.state import (
     GATE_WEBHOOKS,
     ClusterState,
@@ -29,6 +37,7 @@ from cli._preflight_inputs import (
 from cli._upstream import why_upstream_is_unknown
 from cli.exits import InputError
 from cli.pausing import find_lease
+from cli.preflight._availability import keeps_available
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import PreflightContext
@@ -60,6 +69,7 @@ from cluster.transport import HttpRequest
 from controller.eviction.planning._expired_requests import deadline_failure_time
 from rules._hold.node import node_state
 from rules.api import ApiType, Eviction, EvictionRequest, ObjectMeta
+from rules.decode import decode
 from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget
 from rules.policies import SURGE_RESPONDER
@@ -145,11 +155,37 @@ class CheckClient(Cluster):
         state = await self._with_room(state, denials)
         state = await self._with_workloads(state, denials)
         state = await self._with_services(state, denials)
+        state = await self._with_releases(state, denials)
         if any(map(deadline_failure_time, evictions)):
             read = self._list(EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
         state = await self._with_hold_storage(state, denials)
-        return replace(state, unchecked=[denied.permission for denied in denials])
+        state = replace(state, unchecked=[denied.permission for denied in denials])
+        return await self._with_hold_schema(state)
+
+    async def _with_releases(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
+        """Add what tells the active pods of a blue-green release from its previews."""
+        own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
+        if not has_release_in_progress(own):
+            return state
+        try:
+            rollouts = await if_permitted(self._list(ROLLOUTS, Rollout, state.namespace), denials)
+        except NotFound:
+            return state
+        return replace(state, active_revisions=active_revisions(rollouts or ()))
+
+    async def _with_hold_schema(self, state: ClusterState) -> ClusterState:
+        """Add whether the CRD has the fields of ``keepAvailable``, if a policy needs them."""
+        if not any(map(keeps_available, state.context.policies or ())):
+            return state
+        request = HttpRequest("GET", RequestAttributes("get", HOLDS), SCHEMA_PATH)
+        try:
+            is_outdated = is_schema_outdated(decode(dict, await self._request(request)))
+        except Forbidden:
+            return replace(state, unchecked=[*state.unchecked, f"get {SCHEMA_PATH}"])
+        except (NotFound, ServerFailure):  # the schema is not published yet
+            return state
+        return replace(state, hold_storage=state.hold_storage._replace(is_outdated=is_outdated))
 
     async def _with_room(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add what decides whether replacements can start, and whether a node ends its holds."""

@@ -132,6 +132,8 @@ class ClusterState:
     """Why it is unknown whether the upstream controller runs, in a cluster where it can."""
     requests: Sequence[EvictionRequest] = ()
     """Read only if an Eviction has missed a deadline."""
+    active_revisions: Mapping[Key, str] = field(default_factory=dict)
+    """The revision that serves each blue-green workload. Read only during a release."""
 
     @property
     def workload_objects(self) -> WorkloadObjects:

@@ -33,6 +33,11 @@ class Stranding(NamedTuple):
     awaited: Shortage = Shortage(())
     """The shortage that its PDB meets. Under surge, the old pods still take up room."""
 
+    @property
+    def fits_no_node(self) -> bool:
+        """Whether it is certain that none of its equals gets a replacement."""
+        return self.shortage.least >= len(self.shortage.pods) > 0
+
 
 class _Group(NamedTuple):
     """What the pods share whose replacements are interchangeable."""

@@ -94,11 +94,16 @@ def render(report: Report, width: int = 80, *, is_wide: bool = False) -> Text:
 def _findings(kind: str, style: str, found: Iterable[Problem], layout: _Layout) -> Iterator[Text]:
     """Group the findings by name, and then by remedy."""
     groups: defaultdict[str, defaultdict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
+    omitted = Counter[str]()
     for each in found:
+        if each.name in groups and FINDINGS[each.name].is_abridged and not layout.is_wide:
+            omitted[each.name] += len(each.subjects)
+            continue
         names = layout.names(each.subjects) + (": each" if len(each.subjects) > 1 else "")
         groups[each.name][each.remedy].append(f"{names} {each.message}.")
     for name, remedies in groups.items():
-        yield Text(f"{kind}: {name}", style)
+        more = f" (-o wide shows {omitted[name]} more)" if omitted[name] else ""
+        yield Text(f"{kind}: {name}{more}", style)
         for remedy, messages in remedies.items():
             end = "" if remedy.endswith("?") else "."
             sentences = [*messages, f"Remedy: {remedy}{end}"]

@@ -16,6 +16,7 @@ from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainHistory, DrainProgress, drain_progress, plan_drain
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
+from cli.preflight._order import with_last_places
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
@@ -107,7 +108,10 @@ class Drain:
             if result is None or result.pod is not pod:
                 result = check_pod(pod, self._context)
             self._preflight_cache[pod.metadata.uid] = result
-        return tuple(self._preflight_cache.values())
+        results = tuple(self._preflight_cache.values())
+        if not self._spec.is_node_drain:
+            return results
+        return tuple(with_last_places(results, self._context))
 
     async def server_dry_run(self, *, is_complete: bool) -> None:
         """Dry-run the cordons and the first EvictionRequest, or all writes if ``is_complete``.

@@ -1,7 +1,7 @@
 """Predict how ``wait.keepAvailable`` protects a pod's workload."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -10,6 +10,7 @@ from cli.preflight.pods import DrainedPod
 from rules._availability import Protection, choose_protection, counts_as_replica, is_service
 from rules._hold.conditions import policy_waits
 from rules._hold.record import ConditionKind
+from rules.pdbs import DisruptionBudget
 from rules.policies import AnyPolicy
 
 _SEVERAL: Final = 2
@@ -18,15 +19,20 @@ _SEVERAL: Final = 2
 
 def with_workload_sizes(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:
     """Count the replicas among ``pods``, which must be all pods of their namespaces."""
-    replicas = (
+    replicas = [
         pod
         for pod in pods
         if is_service(pod.workload, pod.spec.restart_policy)
         and counts_as_replica(
             pod.workload, is_terminating=pod.is_terminating, has_ended=pod.has_ended
         )
+    ]
+    ready = (pod for pod in replicas if pod.is_active and not pod.is_unready)
+    return replace(
+        context,
+        workload_sizes=Counter(pod.workload_key for pod in replicas),
+        ready_counts=Counter(pod.workload_key for pod in ready),
     )
-    return replace(context, workload_sizes=Counter(pod.workload_key for pod in replicas))
 
 
 def keeps_available(policy: AnyPolicy) -> bool:
@@ -37,14 +43,19 @@ def is_serving(pod: DrainedPod) -> bool:
     return pod.pdb_check_input.is_ready and is_service(pod.workload, pod.spec.restart_policy)
 
 
-def predict_protection(pod: DrainedPod, context: PreflightContext) -> Protection:
-    """Return what ``keepAvailable`` would do for the pod, if a policy with it selected the pod."""
+def predict_protection(
+    pod: DrainedPod, context: PreflightContext, pdbs: Sequence[DisruptionBudget] | None = None
+) -> Protection:
+    """Return what ``keepAvailable`` would do for the pod, if a policy with it selected the pod.
+
+    Passing its ``pdbs`` saves the search for them.
+    """
     if not is_serving(pod):
         return Protection.NONE
     settings = context.settings
     return choose_protection(
         pod.workload,
         context.workload_sizes.get(pod.workload_key, _SEVERAL),
-        has_pdb=bool(context.pdbs_of(pod)),
+        has_pdb=bool(context.pdbs_of(pod) if pdbs is None else pdbs),
         has_surge=settings.has_surge and not settings.is_standing_down,
     )

@@ -22,6 +22,8 @@ class PodWait(NamedTuple):
     """The policies that hold the pod now, or may when the drain starts."""
     limit: timedelta = timedelta()
     holds_now: bool = False
+    after: str = ""
+    """If the pod goes last, the ``namespace/name`` of the pod whose limit it shares."""
 
 
 def selecting_policies(pod: DrainedPod, context: PreflightContext) -> list[AnyPolicy]:

@@ -85,6 +85,8 @@ class PreflightContext:
     """The maximum of each workload's autoscaler."""
     behind_recent_evictions: frozenset[Key] = frozenset()
     """The pods whose PDB allows 0 only because it counts a ready pod as evicted."""
+    ready_counts: Mapping[Key, int] = field(default_factory=dict)
+    """The ready replicas of each workload whose pods have been listed."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

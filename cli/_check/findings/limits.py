@@ -52,11 +52,14 @@ def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
             continue
         parts = {"wait.atMost": queue.slowest.wait, "terminationGracePeriodSeconds": queue.grace}
         fields = [field for field, span in parts.items() if span > total - limit] or parts
+        setting = f"its {' or '.join(fields)}"
+        if (awaited := queue.slowest.result.wait.after) and "wait.atMost" in fields:
+            setting = f"the wait.atMost of pod {awaited}"
         yield Occurrence(
             node,
             f"can take {format_duration(total)} for {queue.slowest.subject}, which exceeds the "
             f"limit of {format_duration(limit)}",
-            f"lower its {' or '.join(fields)}, or drain the node before the upgrade",
+            f"lower {setting}, or drain the node before the upgrade",
         )
     for node, message in _excess_of_groups(forecast, _waits_and_grace):
         yield Occurrence(

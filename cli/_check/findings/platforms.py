@@ -9,6 +9,8 @@ from cli._check.forecast import Forecast
 from cli._check.nodes import QueueTime, queue_times
 from cli._check.platform_drains import node_drains
 from cli._check.platforms import Platform
+from cli.preflight._availability import keeps_available
+from rules._hold.limits import longest_wait
 from rules.times import format_duration
 
 _MINUTE: Final = timedelta(minutes=1)
@@ -33,6 +35,15 @@ class _HeldQueue(NamedTuple):
         return any(each.wait and each.wait > self.room for each in self.times.pods)
 
     @property
+    def may_never_finish(self) -> bool:
+        """Whether the platform gives up before the ``atMost`` of ``keepAvailable`` has passed."""
+        waits = (each.result.wait for each in self.times.pods if not each.result.wait.after)
+        return self.platform.gives_up and any(
+            longest_wait(filter(keeps_available, wait.policies), wait.limit) >= self.limit
+            for wait in waits
+        )
+
+    @property
     def consequence(self) -> str:
         return (
             f"longer than {self.platform.name} waits for a node by default. After "
@@ -55,6 +66,11 @@ def _long_holds(forecast: Forecast) -> Iterator[Occurrence]:
     for queue in queues:
         if queue.waits_too_long:
             message = f"can be held for {queue.consequence}"
+            if queue.may_never_finish:
+                message += (
+                    ". An uncordon resets the clock of keepAvailable, so a replacement that never "
+                    "becomes ready can fail every attempt"
+                )
             remedy = f"{_DRAIN_FIRST}, or {_shorter_hold(queue, wait_limit)}"
         elif queue.times.hold > queue.room:
             message = f"can be held by slow or silent responders for {queue.consequence}"

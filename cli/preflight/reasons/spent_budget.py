@@ -28,6 +28,7 @@ from cli.preflight._spent_pdb import (
 from cli.preflight._workloads import can_add_replica
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
+from rules._availability import is_service
 from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from rules.pdbs import DisruptionBudget
@@ -86,7 +87,7 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
             yield f"annotate the PDB with {UNBLOCK_ANNOTATION}=true if responders can unblock it"
     if spent.would_surge and not pod.claims:  # a second node can mount few volumes
         yield "use Usher's surge (pod label usher.dev/surge=true)"
-    if pod.workload.startswith("Job/") and is_editable:
+    if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
         yield "replace the PDB with a policy that sets wait.atMost"
 
 
@@ -95,7 +96,7 @@ def _more_replicas(
 ) -> Iterator[str]:
     """Yield the remedy of scaling up, if there is a replica count that opens the PDB."""
     minimum = budget.spec.min_available
-    if minimum is None or not pod.workload or pod.workload.startswith("Job/"):
+    if minimum is None or not is_service(pod.workload, pod.spec.restart_policy):
         return
     if not can_add_replica(pod, context):
         return

@@ -115,6 +115,32 @@ def test_quota_that_rejects_holds_is_a_problem(bed, command):
     eventually(lambda: "at most" in denial(), "the limit runs")
 
 
+def test_drain_shows_the_limit_of_a_pod_that_goes_last(bed, command):
+    """This controller has no surge, so a single replica must go down."""
+    workload = Workload(bed.cluster).deploy().policy(wait={"atMost": "5m", "keepAvailable": True})
+    neighbor = Workload(bed.cluster)
+    neighbor.name = workload.name
+    neighbor.deploy().policy(wait=WAIT)
+    report = json.loads(command("drain", workload.name, "--dry-run=client", "-o", "json").stdout)
+    (last,) = (each for each in report["pods"] if each["namespace"] == workload.namespace)
+    assert last["waitSeconds"] == 1800
+    assert last["remarks"][-1]["message"].endswith(min(neighbor.originals))
+
+
+def test_outdated_crd_of_holds_is_a_problem(bed, command):
+    def patch_crd(operation):
+        arguments = ("evictionholds.usher.dev", "--type=json", "-p", json.dumps([operation]))
+        bed.cluster.plane.kubectl("patch", "crd", *arguments, check=True)
+
+    workload = Workload(bed.cluster).deploy().policy(wait=WAIT | {"keepAvailable": True})
+    schema = "/spec/versions/0/schema/openAPIV3Schema"
+    fields = f"{schema}/properties/status/properties/workload/properties"
+    patch_crd({"op": "move", "from": f"{fields}/last", "path": f"{fields}/other"})
+    eventually(lambda: check(command, workload)[0] == ["outdated-crd"], "the CRD is reported")
+    patch_crd({"op": "move", "from": f"{fields}/other", "path": f"{fields}/last"})
+    eventually(lambda: check(command, workload)[0] == [], "the CRD is current again")
+
+
 def test_missing_crd_of_holds_is_a_problem(bed, command):
     unknown = "CRD evictionholds.usher.dev is not installed"
     workload = Workload(bed.cluster).deploy().policy(wait=WAIT)

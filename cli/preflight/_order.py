@@ -1,0 +1,87 @@
+"""Predict which pods go last on their node, and whom they wait for. See rules/_hold/order.py."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from typing import Final
+
+from cli.preflight._availability import is_serving, keeps_available, predict_protection
+from cli.preflight._upstream import why_request_skips_wait
+from cli.preflight._waits import PodWait, selecting_policies
+from cli.preflight.check import DrainEffect, PreflightContext
+from cli.preflight.results import PreflightFinding, PreflightResult
+from cluster.key import Key
+from rules._availability import Protection
+from rules.policies import WAIT_RESPONDER
+from rules.times import format_duration
+
+GOES_LAST: Final = "goes-last"
+
+
+def with_last_places(
+    results: Sequence[PreflightResult], context: PreflightContext, stranded: Collection[Key] = ()
+) -> list[PreflightResult]:
+    """Extend the waits of the pods that must go down. A drain calls for all ``results`` at once.
+
+    ``stranded`` are the workloads whose ready pods fit no other node.
+    """
+    held: defaultdict[str, list[PreflightResult]] = defaultdict(list)
+    for each in results:
+        if is_held_for_itself(each, context):
+            held[each.pod.spec.node_name].append(each)
+    return [
+        _behind(each, held[each.pod.spec.node_name], context)
+        if each.pod.spec.node_name in held and _must_go_down(each, context, stranded)
+        else each
+        for each in results
+    ]
+
+
+def is_held_for_itself(result: PreflightResult, context: PreflightContext) -> bool:
+    """``keepAvailable`` does not wait for a replacement that surge cannot start."""
+    wait, workload = result.wait, result.pod.workload_key
+    if not wait.limit or wait.after:
+        return False
+    gives_up = workload in context.surge_obstacles and context.workload_sizes.get(workload) == 1
+    return wait.holds_now or not (gives_up and all(map(keeps_available, wait.policies)))
+
+
+def _must_go_down(
+    result: PreflightResult, context: PreflightContext, stranded: Collection[Key]
+) -> bool:
+    pod, workload = result.pod, result.pod.workload_key
+    if context.ready_counts.get(workload) != 1 and workload not in stranded:
+        return False
+    if result.is_skipped or pod.is_terminating or not is_serving(pod):
+        return False
+    protection = predict_protection(pod, context, result.budgets)
+    if protection is Protection.SURGE:
+        return workload in context.surge_obstacles or workload in stranded
+    return protection is not Protection.PDB
+
+
+def _behind(
+    result: PreflightResult, held: Iterable[PreflightResult], context: PreflightContext
+) -> PreflightResult:
+    pod, own = result.pod, result.wait
+    neighbors = [each for each in held if each.pod.workload_key != pod.workload_key]
+    latest = max(neighbors, key=lambda each: (each.wait.limit, each.pod.key), default=None)
+    if latest is None or (is_held_for_itself(result, context) and own.limit >= latest.wait.limit):
+        return result
+    keeping = list(filter(keeps_available, selecting_policies(pod, context)))
+    if not keeping or (context.is_requested and why_request_skips_wait(pod, context)):
+        return result
+    wait = PodWait(
+        (*own.policies, *(each for each in keeping if each not in own.policies)),
+        max(own.limit, latest.wait.limit),
+        own.holds_now or any(each.wait.holds_now for each in neighbors),
+        after="/".join(latest.pod.key),
+    )
+    responders = result.responders
+    if WAIT_RESPONDER not in responders:
+        responders = (WAIT_RESPONDER, *responders)
+    remark = PreflightFinding(GOES_LAST, DrainEffect.WARN, describe_last_place(wait))
+    return result._replace(wait=wait, responders=responders, remarks=(*result.remarks, remark))
+
+
+def describe_last_place(wait: PodWait) -> str:
+    return f"must go down, and first waits up to {format_duration(wait.limit)} for pod {wait.after}"

@@ -1,0 +1,173 @@
+"""The forecast knows which pods go last, which stay down, and which are replicas."""
+
+from datetime import timedelta
+
+import pytest
+
+from cli._check.blue_green import Rollout, active_revisions, has_release_in_progress
+from cli._check.building import build_report
+from cli._check.hold_storage import HoldStorage
+from cli.preflight._availability import with_workload_sizes
+from cli.preflight._order import with_last_places
+from cli.preflight.results import check_pod
+from rules.decode import decode_model
+from tests.cli.check.test_hangs import deployment
+from tests.cli.check.test_outages import DB, DNS, KEEP, NODES, WEB, pair, remedies, unready
+from tests.cli.check.test_platforms import CRITICAL, EKS, GKE, KARPENTER, findings
+from tools.generate.check_scene import HOSTNAME, cluster, node, pdb, pod, policy
+from tools.generate.status_scene import FAILOVER
+
+JOB, SHOP = "shop/Job/export", "shop/Rollout/shop"
+HOLD = policy(JOB, wait={"atMost": "4h"})
+KEPT = [policy(each, wait=KEEP) for each in (DB, WEB, DNS, SHOP)]
+PINNED = {"nodeSelector": {HOSTNAME: "node-1"}}
+LAST = "must go down, and first waits up to 4h for pod shop/export-0"
+NEVER = {"restartPolicy": "Never"}
+
+
+def notes(state, name, nodes=()):
+    return [each for each in build_report(state, nodes).notes if each.name == name]
+
+
+def owned_by(kind, name):
+    return [{"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": True}]
+
+
+def revision(name, number=0, **options):
+    labels = {"app": "shop", "rollouts-pod-template-hash": name}
+    owners = owned_by("ReplicaSet", f"shop-{name}")
+    return pod(SHOP, name=f"{name}-{number}", labels=labels, ownerReferences=owners, **options)
+
+
+def rollout(**status):
+    document = {"metadata": {"namespace": "shop", "name": "shop"}, "status": status}
+    return {"active_revisions": active_revisions([decode_model(Rollout, document)])}
+
+
+BLUE_IS_ACTIVE = rollout(blueGreen={"activeSelector": "blue"})
+
+
+@pytest.mark.parametrize(
+    ("pods", "facts"),
+    [
+        ([pod(DB)], {}),
+        ([pod(DB, spec=PINNED)], {}),
+        ([pod(DB, n, spec=PINNED) for n in range(2)], {}),
+        ([pod(DB), unready(pod(DB, 1, node="node-2"))], {}),
+        ([pod(WEB, spec=PINNED)], {}),
+        ([pod(WEB)], deployment(strategy={"type": "Recreate"})),
+    ],
+)
+def test_pod_that_must_go_down_has_the_limit_of_its_neighbor(pods, facts):
+    state = cluster(*NODES, *pods, pod(JOB), HOLD, *KEPT, **facts)
+    report = build_report(state)
+    assert {(w.outcome, w.longest_hold) for w in report.workloads} == {("held", timedelta(hours=4))}
+    assert report.nodes[0].causes == (JOB,)
+    assert [each.message for each in notes(state, "goes-last")] == [LAST]
+    assert notes(state, "kept-down") == []
+
+
+@pytest.mark.parametrize(
+    "objects",
+    [
+        pytest.param([pod(DB), pod(JOB, node="node-2"), HOLD], id="hold on another node"),
+        pytest.param([pod(DB), pod(JOB, 0, FAILOVER)], id="responder"),
+        pytest.param([pod(DB), pod(JOB), pdb(JOB, 1, 1)], id="PDB"),
+        pytest.param([pod(DB), pod(WEB)], id="both go down"),
+        pytest.param([*pair(DB), pod(JOB), HOLD], id="second replica"),
+        pytest.param([pod(DB, spec=NEVER), pod(JOB), HOLD], id="runs to completion"),
+    ],
+)
+def test_pod_does_not_go_last(objects):
+    assert notes(cluster(*NODES, *objects, *KEPT, **deployment(paused=True)), "goes-last") == []
+
+
+def test_preflight_names_the_awaited_pod_only_if_the_drain_evicts_it():
+    state = cluster(pod(DB), pod(JOB), HOLD, *KEPT)
+    context = with_workload_sizes(state.context, state.pods)
+    results = [check_pod(each, context) for each in state.pods]
+    last, job = with_last_places(results, context)
+    assert ([each.text for each in last.remarks], last.total_timeout) == ([LAST], job.total_timeout)
+    assert with_last_places(results[:1], context) == results[:1]
+
+
+def test_remedy_for_the_limit_names_the_awaited_pod():
+    report = build_report(cluster(pod(DB), pod(JOB), HOLD, *KEPT), limit=timedelta(hours=1))
+    (problem,) = (each for each in report.problems if DB in each.message)
+    assert problem.remedy.startswith("lower the wait.atMost of pod shop/export-0,")
+
+
+@pytest.mark.parametrize(
+    ("objects", "facts", "cause"),
+    [
+        ([pod(DB, spec=PINNED)], {}, "no keepAvailable policy selects it"),
+        ([pod(DNS, spec=PINNED), *KEPT], {}, "the gate skips its namespace"),
+        ([unready(pod(DB, spec=PINNED)), *KEPT], {}, "holds no unready pod"),
+        ([pod(DB, spec=PINNED), pod(DB, 1, spec=PINNED), pdb(DB, 2, 0), *KEPT], {}, "its PDB"),
+        ([pod(DB, spec=PINNED), *KEPT], {"hold_storage": HoldStorage(is_outdated=True)}, "CRD"),
+        ([revision("blue", spec=PINNED), revision("green"), *KEPT], BLUE_IS_ACTIVE, "preview"),
+    ],
+)
+@pytest.mark.parametrize("nodes", [(), ("node-1",)])
+def test_node_bound_pod_that_does_not_go_last_is_kept_down(objects, facts, cause, nodes):
+    state = cluster(*NODES, *objects, pod(JOB), HOLD, **facts)
+    (note,) = notes(state, "kept-down", nodes)
+    assert f"stays down for up to 4h while Usher holds {JOB}" in note.message
+    assert cause in note.message
+    assert notes(state, "goes-last", nodes) == []
+    assert notes(cluster(*NODES, *objects, pod(JOB), **facts), "kept-down", nodes) == []
+
+
+@pytest.mark.parametrize(
+    "objects",
+    [
+        [pod(DB)],
+        [pod(DB, spec=PINNED), pod(DB, 1, node="node-2")],
+        [pod(DB, spec=PINNED), pdb(DB, 1, 1)],
+        [pod(DB, spec=PINNED), policy(DB, wait={"atMost": "4h"})],
+    ],
+)
+def test_workload_that_moves_or_stays_up_is_not_kept_down(objects):
+    assert notes(cluster(*NODES, *objects, pod(JOB), HOLD), "kept-down") == []
+
+
+def test_pod_of_an_earlier_group_is_kept_down():
+    nodes = node("node-1", KARPENTER["labels"]), node("node-2")
+    state = cluster(*nodes, pod(DB, spec=PINNED), pod(JOB, spec=CRITICAL), HOLD, *KEPT)
+    (note,) = notes(state, "kept-down")
+    assert note.message.endswith("because Karpenter evicts it in an earlier group")
+    assert notes(state, "goes-last") == []
+
+
+@pytest.mark.parametrize(("platform", "gives_up"), [(EKS, True), (GKE, False)])
+def test_platform_that_gives_up_before_at_most_may_never_finish(platform, gives_up):
+    (note,) = findings(platform, pod(WEB), policy(WEB, wait=KEEP | {"atMost": "2h"}))
+    assert (note.name, "every attempt" in note.message) == ("platform-limit", gives_up)
+    assert findings(platform, pod(WEB), policy(WEB, wait=KEEP)) == []
+
+
+@pytest.mark.parametrize(
+    ("pods", "blue_green"),
+    [
+        ([revision("blue"), revision("green", node="node-3")], ["replica"]),
+        ([revision("blue"), revision("green")], ["replica"]),
+        ([revision("blue", node="node-3"), revision("green")], []),
+        ([revision("blue"), revision("blue", 1), revision("green")], []),
+    ],
+)
+def test_canary_stands_in_for_an_active_pod_and_preview_does_not(pods, blue_green):
+    assert (has_release_in_progress(pods), has_release_in_progress(pods[:1])) == (True, False)
+    assert remedies(cluster(*NODES, *pods, *KEPT, **BLUE_IS_ACTIVE)) == blue_green
+    assert remedies(cluster(*NODES, *pods, *KEPT, **rollout(blueGreen={}))) == []
+
+
+def test_workers_do_not_stand_in_for_their_manager():
+    worker = pod(WEB, 1, node="node-3", spec=NEVER, ownerReferences=owned_by("Deployment", "web"))
+    assert remedies(cluster(*NODES, pod(WEB), worker)) == ["policy"]
+
+
+def test_workflow_step_has_no_outage_and_needs_no_replica():
+    step = "shop/Workflow/build"
+    assert remedies(cluster(*NODES, pod(step, spec=NEVER))) == []
+    (problem,) = build_report(cluster(pod(step, spec=NEVER), pdb(step, 1, 1))).problems
+    assert ("replicas" in problem.remedy, "wait.atMost" in problem.remedy) == (False, True)
