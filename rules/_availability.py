@@ -1,5 +1,6 @@
 """How ``wait.keepAvailable`` keeps a workload up. The controller and ``usher check`` share this."""
 
+from collections.abc import Mapping
 from enum import StrEnum
 from math import ceil
 from typing import Final
@@ -9,6 +10,8 @@ from rules.policies import SURGE_RESPONDER
 
 SURGE: Final = EvictionResponder(SURGE_RESPONDER, 1000)
 """It has the lowest allowed priority. Surge removes the pod, so it must be the last responder."""
+
+SURGE_LABEL: Final = "usher.dev/surge"
 
 WORKERS_KIND: Final = "DeploymentWorkers"
 """The pods that a Deployment controls without a ReplicaSet. Its own pods start and replace them."""
@@ -56,6 +59,11 @@ def counts_as_replica(workload: str, *, is_terminating: bool, has_ended: bool) -
 
 def can_surge(workload: str) -> bool:
     return _kind(workload) == "Deployment"
+
+
+def opts_out_of_surge(labels: Mapping[str, str]) -> bool:
+    """Whether a pod's labels forbid starting its replacement while it still runs."""
+    return labels.get(SURGE_LABEL) == "false"
 
 
 def choose_protection(workload: str, size: int, *, has_pdb: bool, has_surge: bool) -> Protection:

@@ -8,6 +8,7 @@ from datetime import timedelta
 from difflib import get_close_matches
 from typing import Any, Final
 
+from rules._availability import SURGE_LABEL
 from rules._durations import policy_duration
 from rules.api import EvictionResponder, TargetResponder
 from rules.field import ErrorType, FieldError, Path, format_value
@@ -29,7 +30,6 @@ from rules.times import format_duration
 EFFECTIVE_POLICY: Final = "effective-policy"
 EFFECTIVE_RESPONDERS: Final = "effective-responders"
 """The names under which warnings about policies, and about workloads, are reported."""
-SURGE_LABEL: Final = "usher.dev/surge"
 SWITCH_VALUES: Final = ("true", "false")
 NOT_A_SWITCH_VALUE: Final = "has no effect with this value; write the string 'true' or 'false'"
 

@@ -8,6 +8,7 @@ from rules._availability import (
     counts_as_replica,
     is_service,
     max_unavailable,
+    opts_out_of_surge,
 )
 from rules._hold.availability import (
     WorkloadAnswer,
@@ -218,3 +219,9 @@ def test_limit_does_not_run_out_while_usher_is_paused(is_paused, limit):
     seen = Observation(serving(), is_usher_paused=is_paused)
     hold = review_hold(called(serving(), answered(NO_ROOM), 5), seen, PATIENCE, at(5)).hold
     assert called(serving(), hold, 5).status.limit_time == at(limit)
+
+
+def test_only_the_label_value_false_opts_out_of_surge():
+    assert opts_out_of_surge({"usher.dev/surge": "false"})
+    for labels in ({}, {"usher.dev/surge": "true"}, {"usher.dev/surge": "False"}, {"a": "false"}):
+        assert not opts_out_of_surge(labels)

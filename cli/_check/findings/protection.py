@@ -9,12 +9,11 @@ from cli._check.pods import PodForecast, has_finding
 from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._check.warnings import policy_name
 from controller.surge._keda import foreign_owner_obstacle
-from rules._availability import can_surge
+from rules._availability import SURGE_LABEL, can_surge
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules.api import MAX_POD_RESPONDERS
 from rules.policies import SURGE_RESPONDER, AnyPolicy
 from rules.policy._status import validation_errors
-from rules.policy._warnings import SURGE_LABEL
 
 _VALUES: Final = {
     DO_NOT_DISRUPT: ("false", "'true', or a duration in h, m or s, such as 24h"),

@@ -10,8 +10,8 @@ from cli._check.as_json import report_json
 from cli._check.building import build_report
 from cli._check.state import GateAnswer, Probe
 from cluster._upstream import UpstreamState
+from rules._availability import SURGE_LABEL
 from rules.policies import SURGE_RESPONDER
-from rules.policy._warnings import SURGE_LABEL
 from tests.cli.check.test_hangs import deployment
 from tests.cli.check.test_report import printed
 from tools.generate.check_scene import WEBHOOKS, cluster, node, pdb, pod, policy
