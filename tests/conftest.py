@@ -56,6 +56,7 @@ _LONGEST_FIRST = (
     "chart/test_e2e_backstop.py",
     "cli/check/test_e2e_check.py",
     "cli/check/test_e2e_random.py",
+    "cli/check/test_e2e_single_replicas.py",
     "cli/check/test_e2e_remedies.py",
     "cli/check/test_e2e_operators.py",
     "docs/test_e2e_questions.py",

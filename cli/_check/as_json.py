@@ -33,6 +33,7 @@ def _verdict_json(verdict: Verdict) -> dict[str, Any]:
         "goesDown": list(verdict.goes_down),
         "mayGoDown": list(verdict.may_go_down),
         "operatorMoves": list(verdict.operator_moves),
+        "runsTwice": list(verdict.runs_twice),
         "inTurnSeconds": int(verdict.in_turn.total_seconds()),
         "togetherSeconds": None if together is None else int(together.total_seconds()),
     }

@@ -21,6 +21,7 @@ from cli._check.findings import (
     protection,
     replacements,
     stops,
+    surge,
     webhooks,
 )
 
@@ -33,6 +34,7 @@ FINDINGS: Final[dict[str, Finding]] = {
         *autoscaler.FINDINGS,
         *preflight.FINDINGS,
         *protection.FINDINGS,
+        *surge.FINDINGS,
         *cloudnative_pg.FINDINGS,
         *replacements.FINDINGS,
         *order.FINDINGS,

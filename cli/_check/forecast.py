@@ -6,12 +6,13 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 
 from cli._check.platforms import Platform, find_skips, platforms_of
-from cli._check.pods import PodForecast, forecast_pod
+from cli._check.pods import PodForecast, forecast_pod, has_finding
 from cli._check.replicas import node_bound_workloads, replicas_by_workload
 from cli._check.report import Outcome, worst_outcome
 from cli._check.state import ClusterState
 from cli._check.stops import Stop, find_stops
 from cli._check.strandings import Stranding, find_strandings
+from cli._check.surges import find_obstacles
 from cli._check.switchovers import StuckSwitchover, find_stuck_switchovers
 from cli._check.unready import Recoveries
 from cli._check.warnings import SubjectWarning, find_warnings
@@ -24,6 +25,7 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.results import check_pod
 from cluster.key import Key
 from rules._selector_index import SelectorIndex
+from rules._surge import SurgeObstacle
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +53,8 @@ class Forecast:
     warnings: Sequence[SubjectWarning]
     replicas: Mapping[Key, list[DrainedPod]]
     """The pods that keep each workload up, on all nodes."""
+    surge_obstacles: Mapping[Key, SurgeObstacle]
+    """By workload, including the uncertain ones, which the context of ``state`` lacks."""
 
     @property
     def gated(self) -> list[PodForecast]:
@@ -68,11 +72,16 @@ def forecast_drain(
     pods = _selected_pods(state, selection)
     recoveries = Recoveries(state, pods, is_pool=bool(selection))
     strandings = find_strandings(state, selection)
+    obstacles = find_obstacles(state, pods, strandings, is_pool=bool(selection))
+    certain = {workload: each.message for workload, each in obstacles.items() if each.is_certain}
+    certain.update(state.context.surge_obstacles)
+    state = replace(state, context=replace(state.context, surge_obstacles=certain))
     evictions = [
         _with_stranding(forecast_pod(declared, context, state, recoveries), strandings.get(pod.key))
         for pod, context in pods_with_context(state, pods, strandings)
         if not (declared := check_pod(pod, context)).is_skipped
     ]
+    evictions = [_with_obstacle(each, obstacles.get(each.pod.workload_key)) for each in evictions]
     switchovers = find_stuck_switchovers(state, selection, evictions, strandings)
     evictions = [_with_switchover(each, switchovers.get(each.pod.key)) for each in evictions]
     platforms = {node.metadata.name: platforms_of(node) for node in state.nodes}
@@ -99,6 +108,7 @@ def forecast_drain(
         deadlocks=list(find_deadlocks(state, evictions, is_pool=bool(selection))),
         warnings=list(find_warnings(state, evictions)),
         replicas=replicas,
+        surge_obstacles=obstacles,
     )
 
 
@@ -141,6 +151,14 @@ def _with_stranding(forecast: PodForecast, stranding: Stranding | None) -> PodFo
         return forecast
     outcome = worst_outcome((forecast.outcome, stranding.outcome))
     return forecast._replace(outcome=outcome, is_stranded=stranding.awaited.most > 0)
+
+
+def _with_obstacle(forecast: PodForecast, obstacle: SurgeObstacle | None) -> PodForecast:
+    """A PDB that only surge can open stays closed if surge fails."""
+    is_doubtful = forecast.has_surge and obstacle is not None and not obstacle.is_certain
+    if is_doubtful and has_finding(forecast.result, "spent-budget"):
+        return forecast._replace(outcome=worst_outcome((forecast.outcome, Outcome.MAY_BLOCK)))
+    return forecast
 
 
 def _with_switchover(forecast: PodForecast, stuck: StuckSwitchover | None) -> PodForecast:

@@ -1,29 +1,16 @@
 """Find out whether Usher can store a pod's EvictionHold. Without one, no limit runs. No I/O."""
 
-import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
+from cli._check.quotas import ResourceQuota
 from cluster.resources import Resource
-from rules.api import ApiType, ObjectMeta
 
 QUOTAS: Final = Resource("", "v1", "resourcequotas")
 APPLY_CRDS: Final = "apply the chart with crds.enabled=true, or the output of 'usher crds'"
 SCHEMA_PATH: Final = "/openapi/v3/apis/usher.dev/v1alpha1"
 """Every user may read it by default, unlike the CRD."""
 _HOLD_COUNT: Final = "count/evictionholds.usher.dev"
-_MULTIPLES: Final = {"": 1, "k": 1000, "M": 1_000_000, "Ki": 1024}
-_match_count: Final = re.compile(r"(\d+)(|k|M|Ki)").fullmatch
-
-
-class _QuotaStatus(ApiType):
-    hard: dict[str, str] = {}
-    used: dict[str, str] = {}
-
-
-class ResourceQuota(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
-    status: _QuotaStatus = _QuotaStatus()
 
 
 class StorageFault(NamedTuple):
@@ -66,13 +53,4 @@ def find_full_quotas(quotas: Iterable[ResourceQuota]) -> dict[str, str]:
 
 
 def _is_full(quota: ResourceQuota) -> bool:
-    hard = _parse_count(quota.status.hard.get(_HOLD_COUNT, ""))
-    used = _parse_count(quota.status.used.get(_HOLD_COUNT, ""))
-    # The API server also rejects writes until the quota controller has counted.
-    return hard is not None and (used is None or used >= hard)
-
-
-def _parse_count(quantity: str) -> int | None:
-    """Parse a quantity such as ``1k``. Return None for one that is too large to be reached."""
-    match = _match_count(quantity)
-    return int(match[1]) * _MULTIPLES[match[2]] if match else None
+    return _HOLD_COUNT in quota.status.hard and quota.room(_HOLD_COUNT) <= 0

@@ -95,6 +95,16 @@ def _cluster_api_skip(pod: DrainedPod) -> Skip | None:
     return Skip(message, "remove the label", waits_for_pod)
 
 
+def _talos_skip(pod: DrainedPod) -> Skip | None:
+    if pod.controller is not None:
+        return None
+    return Skip(
+        "has no controller, so a Talos node that drains itself stops it without an eviction, and "
+        "Usher cannot hold it",
+        "run it as a Job, or let talosctl drain the node; see docs/drain-tools.md#talos",
+    )
+
+
 KARPENTER: Final = Platform(
     name="Karpenter",
     link="https://github.com/kubernetes-sigs/karpenter/tree/main/pkg/controllers/node/termination",
@@ -154,6 +164,7 @@ PLATFORMS: Final = (
         at_limit="held pods are killed; a drain by talosctl 1.13 or newer fails instead",
         gives_up=True,
         setting="`--drain-timeout`, which applies only to talosctl's drain",
+        skip=_talos_skip,
     ),
     Platform(
         name="kOps",

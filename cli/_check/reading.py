@@ -12,10 +12,10 @@ from cli._check.hold_storage import (
     QUOTAS,
     SCHEMA_PATH,
     HoldStorage,
-    ResourceQuota,
     find_full_quotas,
     is_schema_outdated,
 )
+from cli._check.quotas import ResourceQuota
 from cli._check.state import (
     GATE_WEBHOOKS,
     ClusterState,
@@ -159,7 +159,7 @@ class CheckClient(Cluster):
         if any(map(deadline_failure_time, evictions)):
             read = self._list(EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
-        state = await self._with_hold_storage(state, denials)
+        state = await self._with_hold_storage(state)
         state = replace(state, unchecked=[denied.permission for denied in denials])
         return await self._with_hold_schema(state)
 
@@ -202,7 +202,12 @@ class CheckClient(Cluster):
         # Otherwise, they only refine the remedy for an outage.
         is_needed = state.context.budgets or state.context.policies or uses_surge
         found = await list_workloads(self, state.namespace, denials if is_needed else [])
-        state = replace(state, deployments=found.deployments, autoscalers=found.autoscalers)
+        read_quotas = self._list(QUOTAS, ResourceQuota, state.namespace)
+        needs_quotas = uses_surge or any(each.spec.wait for each in state.context.policies or ())
+        quotas = await if_permitted(read_quotas, denials if needs_quotas else []) or ()
+        state = replace(
+            state, deployments=found.deployments, autoscalers=found.autoscalers, quotas=quotas
+        )
         own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
         if not any(pod.is_unready and pod.workload.startswith("StatefulSet/") for pod in own):
             return state
@@ -229,17 +234,14 @@ class CheckClient(Cluster):
         }
         return replace(state, service_selectors=selectors)
 
-    async def _with_hold_storage(
-        self, state: ClusterState, denials: list[Forbidden]
-    ) -> ClusterState:
+    async def _with_hold_storage(self, state: ClusterState) -> ClusterState:
         """Add what keeps Usher from storing EvictionHolds, if a policy needs them."""
         context = state.context
         has_wait = any(each.spec.wait for each in context.policies or ())
         if not (has_wait and context.settings.stores_holds):
             return state
-        quotas = await if_permitted(self._list(QUOTAS, ResourceQuota, state.namespace), denials)
         is_served = bool(context.holds) or await self._serves_holds(state.namespace)
-        return replace(state, hold_storage=HoldStorage(is_served, find_full_quotas(quotas or ())))
+        return replace(state, hold_storage=HoldStorage(is_served, find_full_quotas(state.quotas)))
 
     async def _serves_holds(self, namespace: str) -> bool:
         try:

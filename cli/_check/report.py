@@ -71,8 +71,10 @@ class OutageRemedy(StrEnum):
     """One that its replacements fit."""
     EVICTION = "eviction"
     """Usher would keep it up, if the platform of its nodes evicted its pods."""
+    ROOM = "room"
+    """A quota or a node that admits a second pod, for surge or as a second replica."""
     NONE = "none"
-    """It cannot run twice, because of its volume or its strategy."""
+    """It cannot run twice, because of its volume, its strategy or its label."""
 
 
 class Outage(NamedTuple):
@@ -102,6 +104,8 @@ class Verdict(NamedTuple):
     outages: tuple[Outage, ...] = ()
     has_unknown_operator: bool = False
     """Whether ``operator_moves`` relies on an operator whose behavior is unknown."""
+    runs_twice: tuple[str, ...] = ()
+    """The single replicas that surge replaces, although they have not asked for it."""
 
 
 class Report(NamedTuple):

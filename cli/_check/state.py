@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from cli._check.hold_storage import HoldStorage
+from cli._check.quotas import ResourceQuota
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._workloads import WorkloadObjects
 from cli.preflight.check import PreflightContext
@@ -134,6 +135,7 @@ class ClusterState:
     """Read only if an Eviction has missed a deadline."""
     active_revisions: Mapping[Key, str] = field(default_factory=dict)
     """The revision that serves each blue-green workload. Read only during a release."""
+    quotas: Sequence[ResourceQuota] = ()
 
     @property
     def workload_objects(self) -> WorkloadObjects:

@@ -32,6 +32,8 @@ class Stranding(NamedTuple):
     """What its PDB does, once it waits for replacements."""
     awaited: Shortage = Shortage(())
     """The shortage that its PDB meets. Under surge, the old pods still take up room."""
+    beside_old_pod: Shortage = Shortage(())
+    """The shortage that only surge meets, for a lone pod whose PDB does not wait for it."""
 
     @property
     def fits_no_node(self) -> bool:
@@ -92,6 +94,8 @@ def _strandings(
         needs_no_node = shortage.most > 0 and pods[0] in per_node
         for pod in pods:
             found[pod.key] = Stranding(Shortage(pods) if needs_no_node else shortage)
+        if is_open and not shortage.most and _may_block_own_replacement(group, pods):
+            found[pods[0].key] = Stranding(shortage, beside_old_pod=drain.surge_shortage(pods))
         if group.pdb and is_open:
             awaited[group.pdb].append(shortage)
         elif group.pdb and can_surge(pods[0].workload):
@@ -101,6 +105,12 @@ def _strandings(
             for pod in shortage.pods:
                 found[pod.key] = found[pod.key]._replace(outcome=outcome, awaited=shortage)
     return found
+
+
+def _may_block_own_replacement(group: _Group, pods: Sequence[DrainedPod]) -> bool:
+    own = group.constraints
+    is_counted = bool(own.spreads or own.marks & own.conflicts)
+    return is_counted and len(pods) == 1 and can_surge(pods[0].workload)
 
 
 def _behind_unready_pods(

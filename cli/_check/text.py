@@ -19,6 +19,7 @@ from cli._check.report import (
     Verdict,
     WorkloadReport,
 )
+from rules._availability import SURGE_LABEL
 from rules.texts import pluralize, printable
 from rules.times import format_duration
 
@@ -30,6 +31,7 @@ _OUTAGE_REMEDIES: Final = {
     OutageRemedy.REPLICA: "a second ready replica would save",
     OutageRemedy.PDB: "a PDB that keeps one pod would save",
     OutageRemedy.EVICTION: "the remedy of never-evicted would save",
+    OutageRemedy.ROOM: "a quota or the nodes leave no room for a second pod of",
     OutageRemedy.NONE: "a second pod cannot run beside that of",
 }
 """The verdict has a line of its own for the pods that fit no node."""
@@ -166,6 +168,9 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
         if subjects:
             yield from layout.labeled(label, style, layout.names(subjects, _MAX_VERDICT_NAMES))
     yield from _outages(verdict, layout)
+    if names := layout.names(verdict.runs_twice, _MAX_OUTAGE_NAMES):
+        text = f'{names}. The pod label {SURGE_LABEL}: "false" accepts an outage instead.'
+        yield from layout.labeled("Will briefly run twice:", "bold", text)
     yield from layout.wrap(f"{_duration(verdict)} Free capacity is not checked.")
 
 

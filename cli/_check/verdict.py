@@ -5,10 +5,11 @@ from datetime import timedelta
 
 from cli._check.forecast import Forecast
 from cli._check.nodes import longest_drain, pods_by_node
-from cli._check.outages import find_outages
+from cli._check.outages import find_outages, find_possible_outages
 from cli._check.pods import PodForecast, subject_of
 from cli._check.report import Outcome, Verdict
 from cli.preflight._operators import known_operator
+from rules.policies import SURGE_RESPONDER
 
 
 def build_verdict(forecast: Forecast) -> Verdict:
@@ -27,6 +28,7 @@ def build_verdict(forecast: Forecast) -> Verdict:
     down = {subject_of(each.pods[0]) for each in shortages if each.least}
     may_go_down = {subject_of(each.pods[0]) for each in shortages if each.most}
     may_go_down.update(workload for each in forecast.deadlocks for workload in each.workloads)
+    may_go_down.update(find_possible_outages(forecast))
     webhooks = [each.webhook for each in forecast.deadlocks]
     webhooks += [each.subject for each in forecast.webhooks if not each.is_general]
     nodes = [longest_drain(pods) for _, pods in pods_by_node(evictions, ())]
@@ -44,7 +46,17 @@ def build_verdict(forecast: Forecast) -> Verdict:
         together=longest_drain(evictions) if forecast.selection else None,
         outages=tuple(find_outages(forecast)),
         has_unknown_operator=not all(known_operator(e.pod, e.result.budgets[0]) for e in operated),
+        runs_twice=tuple(
+            sorted(_subjects(e for e in evictions if _runs_twice(e, forecast)) - down)
+        ),
     )
+
+
+def _runs_twice(each: PodForecast, forecast: Forecast) -> bool:
+    if not each.has_surge or each.is_bypassed or each.outcome is Outcome.BLOCKED:
+        return False
+    has_obstacle = each.pod.workload_key in forecast.state.context.surge_obstacles
+    return not has_obstacle and SURGE_RESPONDER not in each.pod.responders
 
 
 def _subjects(forecasts: Iterable[PodForecast]) -> set[str]:

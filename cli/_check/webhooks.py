@@ -79,14 +79,15 @@ def find_deadlocks(
             continue
         if all(pod.key in evicted and covers_pod(webhook, pod, state) for pod in servers):
             leaving = [evicted[pod.key] for pod in servers]
-            if not _stays_available(leaving):
+            if not _stays_available(leaving, state):
                 workloads = tuple(dict.fromkeys(each.subject for each in leaving))
                 yield Deadlock(subject_of_webhook(webhook), workloads)
 
 
-def _stays_available(servers: Sequence[PodForecast]) -> bool:
+def _stays_available(servers: Sequence[PodForecast], state: ClusterState) -> bool:
     """Whether a PDB, surge or a policy keeps one of the webhook's pods ready."""
-    if is_kept_by_pdb(servers) or any(each.has_surge for each in servers):
+    surging = {each.pod.workload_key for each in servers if each.has_surge}
+    if is_kept_by_pdb(servers) or surging - state.context.surge_obstacles.keys():
         return True
     policies = (policy for each in servers for policy in each.result.wait.policies)
     return len(servers) > 1 and any(map(keeps_available, policies))

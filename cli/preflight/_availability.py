@@ -7,7 +7,13 @@ from typing import Final
 
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules._availability import Protection, choose_protection, counts_as_replica, is_service
+from rules._availability import (
+    Protection,
+    choose_protection,
+    counts_as_replica,
+    is_service,
+    opts_out_of_surge,
+)
 from rules._hold.conditions import policy_waits
 from rules._hold.record import ConditionKind
 from rules.pdbs import DisruptionBudget
@@ -52,10 +58,10 @@ def predict_protection(
     """
     if not is_serving(pod):
         return Protection.NONE
-    settings = context.settings
+    has_surge = context.settings.has_surge and not context.settings.is_standing_down
     return choose_protection(
         pod.workload,
         context.workload_sizes.get(pod.workload_key, _SEVERAL),
         has_pdb=bool(context.pdbs_of(pod) if pdbs is None else pdbs),
-        has_surge=settings.has_surge and not settings.is_standing_down,
+        has_surge=has_surge and not opts_out_of_surge(pod.metadata.labels),
     )

@@ -8,22 +8,25 @@ from typing import Final, NamedTuple
 
 from msgspec import to_builtins
 
+from cli.preflight._index import pdb_index, selecting_pdbs
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
-from controller.surge._claims import doubtful_claims, is_single_node
-from controller.surge._keda import foreign_owner_obstacle
+from controller.surge._claims import doubtful_claims
 from controller.surge.deployments import (
     AutoscalerObject,
     DeploymentObject,
     DeploymentSpec,
     ReplicaPod,
+    _surge_facts,
     summarize_deployment,
 )
 from controller.surge.model import Deployment, PodToReplace
 from controller.surge.plan import plan
-from rules._availability import can_surge
+from rules._availability import can_surge, opts_out_of_surge
+from rules._surge import Claim, SurgeFacts, find_surge_obstacle
+from rules.api import ObjectMeta
 from rules.decode import decode_model
 
 _PATIENCE: Final = timedelta(minutes=10)
@@ -60,35 +63,44 @@ def with_workloads(
     context: PreflightContext, pods: Iterable[DrainedPod], objects: WorkloadObjects
 ) -> PreflightContext:
     """Ask surge's planner about each Deployment of ``pods``, which are whole namespaces."""
-    members: defaultdict[Key, list[ReplicaPod]] = defaultdict(list)
+    members: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
     for pod in pods:
         if can_surge(pod.workload) and pod.is_active:
-            members[pod.workload_key].append(_as_replica(pod))
+            members[pod.workload_key].append(pod)
     deployments = {
         Key(each.metadata.namespace, f"Deployment/{each.metadata.name}"): each
         for each in objects.deployments
     }
     autoscalers = objects.autoscalers_by_workload()
-    obstacles, scalable = {}, {}
-    for key, replicas in members.items():
+    closed = pdb_index(each for each in context.budgets if each.status.disruptions_allowed <= 0)
+    obstacles, scalable, facts = {}, {}, {}
+    for key, own in members.items():
+        replicas = [_as_replica(pod) for pod in own]
         found = deployments.get(key) or DeploymentObject(spec=DeploymentSpec(len(replicas)))
         autoscaler = autoscalers.get(key)
-        claims = {n: objects.volumes.get((key.namespace, n)) for n in doubtful_claims(replicas)}
-        exclusive = next(
-            (name for name, each in claims.items() if each and _is_exclusive(each)), ""
-        )
-        summary = summarize_deployment(found, replicas, autoscaler, context.now)
+        volumes = {n: objects.volumes.get((key.namespace, n)) for n in doubtful_claims(replicas)}
+        claims = [_as_claim(name, volume) for name, volume in volumes.items() if volume]
         if any(pod.is_ready for pod in replicas):
-            obstacle = _ask_planner(summary._replace(exclusive_claim=exclusive), context.now)
-            owner = foreign_owner_obstacle(autoscaler.metadata) if autoscaler else ""
-            obstacles[key] = obstacle or owner
-        # Recreate is how an application says that two of its pods must not run at once.
-        is_singleton = found.spec.strategy.type == "Recreate" and found.spec.replicas == 1
-        scalable[key] = all(claims.values()) and not (exclusive or is_singleton)
+            facts[key] = _surge_facts(found)._replace(
+                owner=_owner_of(found.metadata),
+                autoscaler=autoscaler.metadata if autoscaler else ObjectMeta(),
+                claims=claims,
+                must_try=bool(selecting_pdbs(closed, own[0].pdb_check_input)),
+            )
+            summary = summarize_deployment(found, replicas, autoscaler, context.now)
+            obstacles[key] = _why_surge_gives_up(facts[key], summary, context.now)
+        # Either is how an application says that two of its pods must not run at once.
+        runs_alone = found.spec.strategy.type == "Recreate" or opts_out_of_surge(
+            own[0].metadata.labels
+        )
+        is_singleton = runs_alone and found.spec.replicas == 1
+        exclusive = find_surge_obstacle(SurgeFacts(claims=claims, must_try=True))
+        scalable[key] = all(volumes.values()) and not (exclusive or is_singleton)
     sources = {key: _source_of_minimum(each) for key, each in autoscalers.items()}
     return replace(
         context,
         surge_obstacles={key: text for key, text in obstacles.items() if text},
+        surge_facts=facts,
         scalable=scalable,
         autoscalers=None if objects.autoscalers is None else sources,
         max_replicas={key: each.spec.max_replicas for key, each in autoscalers.items()},
@@ -114,14 +126,20 @@ def _as_replica(pod: DrainedPod) -> ReplicaPod:
     return decode_model(ReplicaPod, to_builtins(document))
 
 
-def _is_exclusive(volume: ObjectWithSpec) -> bool:
-    """An NFS volume is never attached, so nothing enforces ReadWriteOnce for it."""
-    modes = volume.spec.get("accessModes", ())
-    return is_single_node(modes) and ("nfs" not in volume.spec or "ReadWriteOncePod" in modes)
+def _as_claim(name: str, volume: ObjectWithSpec) -> Claim:
+    return Claim(name, volume.spec.get("accessModes", ()), is_attached="nfs" not in volume.spec)
 
 
-def _ask_planner(deployment: Deployment, now: datetime) -> str:
-    """Return why surge would give up on a ready pod after all of its patience, or ""."""
+def _owner_of(metadata: ObjectMeta) -> str:
+    """Return the controller, or else any owner. Either may revert changes."""
+    owner = max(metadata.owner_references, key=lambda each: bool(each.controller), default=None)
+    return f"{owner.kind}/{owner.name}" if owner else ""
+
+
+def _why_surge_gives_up(facts: SurgeFacts, deployment: Deployment, now: datetime) -> str:
+    """Return why surge would give up on a ready pod, at once or after its timeout, or ""."""
+    if (obstacle := find_surge_obstacle(facts)) and obstacle.is_certain:
+        return obstacle.message
     uid = next(pod.uid for pod in deployment.pods if pod.is_ready)
     turn = PodToReplace(uid, since=now - _PATIENCE)
     planned = plan(None, deployment, [turn], now, _PATIENCE)

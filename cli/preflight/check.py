@@ -11,6 +11,7 @@ from cli.preflight.pods import DrainedPod
 from cluster.key import Key
 from rules._hold.node import NodeState
 from rules._hold.record import EvictionHold
+from rules._surge import SurgeFacts
 from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import AnyPolicy
@@ -87,6 +88,8 @@ class PreflightContext:
     """The pods whose PDB allows 0 only because it counts a ready pod as evicted."""
     ready_counts: Mapping[Key, int] = field(default_factory=dict)
     """The ready replicas of each workload whose pods have been listed."""
+    surge_facts: Mapping[Key, SurgeFacts] = field(default_factory=dict)
+    """Of each Deployment with a ready pod, by workload, if its pods have been listed."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

@@ -22,6 +22,10 @@ class Volume(ApiType):
 class _Resources(ApiType):
     limits: dict[str, Any] = {}
     """An extended resource must be listed here, even if it is also requested."""
+    requests: dict[str, Any] = {}
+
+    def amount(self, name: str, *, is_limit: bool) -> str:
+        return str((self.limits if is_limit else self.requests).get(name, 0))
 
 
 class _Container(ContainerSpec):
@@ -42,11 +46,15 @@ class DrainedPodSpec(ScheduledPodSpec):
     priority: int = 0
     priority_class_name: str = ""
     restart_policy: str = ""
+    resources: _Resources = _Resources()
+    overhead: dict[str, str] = {}
+    active_deadline_seconds: int | None = None
 
 
 class _DrainedPodStatus(StatusWithInitContainers):
     conditions: tuple[Condition, ...] = ()
     start_time: Time | None = None
+    qos_class: str = ""
 
 
 class DrainedPod(Pod):

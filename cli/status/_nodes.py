@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from cli._check.hold_storage import QUOTAS, ResourceQuota, find_full_quotas
+from cli._check.hold_storage import QUOTAS, find_full_quotas
+from cli._check.quotas import ResourceQuota
 from cli._preflight_inputs import complete_context
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods

@@ -12,11 +12,11 @@ from controller.surge._keda import (
     SCALED_OBJECTS,
     ScaledObject,
     ScaledObjectDocument,
-    foreign_owner_obstacle,
     owning_scaled_object,
 )
 from controller.surge.deployments import MetadataOnlyObject
 from controller.surge.model import FailureReason, ReplacementProblem, Surge
+from rules._surge import SurgeFacts, find_surge_obstacle
 from rules.decode import decode
 
 
@@ -31,7 +31,8 @@ async def read_autoscaler_owner(
 ) -> AutoscalerOwner:
     """Read the ScaledObject that surge must change or restore. Raises ClusterFailure."""
     metadata = decode(MetadataOnlyObject, autoscaler or {}).metadata
-    owner, obstacle = owning_scaled_object(metadata), foreign_owner_obstacle(metadata)
+    foreign_owner = find_surge_obstacle(SurgeFacts(autoscaler=metadata))
+    owner, obstacle = owning_scaled_object(metadata), foreign_owner.message if foreign_owner else ""
 
     async def read(name: str) -> ScaledObject | None:
         with suppress(NotFound):

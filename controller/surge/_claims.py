@@ -1,11 +1,8 @@
-"""Decides whether a Deployment's volumes keep it from running a pod on a second node. Pure."""
+"""Finds the claims that may keep a Deployment from running a pod on a second node. Pure."""
 
-from collections.abc import Collection, Sequence
-from typing import Final
+from collections.abc import Sequence
 
 from controller.surge.deployments import ReplicaPod
-
-_SINGLE_NODE_MODES: Final = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
 
 
 def doubtful_claims(pods: Sequence[ReplicaPod]) -> list[str]:
@@ -13,7 +10,3 @@ def doubtful_claims(pods: Sequence[ReplicaPod]) -> list[str]:
     if len({pod.spec.node_name for pod in pods if pod.is_ready}) > 1:
         return []  # some storage, such as NFS, does not enforce access modes
     return sorted({name for pod in pods for name in pod.spec.claim_names})
-
-
-def is_single_node(access_modes: Collection[str]) -> bool:
-    return bool(access_modes) and set(access_modes) <= _SINGLE_NODE_MODES

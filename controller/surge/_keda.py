@@ -12,7 +12,8 @@ from typing import Final, NamedTuple
 from cluster.event import Event
 from cluster.resources import Resource
 from controller.surge._field_owners import FieldOwner
-from rules.api import ApiType, ObjectMeta, OwnerReference
+from rules._surge import is_scaled_object
+from rules.api import ApiType, ObjectMeta
 
 SCALED_OBJECTS: Final = Resource("keda.sh", "v1alpha1", "scaledobjects")
 MINIMUM_FIELD: Final = "minReplicaCount"
@@ -67,20 +68,4 @@ def minimum_not_restored_event(name: str, error: str) -> Event:
 def owning_scaled_object(autoscaler: ObjectMeta) -> str:
     """Return the name of the ScaledObject that controls an HPA, or ""."""
     owners = (each for each in autoscaler.owner_references if each.controller)
-    return next((each.name for each in owners if _is_scaled_object(each)), "")
-
-
-def foreign_owner_obstacle(autoscaler: ObjectMeta) -> str:
-    """Explain why surge cannot use an HPA that a controller other than KEDA owns, or return ""."""
-    for owner in autoscaler.owner_references:
-        if owner.controller and not _is_scaled_object(owner):
-            return (
-                f"its HorizontalPodAutoscaler {autoscaler.name} is controlled by {owner.kind} "
-                f"{owner.name}, which would revert a higher minReplicas"
-            )
-    return ""
-
-
-def _is_scaled_object(owner: OwnerReference) -> bool:
-    group = owner.api_version.partition("/")[0]
-    return (group, owner.kind) == (SCALED_OBJECTS.group, "ScaledObject")
+    return next((each.name for each in owners if is_scaled_object(each)), "")

@@ -13,6 +13,7 @@ from msgspec import field
 from controller.surge import model
 from controller.surge.model import FailureReason, ReplacementProblem
 from rules._selector_text import format_selector
+from rules._surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules.api import (
     TERMINAL_PHASES,
     ApiType,
@@ -213,20 +214,23 @@ def unsupported_owner_problem(owner: Owner) -> ReplacementProblem:
 
 def surge_blocker(deployment: DeploymentObject) -> ReplacementProblem | None:
     """Return why the Deployment cannot surge, or None if it can."""
-    name, spec = f"Deployment {deployment.metadata.name}", deployment.spec
-    if spec.paused:
-        return ReplacementProblem(FailureReason.UNSUPPORTED, f"{name} is paused")
-    if spec.strategy.type != "RollingUpdate":
-        message = f"{name} has the strategy {spec.strategy.type}, which allows no extra pod"
-        return ReplacementProblem(FailureReason.UNSUPPORTED, message)
-    if spec.strategy.rolling_update.max_surge in (0, "0%"):
-        message = f"{name} has maxSurge 0, which allows no extra pod"
-        return ReplacementProblem(FailureReason.UNSUPPORTED, message)
-    progress = _find_condition(deployment.status.conditions, "Progressing")
-    if rollout_progress(deployment) not in ("", _UNOBSERVED) and progress.reason == _STALLED_REASON:
-        message = f"{name} is stuck in a rollout: {progress.message}"
-        return ReplacementProblem(FailureReason.ROLLOUT, message)
-    return None
+    if (obstacle := find_surge_obstacle(_surge_facts(deployment))) is None:
+        return None
+    is_rollout = obstacle.reason is ObstacleReason.ROLLOUT
+    reason = FailureReason.ROLLOUT if is_rollout else FailureReason.UNSUPPORTED
+    return ReplacementProblem(reason, obstacle.message)
+
+
+def _surge_facts(deployment: DeploymentObject) -> SurgeFacts:
+    spec, progress = deployment.spec, _find_condition(deployment.status.conditions, "Progressing")
+    is_rolling_out = rollout_progress(deployment) not in ("", _UNOBSERVED)
+    return SurgeFacts(
+        deployment.metadata.name,
+        spec.paused,
+        spec.strategy.type,
+        spec.strategy.rolling_update.max_surge,
+        progress.message if is_rolling_out and progress.reason == _STALLED_REASON else None,
+    )
 
 
 def rollout_progress(deployment: DeploymentObject) -> str:

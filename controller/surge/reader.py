@@ -20,7 +20,7 @@ from cluster.resources import (
     Resource,
 )
 from controller.surge import model
-from controller.surge._claims import doubtful_claims, is_single_node
+from controller.surge._claims import doubtful_claims
 from controller.surge._pdbs import PdbMargin, desired_healthy
 from controller.surge.deployments import (
     AutoscalerObject,
@@ -35,6 +35,7 @@ from controller.surge.deployments import (
     unsupported_owner_problem,
 )
 from controller.surge.model import ReplacementProblem
+from rules._surge import Claim, SurgeFacts, find_surge_obstacle
 from rules.api import OwnerReference
 from rules.decode import decode
 from rules.node_drain import NodeDrainState, node_drain_state
@@ -221,7 +222,8 @@ class Reader:
             # The status has the modes of the bound volume, which may exceed the requested ones.
             modes = found.get("status", {}).get("accessModes")
             modes = modes or found.get("spec", {}).get("accessModes")
-            is_exclusive = self._claims[claim] = is_single_node(modes or ())
+            facts = SurgeFacts(claims=[Claim(claim.name, modes or ())])
+            is_exclusive = self._claims[claim] = find_surge_obstacle(facts) is not None
         return is_exclusive
 
     async def _spread_constraints(

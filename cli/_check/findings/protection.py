@@ -8,8 +8,7 @@ from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, has_finding
 from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._check.warnings import policy_name
-from controller.surge._keda import foreign_owner_obstacle
-from rules._availability import SURGE_LABEL, can_surge
+from rules._availability import SURGE_LABEL
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules.api import MAX_POD_RESPONDERS
 from rules.policies import SURGE_RESPONDER, AnyPolicy
@@ -112,22 +111,6 @@ def _lacks_surge(each: PodForecast, state: ClusterState) -> bool:
     return has_label and not (is_registered or each.has_surge or SURGE_RESPONDER in pod.responders)
 
 
-def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
-    autoscalers = forecast.state.workload_objects.autoscalers_by_workload()
-    for each in forecast.gated:
-        pod, autoscaler = each.pod, autoscalers.get(each.pod.workload_key)
-        if not (autoscaler and can_surge(pod.workload)):
-            continue
-        obstacle = foreign_owner_obstacle(autoscaler.metadata)
-        if obstacle and (each.has_surge or SURGE_RESPONDER in pod.responders):
-            yield Occurrence(
-                each.subject,
-                f"gets no replacement from surge, because {obstacle}",
-                "use an HPA that KEDA or no controller owns, or run 2 or more replicas without "
-                "surge",
-            )
-
-
 def _escapes_fail_closed(each: PodForecast, state: ClusterState) -> bool:
     pod = each.pod
     if not (pod.responders or each.declared.wait.limit):
@@ -170,11 +153,6 @@ FINDINGS: Final = (
             "asks for surge, which is off",
             "set Usher's chart values surge.enabled=true and registration.pods.policies=true",
         ),
-    ),
-    Finding(
-        "owned-autoscaler",
-        "Surge hands over, because a controller other than KEDA owns the HPA.",
-        _owned_autoscalers,
     ),
     Finding(
         "not-fail-closed",

@@ -28,7 +28,7 @@ from cli.preflight._spent_pdb import (
 from cli.preflight._workloads import can_add_replica
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules._availability import is_service
+from rules._availability import is_service, opts_out_of_surge
 from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from rules.pdbs import DisruptionBudget
@@ -85,7 +85,9 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         yield from _more_replicas(pod, budget, context)
         if spent.candidate.needs_slot and is_editable:
             yield f"annotate the PDB with {UNBLOCK_ANNOTATION}=true if responders can unblock it"
-    if spent.would_surge and not pod.claims:  # a second node can mount few volumes
+    # A second node can mount few volumes, and an owner may revert the label.
+    is_unsuited = pod.claims or _owner_of(pod, context) or opts_out_of_surge(pod.metadata.labels)
+    if spent.would_surge and not is_unsuited:
         yield "use Usher's surge (pod label usher.dev/surge=true)"
     if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
         yield "replace the PDB with a policy that sets wait.atMost"
@@ -106,7 +108,9 @@ def _more_replicas(
         replicas = math.ceil(100 / spare)
     else:
         return
-    if context.autoscalers is None:
+    if (owner := _owner_of(pod, context)) and pod.workload_key not in (context.autoscalers or ()):
+        yield f"ask for {replicas} replicas in {owner}, which owns the Deployment"
+    elif context.autoscalers is None:
         yield f"run {replicas} replicas (with an HPA, raise its minimum)"
     elif autoscaler := context.autoscalers.get(pod.workload_key):
         is_capped = context.max_replicas.get(pod.workload_key, replicas) < replicas
@@ -114,6 +118,11 @@ def _more_replicas(
         yield f"raise the {bounds} of {autoscaler} to {replicas} replicas"
     else:
         yield f"run {replicas} replicas"
+
+
+def _owner_of(pod: DrainedPod, context: PreflightContext) -> str:
+    facts = context.surge_facts.get(pod.workload_key)
+    return facts.owner if facts else ""
 
 
 REASON = PreflightCheck("spent-budget", __doc__, (DrainEffect.WARN, DrainEffect.BLOCK), _check)

@@ -136,13 +136,13 @@ class Pool:
         eventually(lambda: self.call("GET", path)["spec"].get("nodeName"), "the probe is scheduled")
         self.call("DELETE", f"{path}?gracePeriodSeconds=0")
 
-    def add_volume(self, claim, terms):
+    def add_volume(self, claim, terms, mode="ReadWriteOnce", **source):
         """Bind a claim by hand, because no volume controller runs."""
         name, size = f"{self.namespace}-{claim}", {"storage": "1Gi"}
-        common = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
+        common = {"accessModes": [mode], "storageClassName": ""}
         volume = {
             "capacity": size,
-            "hostPath": {"path": "/data"},
+            **(source or {"hostPath": {"path": "/data"}}),
             "claimRef": {"namespace": self.namespace, "name": claim},
             "nodeAffinity": {"required": terms},
         }

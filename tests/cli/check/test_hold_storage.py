@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 
 from cli._check.building import build_report
-from cli._check.hold_storage import HoldStorage, ResourceQuota, find_full_quotas
+from cli._check.hold_storage import HoldStorage, find_full_quotas
+from cli._check.quotas import ResourceQuota
 from cli._check.report import Outcome
 from cli._check.text import render
 from rules._hold.record import EvictionHold

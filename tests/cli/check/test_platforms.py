@@ -148,6 +148,12 @@ def test_cluster_api_does_not_evict_a_pod_with_its_label(value, effect):
     assert names(CLUSTER_API | TALOS, job, holds(JOB, "4h")) == ["never-evicted", "platform-limit"]
 
 
+def test_talos_does_not_evict_a_pod_without_a_controller():
+    found = report(TALOS, pod(JOB, ownerReferences=[]), holds(JOB, "1m"))
+    assert [each.name for each in found.notes] == ["bare-pod", "never-evicted"]
+    assert found.workloads[0].outcome == "evicted"
+
+
 def drain_label(value):
     return {
         "labels": {"app": "train", "pod-template-hash": "5f7c", "cluster.x-k8s.io/drain": value}

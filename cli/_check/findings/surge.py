@@ -1,0 +1,62 @@
+"""The pods that count on surge, and will or may get no replacement from it."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from cli._check.finding import Finding, Occurrence
+from cli._check.forecast import Forecast
+from rules._availability import can_surge
+from rules._surge import ObstacleReason, SurgeFacts, find_surge_obstacle
+from rules.policies import SURGE_RESPONDER
+
+_REMEDIES: Final = {
+    ObstacleReason.QUOTA: "raise the quota before the drain",
+    ObstacleReason.PLACEMENT: "add a node that fits a second pod",
+    ObstacleReason.OWNER: "if it can run twice, ask for a second replica in its owner's spec",
+}
+"""None edits the Deployment, which an owner would revert. The verdict covers the other reasons."""
+
+
+def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
+    autoscalers = forecast.state.workload_objects.autoscalers_by_workload()
+    for each in forecast.gated:
+        pod, autoscaler = each.pod, autoscalers.get(each.pod.workload_key)
+        if not (autoscaler and can_surge(pod.workload)):
+            continue
+        obstacle = find_surge_obstacle(SurgeFacts(autoscaler=autoscaler.metadata))
+        if obstacle and (each.has_surge or SURGE_RESPONDER in pod.responders):
+            yield Occurrence(
+                each.subject,
+                f"gets no replacement from surge, because {obstacle.message}",
+                "use an HPA that KEDA or no controller owns, or run 2 or more replicas without "
+                "surge",
+            )
+
+
+def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
+    obstacles = forecast.surge_obstacles
+    pods = [
+        each for each in forecast.gated if each.has_surge and each.pod.workload_key in obstacles
+    ]
+    for each in sorted(pods, key=lambda each: not obstacles[each.pod.workload_key].is_certain):
+        obstacle = obstacles[each.pod.workload_key]
+        if remedy := _REMEDIES.get(obstacle.reason):
+            verb = "gets" if obstacle.is_certain else "may get"
+            message = f"{verb} no replacement from surge, because {obstacle.message}"
+            yield Occurrence(each.subject, message, remedy)
+
+
+FINDINGS: Final = (
+    Finding(
+        "owned-autoscaler",
+        "Surge hands over, because a controller other than KEDA owns the HPA.",
+        _owned_autoscalers,
+    ),
+    Finding(
+        "surge-obstacle",
+        "A quota, a scheduling constraint or an owner can keep surge from starting a second pod.",
+        _missing_replacements,
+        is_note=True,
+        is_abridged=True,
+    ),
+)

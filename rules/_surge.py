@@ -1,0 +1,115 @@
+"""Whether surge can replace a Deployment's pod. Surge and ``usher check`` share this.
+
+Each caller passes the facts that it has read, and the defaults allow a replacement. Surge learns
+about quotas, nodes and the Deployment's owner by trying, so only the forecast passes those.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+from rules.api import ObjectMeta, OwnerReference
+
+_SINGLE_NODE_MODES: Final = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
+
+
+class ObstacleReason(Enum):
+    PAUSED = auto()
+    STRATEGY = auto()
+    ROLLOUT = auto()
+    AUTOSCALER_OWNER = auto()
+    VOLUME = auto()
+    QUOTA = auto()
+    PLACEMENT = auto()
+    OWNER = auto()
+
+
+class SurgeObstacle(NamedTuple):
+    reason: ObstacleReason
+    message: str
+    is_certain: bool = True
+    """False if it depends on another controller, or on the order of evictions."""
+
+
+class Claim(NamedTuple):
+    name: str
+    access_modes: Collection[str]
+    is_attached: bool = True
+    """If its volume is never attached, as with NFS, nothing enforces ReadWriteOnce."""
+
+
+class Shortfall(NamedTuple):
+    """Why there is no room for a second pod."""
+
+    message: str
+    is_certain: bool
+
+
+class SurgeFacts(NamedTuple):
+    name: str = ""
+    is_paused: bool = False
+    strategy: str = "RollingUpdate"
+    max_surge: int | str = "25%"
+    stalled_rollout: str | None = None
+    """The message of a rollout that has missed its progress deadline."""
+    owner: str = ""
+    """The ``Kind/name`` of the Deployment's owner."""
+    autoscaler: ObjectMeta = ObjectMeta()
+    claims: Sequence[Claim] = ()
+    must_try: bool = False
+    """Whether a PDB refuses the eviction, so that surge tries despite a claim's access modes."""
+    quota: Shortfall | None = None
+    placement: Shortfall | None = None
+
+
+def find_surge_obstacle(facts: SurgeFacts) -> SurgeObstacle | None:
+    """Return why no replacement starts before the pod goes. A certain obstacle comes first."""
+    return max(_obstacles(facts), key=lambda each: each.is_certain, default=None)
+
+
+def is_scaled_object(owner: OwnerReference) -> bool:
+    return (owner.api_version.partition("/")[0], owner.kind) == ("keda.sh", "ScaledObject")
+
+
+def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
+    yield from _obstacles_in_deployment(facts)
+    for owner in facts.autoscaler.owner_references:
+        if owner.controller and not is_scaled_object(owner):
+            yield SurgeObstacle(
+                ObstacleReason.AUTOSCALER_OWNER,
+                f"its HorizontalPodAutoscaler {facts.autoscaler.name} is controlled by "
+                f"{owner.kind} {owner.name}, which would revert a higher minReplicas",
+            )
+    for claim in facts.claims:
+        if _is_exclusive(claim, must_try=facts.must_try):
+            message = f"PersistentVolumeClaim {claim.name} cannot be mounted on a second node"
+            yield SurgeObstacle(ObstacleReason.VOLUME, message)
+    if facts.quota:
+        yield SurgeObstacle(ObstacleReason.QUOTA, *facts.quota)
+    if facts.placement:
+        yield SurgeObstacle(ObstacleReason.PLACEMENT, *facts.placement)
+    if facts.owner:
+        message = f"its owner {facts.owner} may revert a higher replica count"
+        yield SurgeObstacle(ObstacleReason.OWNER, message, is_certain=False)
+
+
+def _obstacles_in_deployment(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
+    name = f"Deployment {facts.name}"
+    if facts.is_paused:
+        yield SurgeObstacle(ObstacleReason.PAUSED, f"{name} is paused")
+    if facts.strategy != "RollingUpdate":
+        message = f"{name} has the strategy {facts.strategy}, which allows no extra pod"
+        yield SurgeObstacle(ObstacleReason.STRATEGY, message)
+    if facts.max_surge in (0, "0%"):
+        message = f"{name} has maxSurge 0, which allows no extra pod"
+        yield SurgeObstacle(ObstacleReason.STRATEGY, message)
+    if facts.stalled_rollout is not None:
+        message = f"{name} is stuck in a rollout: {facts.stalled_rollout}"
+        yield SurgeObstacle(ObstacleReason.ROLLOUT, message)
+
+
+def _is_exclusive(claim: Claim, *, must_try: bool) -> bool:
+    modes = set(claim.access_modes)
+    if must_try and not claim.is_attached:
+        return "ReadWriteOncePod" in modes
+    return bool(modes) and modes <= _SINGLE_NODE_MODES

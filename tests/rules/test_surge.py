@@ -1,0 +1,50 @@
+"""Whether surge can replace a pod."""
+
+import pytest
+
+from rules._surge import Claim, ObstacleReason, Shortfall, SurgeFacts, find_surge_obstacle
+from rules.api import ObjectMeta, OwnerReference
+
+NFS = Claim("data", ["ReadWriteOnce"], is_attached=False)
+
+
+def autoscaler_of(api_version, kind, *, controller=True):
+    owner = OwnerReference(api_version, kind, "web", controller=controller)
+    return SurgeFacts(autoscaler=ObjectMeta(owner_references=(owner,)))
+
+
+@pytest.mark.parametrize(
+    ("facts", "reason"),
+    [
+        (SurgeFacts(), None),
+        (SurgeFacts(is_paused=True), "PAUSED"),
+        (SurgeFacts(strategy="Recreate"), "STRATEGY"),
+        (SurgeFacts(max_surge="0%"), "STRATEGY"),
+        (SurgeFacts(stalled_rollout=""), "ROLLOUT"),
+        (autoscaler_of("acme.io/v1", "ScaledObject"), "AUTOSCALER_OWNER"),
+        (autoscaler_of("acme.io/v1", "App", controller=False), None),
+        (autoscaler_of("keda.sh/v1alpha1", "ScaledObject"), None),
+        (SurgeFacts(claims=[Claim("data", [])]), None),
+        (SurgeFacts(claims=[Claim("data", ["ReadWriteOnce", "ReadWriteMany"])]), None),
+        (SurgeFacts(claims=[NFS]), "VOLUME"),
+        (SurgeFacts(claims=[NFS], must_try=True), None),
+        (SurgeFacts(claims=[NFS._replace(is_attached=True)], must_try=True), "VOLUME"),
+        (
+            SurgeFacts(claims=[NFS._replace(access_modes=["ReadWriteOncePod"])], must_try=True),
+            "VOLUME",
+        ),
+        (SurgeFacts(quota=Shortfall("full", is_certain=True)), "QUOTA"),
+    ],
+)
+def test_obstacle_has_a_typed_reason(facts, reason):
+    obstacle = find_surge_obstacle(facts)
+    assert (obstacle and obstacle.reason.name) == reason
+
+
+def test_certain_obstacle_comes_before_possible_ones():
+    facts = SurgeFacts(owner="App/web")
+    assert not find_surge_obstacle(facts).is_certain
+    facts = facts._replace(
+        quota=Shortfall("tight", is_certain=False), placement=Shortfall("no node", is_certain=True)
+    )
+    assert find_surge_obstacle(facts) == (ObstacleReason.PLACEMENT, "no node", True)
