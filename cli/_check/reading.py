@@ -40,6 +40,7 @@ from cli.pausing import find_lease
 from cli.preflight._availability import keeps_available
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._settings import ControllerSettings
+from cli.preflight._workloads import owner_of
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
@@ -208,16 +209,28 @@ class CheckClient(Cluster):
         state = replace(
             state, deployments=found.deployments, autoscalers=found.autoscalers, quotas=quotas
         )
+        return await self._with_stateful_sets(state, denials)
+
+    async def _with_stateful_sets(
+        self, state: ClusterState, denials: list[Forbidden]
+    ) -> ClusterState:
+        """Their order matters beside an unready pod. Their owners refine the remedy for a PDB."""
         own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
-        if not any(pod.is_unready and pod.workload.startswith("StatefulSet/") for pod in own):
+        stateful = [pod for pod in own if pod.workload.startswith("StatefulSet/")]
+        has_unready = any(pod.is_unready for pod in stateful)
+        if not (has_unready or (stateful and state.context.budgets)):
             return state
         read = self._list(_STATEFUL_SETS, _StatefulSet, state.namespace)
+        sets = {
+            Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}"): each
+            for each in await if_permitted(read, denials if has_unready else []) or ()
+        }
         ordered = (
-            Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}")
-            for each in await if_permitted(read, denials) or ()
-            if each.spec.pod_management_policy == "OrderedReady"
+            key for key, each in sets.items() if each.spec.pod_management_policy == "OrderedReady"
         )
-        return replace(state, ordered_sets=frozenset(ordered))
+        owners = {key: owner for key, each in sets.items() if (owner := owner_of(each.metadata))}
+        context = replace(state.context, owners=owners)
+        return replace(state, context=context, ordered_sets=frozenset(ordered))
 
     async def _with_services(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add the Services that say which pods serve a webhook that may cover its own pods."""

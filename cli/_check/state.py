@@ -125,7 +125,7 @@ class ClusterState:
     deployments: Sequence[DeploymentObject] = ()
     autoscalers: Sequence[AutoscalerObject] | None = None
     ordered_sets: frozenset[Key] = frozenset()
-    """The StatefulSets with ``OrderedReady``, by workload. Read only if one has an unready pod."""
+    """The StatefulSets with ``OrderedReady``, by workload. Read only if they can matter."""
     service_selectors: Mapping[Key, Mapping[str, str]] = field(default_factory=dict)
     """Read only if a webhook may have to admit its own pods."""
     hold_storage: HoldStorage = field(default_factory=HoldStorage)

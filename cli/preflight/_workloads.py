@@ -82,7 +82,7 @@ def with_workloads(
         claims = [_as_claim(name, volume) for name, volume in volumes.items() if volume]
         if any(pod.is_ready for pod in replicas):
             facts[key] = _surge_facts(found)._replace(
-                owner=_owner_of(found.metadata),
+                owner=owner_of(found.metadata),
                 autoscaler=autoscaler.metadata if autoscaler else ObjectMeta(),
                 claims=claims,
                 must_try=bool(selecting_pdbs(closed, own[0].pdb_check_input)),
@@ -101,6 +101,7 @@ def with_workloads(
         context,
         surge_obstacles={key: text for key, text in obstacles.items() if text},
         surge_facts=facts,
+        owners={**context.owners, **{key: each.owner for key, each in facts.items() if each.owner}},
         scalable=scalable,
         autoscalers=None if objects.autoscalers is None else sources,
         max_replicas={key: each.spec.max_replicas for key, each in autoscalers.items()},
@@ -130,7 +131,7 @@ def _as_claim(name: str, volume: ObjectWithSpec) -> Claim:
     return Claim(name, volume.spec.get("accessModes", ()), is_attached="nfs" not in volume.spec)
 
 
-def _owner_of(metadata: ObjectMeta) -> str:
+def owner_of(metadata: ObjectMeta) -> str:
     """Return the controller, or else any owner. Either may revert changes."""
     owner = max(metadata.owner_references, key=lambda each: bool(each.controller), default=None)
     return f"{owner.kind}/{owner.name}" if owner else ""

@@ -90,6 +90,8 @@ class PreflightContext:
     """The ready replicas of each workload whose pods have been listed."""
     surge_facts: Mapping[Key, SurgeFacts] = field(default_factory=dict)
     """Of each Deployment with a ready pod, by workload, if its pods have been listed."""
+    owners: Mapping[Key, str] = field(default_factory=dict)
+    """The ``Kind/name`` that may revert changes to a workload, by workload, if known."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

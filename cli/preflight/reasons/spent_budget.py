@@ -86,7 +86,8 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         if spent.candidate.needs_slot and is_editable:
             yield f"annotate the PDB with {UNBLOCK_ANNOTATION}=true if responders can unblock it"
     # A second node can mount few volumes, and an owner may revert the label.
-    is_unsuited = pod.claims or _owner_of(pod, context) or opts_out_of_surge(pod.metadata.labels)
+    is_owned = pod.workload_key in context.owners
+    is_unsuited = pod.claims or is_owned or opts_out_of_surge(pod.metadata.labels)
     if spent.would_surge and not is_unsuited:
         yield "use Usher's surge (pod label usher.dev/surge=true)"
     if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
@@ -108,8 +109,10 @@ def _more_replicas(
         replicas = math.ceil(100 / spare)
     else:
         return
-    if (owner := _owner_of(pod, context)) and pod.workload_key not in (context.autoscalers or ()):
-        yield f"ask for {replicas} replicas in {owner}, which owns the Deployment"
+    owner = context.owners.get(pod.workload_key)
+    if owner and pod.workload_key not in (context.autoscalers or ()):
+        kind = pod.workload.partition("/")[0]
+        yield f"ask for {replicas} replicas in {owner}, which owns the {kind}"
     elif context.autoscalers is None:
         yield f"run {replicas} replicas (with an HPA, raise its minimum)"
     elif autoscaler := context.autoscalers.get(pod.workload_key):
@@ -118,11 +121,6 @@ def _more_replicas(
         yield f"raise the {bounds} of {autoscaler} to {replicas} replicas"
     else:
         yield f"run {replicas} replicas"
-
-
-def _owner_of(pod: DrainedPod, context: PreflightContext) -> str:
-    facts = context.surge_facts.get(pod.workload_key)
-    return facts.owner if facts else ""
 
 
 REASON = PreflightCheck("spent-budget", __doc__, (DrainEffect.WARN, DrainEffect.BLOCK), _check)

@@ -8,6 +8,8 @@ import pytest
 from tests.chart.registration import grant
 from tests.chart.rendering import NAMESPACE
 from tests.cli.check.bed import VALUES, Bed, Workload, serving, without_usher
+from tests.cli.check.operators import owner
+from tests.cli.check.pools import Pool
 from tests.cli.check.test_e2e_check import run
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
@@ -125,6 +127,16 @@ def test_drain_shows_the_limit_of_a_pod_that_goes_last(bed, command):
     (last,) = (each for each in report["pods"] if each["namespace"] == workload.namespace)
     assert last["waitSeconds"] == 1800
     assert last["remarks"][-1]["message"].endswith(min(neighbor.originals))
+
+
+def test_remedy_for_an_owned_stateful_set_changes_the_owner(bed, command):
+    pool = Pool(bed.cluster)
+    pool.deploy("db", 1, {"nodeName": pool.add_node()}, kind="statefulsets")
+    metadata = {"ownerReferences": [owner("acme.io/v1", "Database", "db")]}
+    pool.call("PATCH", pool.path("statefulsets", "db"), {"metadata": metadata})
+    pool.budget("db", minAvailable=1)
+    (problem,) = json.loads(command("check", "-n", pool.namespace, "-o", "json").stdout)["problems"]
+    assert "2 replicas in Database/db, which owns the StatefulSet" in problem["remedy"]
 
 
 def test_outdated_crd_of_holds_is_a_problem(bed, command):
