@@ -1,26 +1,31 @@
 """Predict a drain, in time proportional to the cluster's size. No I/O."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
 from cli._check.platforms import Platform, find_skips, platforms_of
-from cli._check.pods import PodForecast, forecast_pod
+from cli._check.pods import PodForecast, forecast_pod, has_finding
+from cli._check.replicas import node_bound_workloads, replicas_by_workload
 from cli._check.report import Outcome, worst_outcome
 from cli._check.state import ClusterState
 from cli._check.stops import Stop, find_stops
 from cli._check.strandings import Stranding, find_strandings
+from cli._check.surges import find_obstacles
 from cli._check.switchovers import StuckSwitchover, find_stuck_switchovers
 from cli._check.unready import Recoveries
 from cli._check.warnings import SubjectWarning, find_warnings
 from cli._check.webhooks import Deadlock, EvictionWebhook, eviction_webhooks, find_deadlocks
 from cli.preflight._closed_pdbs import with_all_pods
 from cli.preflight._index import pdb_index
+from cli.preflight._order import with_last_places
 from cli.preflight.check import AcceptedRisks, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import check_pod
 from cluster.key import Key
 from rules._selector_index import SelectorIndex
+from rules._surge import SurgeObstacle
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +51,10 @@ class Forecast:
     webhooks: Sequence[EvictionWebhook]
     deadlocks: Sequence[Deadlock]
     warnings: Sequence[SubjectWarning]
+    replicas: Mapping[Key, list[DrainedPod]]
+    """The pods that keep each workload up, on all nodes."""
+    surge_obstacles: Mapping[Key, SurgeObstacle]
+    """By workload, including the uncertain ones, which the context of ``state`` lacks."""
 
     @property
     def gated(self) -> list[PodForecast]:
@@ -63,15 +72,28 @@ def forecast_drain(
     pods = _selected_pods(state, selection)
     recoveries = Recoveries(state, pods, is_pool=bool(selection))
     strandings = find_strandings(state, selection)
+    obstacles = find_obstacles(state, pods, strandings, is_pool=bool(selection))
+    certain = {workload: each.message for workload, each in obstacles.items() if each.is_certain}
+    certain.update(state.context.surge_obstacles)
+    state = replace(state, context=replace(state.context, surge_obstacles=certain))
     evictions = [
         _with_stranding(forecast_pod(declared, context, state, recoveries), strandings.get(pod.key))
         for pod, context in pods_with_context(state, pods, strandings)
         if not (declared := check_pod(pod, context)).is_skipped
     ]
+    evictions = [_with_obstacle(each, obstacles.get(each.pod.workload_key)) for each in evictions]
     switchovers = find_stuck_switchovers(state, selection, evictions, strandings)
     evictions = [_with_switchover(each, switchovers.get(each.pod.key)) for each in evictions]
     platforms = {node.metadata.name: platforms_of(node) for node in state.nodes}
     evictions = [_on_platforms(e, platforms.get(e.pod.spec.node_name, ())) for e in evictions]
+    replicas = replicas_by_workload(state)
+    stranded = {
+        workload
+        for workload in node_bound_workloads(replicas, strandings)
+        # The gate also counts the preview pods of a blue-green release.
+        if len(replicas[workload]) == state.context.ready_counts.get(workload)
+    }
+    evictions = _with_last_places(evictions, state, platforms, stranded)
     return Forecast(
         state,
         selection,
@@ -85,6 +107,8 @@ def forecast_drain(
         webhooks=eviction_webhooks(state, pods),
         deadlocks=list(find_deadlocks(state, evictions, is_pool=bool(selection))),
         warnings=list(find_warnings(state, evictions)),
+        replicas=replicas,
+        surge_obstacles=obstacles,
     )
 
 
@@ -129,6 +153,14 @@ def _with_stranding(forecast: PodForecast, stranding: Stranding | None) -> PodFo
     return forecast._replace(outcome=outcome, is_stranded=stranding.awaited.most > 0)
 
 
+def _with_obstacle(forecast: PodForecast, obstacle: SurgeObstacle | None) -> PodForecast:
+    """A PDB that only surge can open stays closed if surge fails."""
+    is_doubtful = forecast.has_surge and obstacle is not None and not obstacle.is_certain
+    if is_doubtful and has_finding(forecast.result, "spent-budget"):
+        return forecast._replace(outcome=worst_outcome((forecast.outcome, Outcome.MAY_BLOCK)))
+    return forecast
+
+
 def _with_switchover(forecast: PodForecast, stuck: StuckSwitchover | None) -> PodForecast:
     return forecast._replace(outcome=stuck.outcome) if stuck else forecast
 
@@ -143,3 +175,27 @@ def _on_platforms(forecast: PodForecast, platforms: Sequence[Platform]) -> PodFo
     elif is_bypassed and outcome is Outcome.HELD:
         outcome = Outcome.EVICTED
     return forecast._replace(outcome=outcome, is_bypassed=is_bypassed)
+
+
+def _with_last_places(
+    evictions: list[PodForecast],
+    state: ClusterState,
+    platforms: Mapping[str, Sequence[Platform]],
+    stranded: Collection[Key],
+) -> list[PodForecast]:
+    """A pod goes last only among the pods that its node's platform evicts together with it."""
+    if state.hold_storage.is_outdated:
+        return evictions
+    groups = defaultdict[tuple[object, ...], list[PodForecast]](list)
+    for each in (each for each in evictions if not (each.is_excluded or each.is_bypassed)):
+        own = platforms.get(each.pod.spec.node_name, ())
+        groups[tuple(platform.group(each.pod) for platform in own if platform.group)].append(each)
+    last = {}
+    for group in groups.values():
+        results = with_last_places([each.result for each in group], state.context, stranded)
+        for each, result in zip(group, results, strict=True):
+            if result.wait.after:
+                outcome = Outcome.HELD if result.wait.holds_now else Outcome.EVICTED
+                outcome = worst_outcome((each.outcome, outcome))
+                last[each.pod.key] = each._replace(result=result, outcome=outcome)
+    return [last.get(each.pod.key, each) for each in evictions]

@@ -7,7 +7,15 @@ from typing import Final, TypeVar
 
 from msgspec import to_builtins
 
-from cli._check.hold_storage import QUOTAS, HoldStorage, ResourceQuota, find_full_quotas
+from cli._check.blue_green import ROLLOUTS, Rollout, active_revisions, has_release_in_progress
+from cli._check.hold_storage import (
+    QUOTAS,
+    SCHEMA_PATH,
+    HoldStorage,
+    find_full_quotas,
+    is_schema_outdated,
+)
+from cli._check.quotas import ResourceQuota
 from cli._check.state import (
     GATE_WEBHOOKS,
     ClusterState,
@@ -29,8 +37,10 @@ from cli._preflight_inputs import (
 from cli._upstream import why_upstream_is_unknown
 from cli.exits import InputError
 from cli.pausing import find_lease
+from cli.preflight._availability import keeps_available
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._settings import ControllerSettings
+from cli.preflight._workloads import owner_of
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
@@ -60,6 +70,7 @@ from cluster.transport import HttpRequest
 from controller.eviction.planning._expired_requests import deadline_failure_time
 from rules._hold.node import node_state
 from rules.api import ApiType, Eviction, EvictionRequest, ObjectMeta
+from rules.decode import decode
 from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget
 from rules.policies import SURGE_RESPONDER
@@ -145,11 +156,37 @@ class CheckClient(Cluster):
         state = await self._with_room(state, denials)
         state = await self._with_workloads(state, denials)
         state = await self._with_services(state, denials)
+        state = await self._with_releases(state, denials)
         if any(map(deadline_failure_time, evictions)):
             read = self._list(EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
-        state = await self._with_hold_storage(state, denials)
-        return replace(state, unchecked=[denied.permission for denied in denials])
+        state = await self._with_hold_storage(state)
+        state = replace(state, unchecked=[denied.permission for denied in denials])
+        return await self._with_hold_schema(state)
+
+    async def _with_releases(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
+        """Add what tells the active pods of a blue-green release from its previews."""
+        own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
+        if not has_release_in_progress(own):
+            return state
+        try:
+            rollouts = await if_permitted(self._list(ROLLOUTS, Rollout, state.namespace), denials)
+        except NotFound:
+            return state
+        return replace(state, active_revisions=active_revisions(rollouts or ()))
+
+    async def _with_hold_schema(self, state: ClusterState) -> ClusterState:
+        """Add whether the CRD has the fields of ``keepAvailable``, if a policy needs them."""
+        if not any(map(keeps_available, state.context.policies or ())):
+            return state
+        request = HttpRequest("GET", RequestAttributes("get", HOLDS), SCHEMA_PATH)
+        try:
+            is_outdated = is_schema_outdated(decode(dict, await self._request(request)))
+        except Forbidden:
+            return replace(state, unchecked=[*state.unchecked, f"get {SCHEMA_PATH}"])
+        except (NotFound, ServerFailure):  # the schema is not published yet
+            return state
+        return replace(state, hold_storage=state.hold_storage._replace(is_outdated=is_outdated))
 
     async def _with_room(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add what decides whether replacements can start, and whether a node ends its holds."""
@@ -166,17 +203,34 @@ class CheckClient(Cluster):
         # Otherwise, they only refine the remedy for an outage.
         is_needed = state.context.budgets or state.context.policies or uses_surge
         found = await list_workloads(self, state.namespace, denials if is_needed else [])
-        state = replace(state, deployments=found.deployments, autoscalers=found.autoscalers)
+        read_quotas = self._list(QUOTAS, ResourceQuota, state.namespace)
+        needs_quotas = uses_surge or any(each.spec.wait for each in state.context.policies or ())
+        quotas = await if_permitted(read_quotas, denials if needs_quotas else []) or ()
+        state = replace(
+            state, deployments=found.deployments, autoscalers=found.autoscalers, quotas=quotas
+        )
+        return await self._with_stateful_sets(state, denials)
+
+    async def _with_stateful_sets(
+        self, state: ClusterState, denials: list[Forbidden]
+    ) -> ClusterState:
+        """Their order matters beside an unready pod. Their owners refine the remedy for a PDB."""
         own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
-        if not any(pod.is_unready and pod.workload.startswith("StatefulSet/") for pod in own):
+        stateful = [pod for pod in own if pod.workload.startswith("StatefulSet/")]
+        has_unready = any(pod.is_unready for pod in stateful)
+        if not (has_unready or (stateful and state.context.budgets)):
             return state
         read = self._list(_STATEFUL_SETS, _StatefulSet, state.namespace)
+        sets = {
+            Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}"): each
+            for each in await if_permitted(read, denials if has_unready else []) or ()
+        }
         ordered = (
-            Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}")
-            for each in await if_permitted(read, denials) or ()
-            if each.spec.pod_management_policy == "OrderedReady"
+            key for key, each in sets.items() if each.spec.pod_management_policy == "OrderedReady"
         )
-        return replace(state, ordered_sets=frozenset(ordered))
+        owners = {key: owner for key, each in sets.items() if (owner := owner_of(each.metadata))}
+        context = replace(state.context, owners=owners)
+        return replace(state, context=context, ordered_sets=frozenset(ordered))
 
     async def _with_services(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add the Services that say which pods serve a webhook that may cover its own pods."""
@@ -193,17 +247,14 @@ class CheckClient(Cluster):
         }
         return replace(state, service_selectors=selectors)
 
-    async def _with_hold_storage(
-        self, state: ClusterState, denials: list[Forbidden]
-    ) -> ClusterState:
+    async def _with_hold_storage(self, state: ClusterState) -> ClusterState:
         """Add what keeps Usher from storing EvictionHolds, if a policy needs them."""
         context = state.context
         has_wait = any(each.spec.wait for each in context.policies or ())
         if not (has_wait and context.settings.stores_holds):
             return state
-        quotas = await if_permitted(self._list(QUOTAS, ResourceQuota, state.namespace), denials)
         is_served = bool(context.holds) or await self._serves_holds(state.namespace)
-        return replace(state, hold_storage=HoldStorage(is_served, find_full_quotas(quotas or ())))
+        return replace(state, hold_storage=HoldStorage(is_served, find_full_quotas(state.quotas)))
 
     async def _serves_holds(self, namespace: str) -> bool:
         try:

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from cli._check.hold_storage import HoldStorage
+from cli._check.quotas import ResourceQuota
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._workloads import WorkloadObjects
 from cli.preflight.check import PreflightContext
@@ -124,7 +125,7 @@ class ClusterState:
     deployments: Sequence[DeploymentObject] = ()
     autoscalers: Sequence[AutoscalerObject] | None = None
     ordered_sets: frozenset[Key] = frozenset()
-    """The StatefulSets with ``OrderedReady``, by workload. Read only if one has an unready pod."""
+    """The StatefulSets with ``OrderedReady``, by workload. Read only if they can matter."""
     service_selectors: Mapping[Key, Mapping[str, str]] = field(default_factory=dict)
     """Read only if a webhook may have to admit its own pods."""
     hold_storage: HoldStorage = field(default_factory=HoldStorage)
@@ -132,6 +133,9 @@ class ClusterState:
     """Why it is unknown whether the upstream controller runs, in a cluster where it can."""
     requests: Sequence[EvictionRequest] = ()
     """Read only if an Eviction has missed a deadline."""
+    active_revisions: Mapping[Key, str] = field(default_factory=dict)
+    """The revision that serves each blue-green workload. Read only during a release."""
+    quotas: Sequence[ResourceQuota] = ()
 
     @property
     def workload_objects(self) -> WorkloadObjects:

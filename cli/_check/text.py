@@ -19,6 +19,7 @@ from cli._check.report import (
     Verdict,
     WorkloadReport,
 )
+from rules._availability import SURGE_LABEL
 from rules.texts import pluralize, printable
 from rules.times import format_duration
 
@@ -30,6 +31,7 @@ _OUTAGE_REMEDIES: Final = {
     OutageRemedy.REPLICA: "a second ready replica would save",
     OutageRemedy.PDB: "a PDB that keeps one pod would save",
     OutageRemedy.EVICTION: "the remedy of never-evicted would save",
+    OutageRemedy.ROOM: "a quota or the nodes leave no room for a second pod of",
     OutageRemedy.NONE: "a second pod cannot run beside that of",
 }
 """The verdict has a line of its own for the pods that fit no node."""
@@ -94,11 +96,16 @@ def render(report: Report, width: int = 80, *, is_wide: bool = False) -> Text:
 def _findings(kind: str, style: str, found: Iterable[Problem], layout: _Layout) -> Iterator[Text]:
     """Group the findings by name, and then by remedy."""
     groups: defaultdict[str, defaultdict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
+    omitted = Counter[str]()
     for each in found:
+        if each.name in groups and FINDINGS[each.name].is_abridged and not layout.is_wide:
+            omitted[each.name] += len(each.subjects)
+            continue
         names = layout.names(each.subjects) + (": each" if len(each.subjects) > 1 else "")
         groups[each.name][each.remedy].append(f"{names} {each.message}.")
     for name, remedies in groups.items():
-        yield Text(f"{kind}: {name}", style)
+        more = f" (-o wide shows {omitted[name]} more)" if omitted[name] else ""
+        yield Text(f"{kind}: {name}{more}", style)
         for remedy, messages in remedies.items():
             end = "" if remedy.endswith("?") else "."
             sentences = [*messages, f"Remedy: {remedy}{end}"]
@@ -161,6 +168,9 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
         if subjects:
             yield from layout.labeled(label, style, layout.names(subjects, _MAX_VERDICT_NAMES))
     yield from _outages(verdict, layout)
+    if names := layout.names(verdict.runs_twice, _MAX_OUTAGE_NAMES):
+        text = f'{names}. The pod label {SURGE_LABEL}: "false" accepts an outage instead.'
+        yield from layout.labeled("Will briefly run twice:", "bold", text)
     yield from layout.wrap(f"{_duration(verdict)} Free capacity is not checked.")
 
 

@@ -9,6 +9,7 @@ from rules._availability import (
     counts_as_replica,
     is_service,
     max_unavailable,
+    opts_out_of_surge,
 )
 from rules._hold.availability import (
     WorkloadAnswer,
@@ -270,3 +271,9 @@ def test_record_of_an_evicted_pod_stays_until_its_replacement_is_ready():
 def test_limit_for_turns_ignores_other_policies_and_respects_the_cap():
     assert availability_limit(serving("job")) == 10 * MINUTE
     assert availability_limit(serving(cap=MINUTE)) == MINUTE
+
+
+def test_only_the_label_value_false_opts_out_of_surge():
+    assert opts_out_of_surge({"usher.dev/surge": "false"})
+    for labels in ({}, {"usher.dev/surge": "true"}, {"usher.dev/surge": "False"}, {"a": "false"}):
+        assert not opts_out_of_surge(labels)

@@ -28,6 +28,7 @@ from cli.preflight._spent_pdb import (
 from cli.preflight._workloads import can_add_replica
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
+from rules._availability import is_service, opts_out_of_surge
 from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from rules.pdbs import DisruptionBudget
@@ -84,9 +85,12 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         yield from _more_replicas(pod, budget, context)
         if spent.candidate.needs_slot and is_editable:
             yield f"annotate the PDB with {UNBLOCK_ANNOTATION}=true if responders can unblock it"
-    if spent.would_surge and not pod.claims:  # a second node can mount few volumes
+    # A second node can mount few volumes, and an owner may revert the label.
+    is_owned = pod.workload_key in context.owners
+    is_unsuited = pod.claims or is_owned or opts_out_of_surge(pod.metadata.labels)
+    if spent.would_surge and not is_unsuited:
         yield "use Usher's surge (pod label usher.dev/surge=true)"
-    if pod.workload.startswith("Job/") and is_editable:
+    if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
         yield "replace the PDB with a policy that sets wait.atMost"
 
 
@@ -95,7 +99,7 @@ def _more_replicas(
 ) -> Iterator[str]:
     """Yield the remedy of scaling up, if there is a replica count that opens the PDB."""
     minimum = budget.spec.min_available
-    if minimum is None or not pod.workload or pod.workload.startswith("Job/"):
+    if minimum is None or not is_service(pod.workload, pod.spec.restart_policy):
         return
     if not can_add_replica(pod, context):
         return
@@ -105,7 +109,11 @@ def _more_replicas(
         replicas = math.ceil(100 / spare)
     else:
         return
-    if context.autoscalers is None:
+    owner = context.owners.get(pod.workload_key)
+    if owner and pod.workload_key not in (context.autoscalers or ()):
+        kind = pod.workload.partition("/")[0]
+        yield f"ask for {replicas} replicas in {owner}, which owns the {kind}"
+    elif context.autoscalers is None:
         yield f"run {replicas} replicas (with an HPA, raise its minimum)"
     elif autoscaler := context.autoscalers.get(pod.workload_key):
         is_capped = context.max_replicas.get(pod.workload_key, replicas) < replicas
