@@ -52,8 +52,9 @@ surge:
   # that they keep the replacement.
   autoscalers: true
   # Release field ownership of `spec.replicas` after a surge, so that Helm 4 and other server-side
-  # apply clients can change it without a conflict. Grants `patch` on all Deployments.
-  releaseReplicas: false
+  # apply clients can change it without a conflict. Grants `patch` on all Deployments, which an
+  # admission policy limits to `managedFields`.
+  releaseReplicas: true
 
 # -- CRDs
 

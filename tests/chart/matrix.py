@@ -120,7 +120,7 @@ MATRIX: Final[dict[str, Values]] = {
             "pods": "acme.io/tier=one",
             "timeout": 60,
             "autoscalers": False,
-            "releaseReplicas": True,
+            "releaseReplicas": False,
         },
         "registration": {"pods": {"policies": True}},
     },

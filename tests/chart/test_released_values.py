@@ -73,3 +73,22 @@ def test_filling_in_defaults_keeps_nulls_and_zeros() -> None:
     assert "resources" not in job["containers"][0]
     assert "only-bundles" not in found.text
     assert '"--gate-patience=0"' in found.text
+
+
+@pytest.mark.parametrize(
+    ("surge", "releases"),
+    [
+        ({"enabled": True}, True),
+        ({"enabled": True, "releaseReplicas": True}, True),
+        ({"enabled": True, "releaseReplicas": False}, False),
+        ({"releaseReplicas": True}, False),
+    ],
+)
+def test_patch_on_deployments_comes_only_with_its_policy(surge: Values, *, releases: bool) -> None:
+    found = render({"surge": surge})
+    rules = [rule for role in found.all("ClusterRole") for rule in role["rules"]]
+    assert any("deployments" in r["resources"] and "patch" in r["verbs"] for r in rules) == releases
+    assert ("--surge-release-replicas" in found.text) == releases
+    for kind in ("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"):
+        names = [each["metadata"]["name"] for each in found.all(kind)]
+        assert any(name.endswith("-deployments") for name in names) == releases

@@ -606,6 +606,7 @@ _LEASES: Final = {(verb, "leases", "coordination.k8s.io") for verb in ("create",
 _NODES: Final = {(verb, "nodes", "") for verb in ("get", "list", "watch")}
 _SURGE: Final = {
     ("get", "deployments", "apps"),
+    ("patch", "deployments", "apps"),
     ("get", "replicasets", "apps"),
     ("update", "deployments/scale", "apps"),
     ("patch", "pods/status", ""),

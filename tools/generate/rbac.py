@@ -9,7 +9,10 @@ from tools.generate.rendering import Rendered, render
 _POLICIES: Final = {"registration": {"pods": {"policies": True}}}
 _FEATURES: Final[dict[str, tuple[str, Values]]] = {
     "registration.pods.policies": ("", _POLICIES),
-    "surge.enabled": ("registration.pods.policies", {"surge": {"enabled": True}, **_POLICIES}),
+    "surge.enabled": (
+        "registration.pods.policies",
+        {"surge": {"enabled": True, "releaseReplicas": False}, **_POLICIES},
+    ),
     "surge.releaseReplicas": (
         "surge.enabled",
         {"surge": {"enabled": True, "releaseReplicas": True}, **_POLICIES},

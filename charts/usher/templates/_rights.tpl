@@ -178,6 +178,7 @@
   resources: [persistentvolumeclaims]
   verbs: [get]
 {{- if $surge.releaseReplicas }}
+# An admission policy limits the patch to managedFields.
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [patch]
