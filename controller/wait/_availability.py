@@ -25,7 +25,7 @@ from controller.wait._workloads import (
     template_of,
     workload_key,
 )
-from rules._availability import Protection
+from rules._availability import Protection, opts_out_of_surge
 from rules._hold.availability import (
     WorkloadAnswer,
     availability_limit,
@@ -139,11 +139,12 @@ class AvailabilityAddOn(AddOn):
         pods = {pod.uid: pod for pod in self._index.replicas(key)}
         evicted = [hold for hold in holds if hold.metadata.name not in pods]
         sizes = (hold.status.workload.size for hold in evicted)
+        opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods.values())
         workload = Workload(
             key.name,
             [self._replica(pod) for pod in pods.values()],
             max(len(pods) + self._index.missing(key), *sizes, 0),
-            self._has_surge and not self._core.is_standing_down(),
+            self._has_surge and not opts_out and not self._core.is_standing_down(),
             self._index.has_newly_ready_pod(key),
             max((hold.status.workload.ready for hold in evicted), default=0),
             desired,
