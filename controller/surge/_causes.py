@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from controller.surge._handover import STARTING
 from controller.surge.model import (
     Deployment,
     FailureReason,
@@ -242,5 +243,6 @@ def _timeout_cause(
         if pod.trouble
     ]
     details = "; ".join(each.message for each in problems) or "no pod was created"
-    reason = problems[0].reason if problems else FailureReason.NOT_READY
+    is_starting = any(pod.trouble == STARTING for pod in staying)
+    reason = problems[0].reason if problems and not is_starting else FailureReason.NOT_READY
     return ReplacementProblem(reason, f"timed out after {format_duration(timeout)}: {details}")

@@ -72,6 +72,9 @@ class PodStates:
         )
         return all(SURGE_RESPONDER in to_eviction_candidate(pod, now).responders for pod in pods)
 
+    def is_requested(self, namespace: str, uid: str) -> bool:
+        return bool(self._active_requests(namespace, uid))
+
     def has_slot(self, namespace: str, uid: str) -> bool:
         """Whether the pod may go out of service at any moment, which its PDB cannot know."""
         requesters = {each.spec.requester for each in self._active_requests(namespace, uid)}

@@ -11,6 +11,7 @@ from typing import Final
 from msgspec import field
 
 from controller.surge import model
+from controller.surge._handover import STARTING
 from controller.surge.model import FailureReason, ReplacementProblem
 from rules._selector_text import format_selector
 from rules.api import (
@@ -289,8 +290,8 @@ def _unready_cause(pod: ReplicaPod) -> ReplacementProblem:
     if scheduled.status == ConditionStatus.FALSE:
         message = scheduled.message or scheduled.reason
         return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
-    message = next(_container_errors(pod.status), "it is not ready")
-    return ReplacementProblem(FailureReason.NOT_READY, message)
+    message = next(_container_errors(pod.status), "")
+    return ReplacementProblem(FailureReason.NOT_READY, message) if message else STARTING
 
 
 def _container_errors(status: ReplicaPodStatus) -> Iterator[str]:

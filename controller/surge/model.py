@@ -67,9 +67,9 @@ class Replacement(ApiType):
     cost: str | None = None
     """The pod's original deletion cost, if it had one."""
     trouble: ReplacementProblem | None = None
-    """The cause of the GivenUp phase."""
+    """The cause of the GivenUp phase, or in Adding of a handover that keeps the new pod."""
     held_since: Time | None = None
-    """Since when a wait policy, or in Surplus also a PDB, keeps surge from removing the pod."""
+    """Since when a policy, a handover or, in Surplus, a PDB keeps surge from removing the pod."""
 
 
 class ReplicaOverride(ApiType):

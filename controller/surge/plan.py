@@ -22,6 +22,11 @@ from controller.surge._causes import (
     find_stuck_rollout,
     find_unready_sibling,
 )
+from controller.surge._handover import (
+    has_error,
+    keep_starting_replacements,
+    pods_that_may_keep_replicas,
+)
 from controller.surge._keda import ScaledObject, SetMinReplicaCount, hpa_min_replicas
 from controller.surge._pdbs import PdbMargin, resolve_count, violated_pdb
 from controller.surge.model import (
@@ -51,7 +56,7 @@ _SCALE_DOWN_TIMEOUT: Final = timedelta(minutes=1)
 """How long a handover waits for the deletion of surplus pods, which a rollout may prevent."""
 
 
-def plan(
+def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fields
     surge: Surge | None,
     deployment: Deployment,
     turns: Sequence[PodToReplace],
@@ -61,11 +66,13 @@ def plan(
     held: Collection[str] = (),
     margins: Sequence[PdbMargin] = (),
     scaled_object: ScaledObject | None = None,
+    evictable: Collection[str] = (),
 ) -> SurgePlan:
     """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
     ``turns`` are the requested pods, oldest first. ``patience`` is how long a replacement may take
     to become available. A scale-down spares the ``held`` pods and respects the PDBs' ``margins``.
+    The eviction of an ``evictable`` pod is requested, and its PDBs allow it despite the surge.
     """
     if surge is None and not turns:
         return SurgePlan(None)
@@ -83,6 +90,10 @@ def plan(
     after = _apply_holds(after, deployment, active, now)
     failures = find_failures(after, deployment, active, now, patience)
     after = _give_up(after, failures.causes, now)
+    keepers = pods_that_may_keep_replicas(before, turns, evictable)
+    after = keep_starting_replacements(
+        before, after, deployment, keepers, obstacles | failures.causes, now
+    )
     after = _mark_surplus_pods(before, after, deployment, held, now)
     after = _keep_needed_surplus(after, deployment, held, margins, now)
     after, blocked = _mark_replaced_pods_for_removal(after, deployment, margins)
@@ -234,7 +245,8 @@ def _apply_holds(
 
     def updated(each: Replacement) -> Replacement:
         if each.pod not in held and each.held_since:
-            return replace(each, since=each.since + (now - each.held_since), held_since=None)
+            since = each.since + (now - each.held_since)
+            return replace(each, since=since, held_since=None, trouble=None)
         if each.pod in held and (each.phase is ReplacementPhase.ADDING or is_scale_down_pending):
             return replace(each, phase=ReplacementPhase.ADDING, held_since=each.held_since or now)
         return each
@@ -268,7 +280,7 @@ def _mark_surplus_pods(
     count = max(min(excess, max(len(abandoned - replacing), added)), 0)
     candidates = sorted(
         (pod for pod in pods if after.is_new_pod(pod) and pod.uid not in replacing),
-        key=lambda pod: (bool(pod.scheduling_error), not pod.is_ready, pod.created, pod.uid),
+        key=lambda pod: (bool(pod.scheduling_error), has_error(pod), pod.created, pod.uid),
         reverse=True,
     )
     candidates.sort(key=lambda pod: (pod.is_ready, pod.uid in held))

@@ -252,7 +252,7 @@ class SurgeReconciler:
     ) -> ReplacementProblem | None:
         """Replace a pod whose turn began at ``since``. Return None, or the cause of failure.
 
-        Failure and cancellation both undo the surge.
+        Failure and cancellation both undo the surge, but a failure spares a pod that is starting.
         """
         if self._states and await self._states.is_unneeded(pod, uid):
             return None
@@ -362,7 +362,7 @@ class SurgeReconciler:
         """Apply a write. If one that a replacement needs is rejected, let the next plan know."""
         interference = self._interference.setdefault(item, Interference())
         try:
-            await self._writer.write(item.key, write, observed)
+            await self._writer.write(item.key, write, observed, surge)
         except (Forbidden, Rejected) as failure:
             if isinstance(write, SetMinReplicaCount) and write.replicas < 1:
                 await self._keep_one_replica(item, write, observed, _describe_failure(failure))
@@ -445,6 +445,7 @@ class SurgeReconciler:
             held=held,
             margins=margins,
             scaled_object=owner.scaled_object,
+            evictable=set(self._evictable_pods(surge, observed)),
         )
         after = planned.write.surge if isinstance(planned.write, SaveSurgeState) else surge
         for uid in observed.pods:
@@ -458,12 +459,22 @@ class SurgeReconciler:
             problem = planned.given_up.get(uid)
             if problem is None:
                 await waiters[uid].send_heartbeat(message, now)
-            # Hand over only after the surge is undone, and the PDB has noticed.
+            # Hand over only after the surge is undone or suspended, and the PDB has noticed.
             elif planned.write is None and not await self._reader.is_pdb_stale(
                 observed.pods[uid], observed.pdbs
             ):
                 waiters[uid].finish(problem)
         return planned.write
+
+    def _evictable_pods(self, surge: Surge | None, observed: ObservedDeployment) -> Iterator[str]:
+        """Yield the requested pods that their PDBs let go while the extra replicas are there."""
+        if not (surge and self._states):
+            return
+        for uid in surge.pod_uids(ReplacementPhase.ADDING) & observed.pods.keys():
+            pod = observed.pods[uid].for_pdb_check()
+            denial = find_pdb_denial(pod, pdbs_for_pod(pod, observed.pdbs))
+            if denial is None and self._states.is_requested(pod.namespace, uid):
+                yield uid
 
     async def _stop_at_limit(
         self, item: WorkItem, turn: PodToReplace, observed: ObservedDeployment

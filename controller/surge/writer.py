@@ -11,13 +11,14 @@ from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
 from controller.surge._field_owners import FieldOwner, with_field_owners
 from controller.surge._keda import MINIMUM_FIELD, SCALED_OBJECTS, UNSET, SetMinReplicaCount
+from controller.surge._scale_up_delay import scale_up_delay
 from controller.surge.deployments import DELETION_COST
-from controller.surge.model import SetDeletionCost, SetMinReplicas, SetReplicas
+from controller.surge.model import SetDeletionCost, SetMinReplicas, SetReplicas, Surge
 from controller.surge.ownership import metadata_without_own_manager
 from controller.surge.reader import ObservedDeployment
 
 _MANAGER: Final = "usher-surge"
-"""The field manager of the deletion costs of pods."""
+"""The field manager of surge's annotations on pods."""
 
 _log = structlog.get_logger()
 
@@ -33,6 +34,7 @@ class SurgeWriter:
         key: Key,
         write: SetReplicas | SetMinReplicas | SetMinReplicaCount | SetDeletionCost,
         seen: ObservedDeployment,
+        surge: Surge | None = None,
     ) -> None:
         """Scale the Deployment, set its HPA's or ScaledObject's minimum, or a pod's deletion cost.
 
@@ -45,8 +47,9 @@ class SurgeWriter:
                 await self._set_min_replicas(key.namespace, replicas, seen.autoscaler or {})
             case SetMinReplicaCount(name, version, replicas):
                 await self._set_min_replica_count(Key(key.namespace, name), replicas, version)
-            case SetDeletionCost(uid, name, cost):
-                await self._set_deletion_cost(Key(key.namespace, name), uid, cost)
+            case SetDeletionCost(uid, name, _):
+                annotations = _pod_annotations(write, seen, surge)
+                await self._annotate(Key(key.namespace, name), uid, annotations)
         _log.info(
             "applied a surge step", namespace=key.namespace, deployment=key.name, write=str(write)
         )
@@ -113,12 +116,24 @@ class SurgeWriter:
         patch = {"metadata": {"resourceVersion": version}, "spec": spec}
         await self._cluster.merge(SCALED_OBJECTS, key, patch)
 
-    async def _set_deletion_cost(self, pod: Key, uid: str, cost: str | None) -> None:
-        """Set or remove the pod's deletion cost annotation through ``pods/status``.
+    async def _annotate(self, pod: Key, uid: str, annotations: dict[str, str]) -> None:
+        """Replace surge's annotations on the pod through ``pods/status``.
 
         Permission to patch the pod itself would also allow changing its images.
         """
-        annotations = {DELETION_COST: cost} if cost is not None else {}
         metadata = {**pod._asdict(), "uid": uid, "annotations": annotations}
         document = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
         await self._cluster.apply(PODS, pod, document, subresource="status", manager=_MANAGER)
+
+
+def _pod_annotations(
+    write: SetDeletionCost, seen: ObservedDeployment, surge: Surge | None
+) -> dict[str, str]:
+    """A pod has surge's scale-up delay for as long as its deletion cost is not its own."""
+    replacements = surge.replacements if surge else ()
+    is_marked = any(each.pod == write.pod and each.cost != write.cost for each in replacements)
+    pod = seen.pods.get(write.pod)
+    annotations = scale_up_delay(pod.metadata.annotations if pod else {}, is_marked=is_marked)
+    if write.cost is not None:
+        annotations[DELETION_COST] = write.cost
+    return annotations

@@ -53,6 +53,8 @@ class World:
     """Further fields of each PodToReplace, by pod."""
     held: set = field(default_factory=set)
     """The new pods that a policy holds."""
+    evictable: set = field(default_factory=set)
+    """The pods whose eviction goes ahead after a handover, despite the extra replica."""
     pdb: tuple[int, int] | None = None
     """How many healthy pods a PDB needs, and how many other workloads give it."""
     least_available: int = 0
@@ -110,7 +112,16 @@ class World:
             ready = {name for name, pod in self.pods.items() if pod.is_ready}
             margins = [PdbMargin("shop", ready | {f"other-{n}" for n in range(others)}, desired)]
         held = self.held & self.pods.keys()
-        return plan(self.surge, deployment, turns, self.now, PATIENCE, held=held, margins=margins)
+        return plan(
+            self.surge,
+            deployment,
+            turns,
+            self.now,
+            PATIENCE,
+            held=held,
+            margins=margins,
+            evictable=self.evictable,
+        )
 
     def step(self) -> SurgePlan:
         """Plan, and carry the next write out."""

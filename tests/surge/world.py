@@ -189,7 +189,7 @@ class World:
         marked = [
             each
             for (resource, _), each in self.stored.items()
-            if resource is PODS and each["metadata"]["annotations"].get(DELETION_COST)
+            if resource is PODS and each["metadata"]["annotations"]
         ]
         return [*([memory] if memory else []), *marked]
 
