@@ -143,6 +143,9 @@ class States:
     async def policy_limit(self, *_):
         return None
 
+    def is_requested(self, _namespace, _uid):
+        return True
+
     def has_slot(self, _namespace, uid):
         return uid in self.slots
 
