@@ -1,4 +1,4 @@
-"""The node model's drain tools. ``evict(pod)`` makes a call, and says whether the pod is gone."""
+"""The hold models' drain tools. ``evict(pod)`` makes a call, and says whether the pod is gone."""
 
 import asyncio
 import itertools
@@ -27,6 +27,9 @@ class Tool:
     async def drain(self, world, node, evict):
         pods = world.pods_on(node)
         world.cordon(node, is_cordoned=self.cordons)
+        await self.evict_all(world, pods, evict)
+
+    async def evict_all(self, world, pods, evict):
         if self.style == "round robin":
             await self._round_robin(world, pods, evict)
         elif self.style == "one pod at a time":

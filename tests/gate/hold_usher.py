@@ -3,6 +3,7 @@
 import asyncio
 import random
 from contextlib import nullcontext, suppress
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from types import SimpleNamespace
@@ -14,10 +15,13 @@ from cachetools import TTLCache
 from cli.status.as_json import overview_json
 from cli.status.from_dump import overview_of_dump
 from cluster import facts
+from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
 from controller import app, policies
 from controller.metrics import Metrics
+from controller.surge import responder as surge_responder
+from controller.surge.reconciler import SurgeSettings
 from controller.wait import _http_probe
 from controller.wait.add_on import WaitSettings
 from tests.controller import virtual_time
@@ -26,6 +30,7 @@ from tests.gate.hold_world import NodeLink, instant
 from tests.gate.simulation import HOLDS, Replica
 
 LEASE_RETRY = 10
+SURGE_STATE = Key("usher-system", "usher-controller-surge")
 
 
 class Usher:
@@ -68,10 +73,15 @@ class Usher:
     async def run_gates(self):
         await asyncio.gather(self._run_gate(0), self._run_gate(1))
 
-    async def run_controller(self, evict=None):
+    def enable_surge(self):
+        """The controller then needs a ``link_type`` that serves Deployments."""
+        surges = SurgeSettings(SURGE_STATE, surge_responder.run, has_autoscalers=False)
+        self._settings = replace(self._settings, surges=surges)
+
+    async def run_controller(self, evict=None, link_type=NodeLink):
         """``evict`` replaces the controller's ``pods/eviction`` call."""
         while True:
-            link = NodeLink(self._world, self._loss)
+            link = link_type(self._world, self._loss)
             link.evict = evict or link.evict
             await self._until_restart(
                 app.Controller(link, self._settings, Metrics()).watch_and_reconcile()

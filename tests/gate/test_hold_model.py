@@ -1,7 +1,7 @@
 """The real gate and controller in virtual time, judged from outside by three models.
 
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
-The availability model runs as many again as the node model.
+The availability model runs the whole number again.
 """
 
 import math
@@ -14,7 +14,9 @@ from controller.wait import _availability_plan
 from rules._hold import clock as product_clock
 from rules._hold.conditions import PolicyWait
 from tests.gate import (
+    hold_availability_judges,
     hold_availability_model,
+    hold_availability_schedules,
     hold_clock_model,
     hold_clock_schedules,
     hold_node_model,
@@ -26,6 +28,12 @@ pytestmark = pytest.mark.slow
 SCHEDULES = int(os.environ.get("USHER_HOLD_SCHEDULES", "300"))
 CLOCK_SEEDS = range(math.ceil(SCHEDULES / 3 / hold_clock_schedules.PER_CLUSTER))
 NODE_SEEDS = range(math.ceil(SCHEDULES * 2 / 3 / hold_node_schedules.PER_CLUSTER))
+AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / hold_availability_schedules.PER_CLUSTER))
+
+
+def availability_model_reports(message):
+    results = map(hold_availability_model.run, AVAILABILITY_SEEDS)
+    return any(message in each for result in results for each in result.violations)
 
 
 @pytest.mark.parametrize("seed", CLOCK_SEEDS)
@@ -39,16 +47,16 @@ def test_every_wait_on_a_node_ends(seed):
     assert not failed, "\n\n".join(failed)
 
 
-@pytest.mark.parametrize("seed", NODE_SEEDS)
+@pytest.mark.parametrize("seed", AVAILABILITY_SEEDS)
 def test_workloads_stay_available_and_every_wait_ends(seed):
-    failed = hold_availability_model.failures(seed)
-    assert not failed, "\n\n".join(failed)
+    result = hold_availability_model.run(seed)
+    assert not result.violations, result.report()
 
 
 def test_model_notices_if_one_pod_too_many_gets_a_turn(monkeypatch):
     allowed = _availability_plan.max_unavailable
     monkeypatch.setattr(_availability_plan, "max_unavailable", lambda size: allowed(size) + 1)
-    assert any(map(hold_availability_model.failures, NODE_SEEDS))
+    assert availability_model_reports(hold_availability_judges.EARLY)
 
 
 def test_model_notices_if_every_limit_is_doubled(monkeypatch):

@@ -1,0 +1,223 @@
+"""Shows the availability model's cluster to Usher as API objects, and applies surge's writes."""
+
+import asyncio
+
+from cluster.client import Page
+from cluster.failures import Conflict
+from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
+from rules.times import format_time
+from tests.controller import objects
+from tests.controller.program import reasons, states
+from tests.gate.hold_availability_schedules import NEVER
+from tests.gate.hold_world import HoldWorld, NodeLink, instant
+from tests.gate.simulation import BUDGETS
+from tests.webhook.gate.world import FAILOVER
+
+RESPONDER_SECONDS = 20
+_DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
+_OLD, _NEW = "old", "new"
+"""The hashes of a Deployment's pod templates."""
+
+
+class ClusterApi(HoldWorld):
+    def __init__(self, chance, cluster):
+        super().__init__(chance)
+        self.cluster, self.read_seconds = cluster, cluster.scene.read_seconds
+        self._pods, self._annotations, self._published = {}, {}, {}
+        for name in (CONFIG_MAPS.name, DEPLOYMENTS.name, REPLICA_SETS.name):
+            self._known[name], self._events[name], self.store.stored[name] = {}, [], {}
+        for spec in cluster.scene.workloads:
+            self.add_policies(spec.name, list(_waits(spec)))
+        self.changed, cluster.on_change = self._run_responder, self._publish
+        self._publish()
+
+    def _publish(self):
+        now = self.seconds
+        for node in self.cluster.nodes.values():
+            if self._has_changed(node, node.cordons.is_open, node.is_removed):
+                self._publish_node(node)
+        for number, pod in enumerate(self.cluster.pods):
+            phase = (pod.node, pod.started, pod.deleted, pod.ready.is_open, now < pod.busy_until)
+            if self._has_changed(pod, phase if now < pod.gone else None):
+                self._publish_pod(pod, objects.uid(1_000_000 + number))
+        for each in self.cluster.workloads.values():
+            if self._has_changed(each, each.replicas, each.active_pods, each.ready_pods(now)):
+                self._publish_workload(each)
+
+    def _has_changed(self, subject, *state):
+        before, self._published[subject] = self._published.get(subject), state
+        return before != state
+
+    def _publish_node(self, node):
+        if not self.has_node(node.name):
+            self.add_node(node.name)
+        elif node.is_removed:
+            self.remove_node(node.name)
+        else:
+            self.cordon(node.name, is_cordoned=node.cordons.is_open)
+
+    def _publish_pod(self, pod, uid):
+        self._pods[uid] = pod
+        with self.change(PODS.name, pod.name) as store:
+            if self.seconds >= pod.gone:
+                del store.pods[pod.name]
+                return
+            document = store.pods[pod.name] = _pod_document(pod, self.seconds)
+            document["metadata"] |= {"uid": uid, "annotations": self._annotations.get(uid, {})}
+
+    def _publish_workload(self, workload):
+        name = workload.spec.name
+        if workload.spec.budget:
+            spec, status = self.cluster.budget(workload)
+            self.put(BUDGETS, name, spec=spec | _selector(name), status=status)
+        if workload.spec.kind == "Deployment":
+            self.put(DEPLOYMENTS.name, name, **_deployment_parts(workload))
+            for replica_set in (f"{name}-{_OLD}", f"{name}-{_NEW}"):
+                metadata = {"uid": f"replicasets-{replica_set}", **_owned_by("Deployment", name)}
+                self.put(REPLICA_SETS.name, replica_set, metadata=metadata)
+
+    def scale(self, name, document):
+        version = self.find(DEPLOYMENTS.name, name)["metadata"]["resourceVersion"]
+        if document["metadata"]["resourceVersion"] != version:
+            raise Conflict("the object has been modified")
+        self.cluster.scale(self.cluster.workloads[name], document["spec"]["replicas"])
+        return document
+
+    def annotate_pod(self, metadata):
+        name, uid = metadata["name"], metadata["uid"]
+        if self.find(PODS.name, name)["metadata"]["uid"] != uid:
+            raise Conflict("the pod has another UID")
+        self._annotations[uid] = metadata["annotations"]
+        self._pods[uid].deletion_cost = int(metadata["annotations"].get(_DELETION_COST, 0))
+        self._publish_pod(self._pods[uid], uid)
+        return self.find(PODS.name, name)
+
+    def write_config_map(self, document):
+        metadata = document["metadata"] | {"uid": "config-map"}
+        self.put(CONFIG_MAPS.name, metadata["name"], metadata=metadata, data=document["data"])
+        return self.find(CONFIG_MAPS.name, metadata["name"])
+
+    def _run_responder(self, resource, before, after):
+        """The responder takes the pod out of service, and puts it back if the Eviction ends."""
+        if resource != "evictions" or not after:
+            return
+        pod = self._pods[after["spec"]["target"]["pod"]["uid"]]
+        if _is_active(after) and not _is_active(before):
+            self._set_prepared(pod, is_prepared=True)
+            name = after["metadata"]["name"]
+            asyncio.get_running_loop().call_later(RESPONDER_SECONDS, self._finish_responder, name)
+        elif reasons(after) and not reasons(before or {}):
+            self._set_prepared(pod, is_prepared=False)
+
+    def _set_prepared(self, pod, *, is_prepared):
+        if pod.deleted == NEVER and pod.prepared.record(self.seconds, is_true=is_prepared):
+            self.cluster.log(pod, "responder started" if is_prepared else "responder canceled")
+            self.cluster.reconcile()
+
+    def _finish_responder(self, eviction):
+        if _is_active(self.store.evictions.get(eviction)):
+            with self.change("evictions", eviction) as store:
+                store.report(eviction, FAILOVER, {"completionTime": format_time(store.now)})
+
+
+class SurgeLink(NodeLink):
+    """Also serves the calls that surge makes."""
+
+    async def pages(self, resource, namespace="", selector=""):
+        async for page in super().pages(resource, namespace):
+            items = page.items
+            if selector:
+                items = [each for each in items if selector in each["metadata"].get("labels", {})]
+            yield Page(items, page.version)
+
+    def watch(self, resource, version, opened=lambda: None, **options):
+        return super().watch(resource, version, opened, **options)
+
+    async def create(self, resource, namespace, document):
+        if resource == CONFIG_MAPS:
+            return await self._call(lambda: self._world.write_config_map(document))
+        return await super().create(resource, namespace, document)
+
+    async def replace(self, resource, key, document, **_):
+        if resource == CONFIG_MAPS:
+            return await self._call(lambda: self._world.write_config_map(document))
+        if resource == DEPLOYMENTS:
+            return await self._call(lambda: self._world.scale(key.name, document))
+        return await super().replace(resource, key, document)
+
+    async def apply(self, resource, key, document, **options):
+        if resource == PODS:
+            return await self._call(lambda: self._world.annotate_pod(document["metadata"]))
+        if "surge" in options["manager"]:
+            options["manager"] = "usher-wait"  # the world takes its writes as a responder's reports
+        return await super().apply(resource, key, document, **options)
+
+
+def _is_active(eviction):
+    return states(eviction or {}).get(FAILOVER) == "Active"
+
+
+def _waits(spec):
+    yield {"atMost": f"{spec.at_most}s", "keepAvailable": True}
+    if spec.busy_seconds and spec.is_service:
+        yield {"atMost": "1h", "while": {"matchLabels": {"busy": "true"}}}
+    elif spec.busy_seconds:
+        yield {"atMost": "1h"}
+
+
+def _timestamp(seconds):
+    return format_time(instant(int(seconds)))
+
+
+def _selector(app):
+    return {"selector": {"matchLabels": {"app": app}}}
+
+
+def _owned_by(kind, name):
+    owner = {"kind": kind, "name": name, "uid": f"{kind.lower()}s-{name}", "controller": True}
+    return {"ownerReferences": [owner]}
+
+
+def _pod_document(pod, now):
+    spec = pod.spec
+    responders = [(FAILOVER, 9000)] if spec.has_responder else []
+    document = objects.pod(pod.name, 0, responders, **_pod_status(pod))
+    document["spec"]["nodeName"] = pod.node.name if pod.node else ""
+    document["spec"]["restartPolicy"] = "Always" if spec.is_service else "Never"
+    metadata = document["metadata"]
+    metadata["creationTimestamp"] = _timestamp(pod.created)
+    metadata["labels"] = {"app": spec.name, "busy": str(now < pod.busy_until).lower()}
+    if spec.kind == "Deployment":
+        template = metadata["labels"]["pod-template-hash"] = _NEW if pod.is_extra else _OLD
+        metadata |= _owned_by("ReplicaSet", f"{spec.name}-{template}")
+    else:
+        metadata |= _owned_by(spec.kind, spec.name)
+    if pod.deleted < NEVER:
+        metadata["deletionTimestamp"] = _timestamp(pod.gone)
+        metadata["deletionGracePeriodSeconds"] = spec.grace
+    return document
+
+
+def _pod_status(pod):
+    if not pod.node:
+        condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
+        return {"phase": "Pending", "conditions": [condition]}
+    since = pod.scheduled
+    if pod.ready:
+        since = pod.ready[-1].start if pod.ready.is_open else pod.ready[-1].end
+    condition = {
+        "type": "Ready",
+        "status": str(pod.ready.is_open),
+        "lastTransitionTime": _timestamp(since),
+    }
+    return {"phase": "Running" if pod.started < NEVER else "Pending", "conditions": [condition]}
+
+
+def _deployment_parts(workload):
+    spec, pods = workload.spec, workload.active_pods
+    status = {"replicas": len(pods), "updatedReplicas": len(pods)}
+    if spec.stuck_nodes:
+        stalled = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}
+        status |= {"updatedReplicas": sum(pod.is_extra for pod in pods), "conditions": [stalled]}
+    wanted = {"replicas": workload.replicas, "strategy": {"type": spec.strategy}}
+    return {"spec": wanted | _selector(spec.name), "status": status}

@@ -1,0 +1,177 @@
+"""The availability model's Kubernetes: workload controllers, PDBs, a scheduler and kubelets.
+
+It knows nothing of Usher, so the plays with and without Usher run the same code.
+"""
+
+import asyncio
+
+from tests.gate.budgets import budget_status, permits_eviction
+from tests.gate.hold_availability_history import LONG_AGO, Node, Pod, Span, Workload
+from tests.gate.hold_availability_schedules import NEVER, SPARE
+from tests.gate.hold_world import BEGIN
+
+_TIMER_MARGIN = 1e-6
+"""The event loop may run a timer a rounding error early."""
+
+
+class Cluster:
+    def __init__(self, scene):
+        self.scene = scene
+        self.nodes = {each.node: Node(each.node, 0, awaits_drain=True) for each in scene.drains}
+        self.nodes[SPARE] = Node(SPARE, scene.spare_room)
+        self.workloads, self.pods, self.timeline = {}, [], []
+        self.on_change = lambda: None
+        self._loop = asyncio.get_running_loop()
+        for spec in scene.workloads:
+            self._deploy(spec)
+        self.reconcile()
+
+    @property
+    def seconds(self):
+        return self._loop.time()
+
+    def log(self, subject, what):
+        self.timeline.append(f"{self.seconds:.1f} {subject.name}: {what}")
+
+    def cordon(self, node, *, is_cordoned):
+        if node.cordons.record(self.seconds, is_true=is_cordoned):
+            self.log(node, "cordoned" if is_cordoned else "uncordoned")
+            node.awaits_drain = False
+            self.reconcile()
+
+    def add_node(self, name, room):
+        self.nodes[name] = Node(name, room)
+        self.reconcile()
+
+    def remove_node(self, node):
+        node.is_removed = True
+        self.log(node, "removed")
+        self.reconcile()
+
+    def budget(self, workload):
+        """Return the spec and the status of the workload's PDB."""
+        spec = {"maxUnavailable": workload.spec.budget, "unhealthyPodEvictionPolicy": "AlwaysAllow"}
+        healthy, selected = len(workload.ready_pods(self.seconds)), len(workload.active_pods)
+        status = budget_status(spec, replicas=workload.replicas, selected=selected, healthy=healthy)
+        return spec, status
+
+    def evict(self, pod):
+        """Do the API server's part of an admitted call. Return False if the PDB refuses it."""
+        is_ready = pod.ready.is_open
+        if pod.spec.budget and not permits_eviction(*self.budget(pod.workload), is_ready=is_ready):
+            return False
+        pod.is_evicted = True
+        self.delete(pod, "evicted")
+        return True
+
+    def delete(self, pod, why):
+        if pod.deleted < NEVER:
+            return
+        spec = pod.spec
+        pod.deleted = self.seconds
+        pod.gone = pod.deleted + (spec.grace if pod.node else 0) + 0.01
+        self.log(pod, why)
+        self._at(pod.gone, self.reconcile)
+        if spec.is_service:
+            noticed = pod.gone if spec.kind == "StatefulSet" else pod.deleted
+            self._at(noticed + spec.recreation, self._replace, pod.workload, pod.place)
+        self.reconcile()
+
+    def scale(self, workload, replicas):
+        self.log(workload.spec, f"scaled to {replicas}")
+        for _ in range(workload.replicas, replicas):
+            self._at(self.seconds + workload.spec.recreation, self._replace, workload, 0)
+        workload.replicas = replicas
+        pods = [pod for pod in workload.active_pods if not pod.is_extra]
+        for pod in sorted(pods, key=_deletion_rank, reverse=True)[replicas:]:
+            self.delete(pod, "deleted by the scale-down")
+        self.reconcile()
+
+    def reconcile(self):
+        """A workload needs only an earlier one, so one pass is enough."""
+        for pod in self.pods:
+            if pod.is_pending(self.seconds):
+                self._schedule(pod)
+        for workload in self.workloads.values():
+            for pod in workload.pods:
+                self._run(pod)
+            is_down = workload.spec.is_service and not workload.ready_pods(self.seconds)
+            if workload.outages.record(self.seconds, is_true=is_down):
+                self.log(workload.spec, "DOWN" if is_down else "UP")
+        self.on_change()
+
+    def _at(self, time, action, *arguments):
+        if time < NEVER:
+            self._loop.call_at(time + _TIMER_MARGIN, action, *arguments)
+
+    def _deploy(self, spec):
+        workload = Workload(spec, spec.size, self.workloads.get(spec.needs))
+        self.workloads[spec.name] = workload
+        for place, node in enumerate((*spec.nodes, *spec.stuck_nodes)):
+            pod = self._create(workload, place, LONG_AGO if place < spec.size else 0)
+            pod.node, pod.scheduled, pod.started = self.nodes[node], pod.created, pod.created
+            pod.node.pods.append(pod)
+            if not spec.is_tied:
+                pod.node.room += 1
+            if not pod.is_extra:
+                pod.ready.append(Span(LONG_AGO, pod.broke if pod.broke < self.seconds else NEVER))
+            if spec.busy_seconds and spec.is_service:
+                self._at(pod.busy_until, self.reconcile)
+            elif spec.busy_seconds:
+                self._at(pod.busy_until, self.delete, pod, "finished")
+
+    def _create(self, workload, place, time):
+        spec = workload.spec
+        number = place if spec.kind == "StatefulSet" else len(workload.pods)
+        pod = Pod(f"{spec.name}-{number}", workload, place, time)
+        for fault in spec.faults:
+            if fault.place == place and (fault.is_lasting or time < BEGIN):
+                pod.broke = BEGIN + fault.after
+                self._at(pod.broke, self.reconcile)
+        workload.pods.append(pod)
+        self.pods.append(pod)
+        return pod
+
+    def _replace(self, workload, place):
+        replicas = sum(not pod.is_extra for pod in workload.active_pods)
+        if place >= workload.spec.size or replicas < workload.replicas:
+            self.log(self._create(workload, place, self.seconds), "created")
+            self.reconcile()
+
+    def _schedule(self, pod):
+        """Prefer the spare node, and then one whose drain is over."""
+        if nodes := [node for node in self.nodes.values() if self._fits(pod, node)]:
+            pod.node = min(nodes, key=lambda node: (node.name != SPARE, node.awaits_drain))
+            pod.node.pods.append(pod)
+            pod.scheduled = self.seconds
+            self.log(pod, f"scheduled on {pod.node.name}")
+
+    def _fits(self, pod, node):
+        if node.cordons.is_open:
+            return False
+        if pod.spec.is_tied:
+            return node.name == pod.home
+        return (
+            sum(each.gone > self.seconds and not each.spec.is_tied for each in node.pods)
+            < node.room
+        )
+
+    def _run(self, pod):
+        now, spec, needed = self.seconds, pod.spec, pod.workload.needs
+        is_supplied = not (needed and needed.outages.is_open)
+        if pod.node and pod.started == NEVER and is_supplied:
+            pod.started = now
+            self._at(now + spec.startup, self.reconcile)
+        is_ready = (
+            (pod.created < BEGIN or now >= pod.started + spec.startup)
+            and now < min(pod.broke, pod.deleted)
+            and (is_supplied or not spec.follows)
+            and not (pod.is_extra or pod.prepared.is_open)
+        )
+        if pod.ready.record(now, is_true=is_ready) and pod.deleted == NEVER:
+            self.log(pod, "ready" if is_ready else "unready")
+
+
+def _deletion_rank(pod):
+    """A ReplicaSet deletes the pod with the lowest rank first."""
+    return pod.node is not None, pod.ready.is_open, pod.deletion_cost, -pod.created

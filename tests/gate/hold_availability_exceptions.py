@@ -1,0 +1,88 @@
+"""The cases in which a workload may be down for longer than without Usher.
+
+The manual must name each of ``EXCEPTIONS``. An exception excuses single seconds of an outage, and
+never a whole workload.
+"""
+
+from typing import NamedTuple
+
+from tests.gate.hold_availability_history import Workload
+from tests.gate.hold_world import BEGIN
+
+
+class DownSecond(NamedTuple):
+    """A second in which a workload had no ready pod under Usher."""
+
+    workload: Workload
+    time: float
+
+    @property
+    def outage_start(self):
+        return self.workload.outages.at(self.time).start
+
+    @property
+    def last_pod(self):
+        """The pod whose removal began the outage, if any."""
+        return next((pod for pod in self.workload.pods if pod.deleted == self.outage_start), None)
+
+    @property
+    def lacks_node(self):
+        return any(pod.is_pending(self.time) for pod in self.workload.pods)
+
+    @property
+    def remaining_neighbors(self):
+        """The pods that still keep the node of ``last_pod`` from being drained."""
+        if not self.last_pod or not self.last_pod.node.cordons.at(self.time):
+            return []
+        return [pod for pod in self.last_pod.node.pods if pod.scheduled <= self.time < pod.gone]
+
+
+def users_responder(second):
+    """A user's responder has taken the pod out of service, or delays the drain of its node."""
+    if any(pod.prepared.at(second.outage_start) for pod in second.workload.pods):
+        return True
+    return second.lacks_node and any(pod.spec.has_responder for pod in second.remaining_neighbors)
+
+
+def node_left_cordoned(second):
+    """An interrupted tool has left the node cordoned, and the replacement waits for it."""
+    nodes = {pod.node for pod in second.workload.pods if pod.node}
+    return second.lacks_node and any(node.pauses.at(second.time) for node in nodes)
+
+
+def tool_order(second):
+    """The tool evicted the last pod before it called for a neighbor that Usher then held."""
+    return second.lacks_node and any(
+        not pod.calls_in_attempt(second.outage_start) for pod in second.remaining_neighbors
+    )
+
+
+def broke_by_itself(second):
+    """The last ready pod broke by itself. A faster drain would have replaced it sooner."""
+    start = second.outage_start
+    return start < BEGIN or any(pod.broke == start for pod in second.workload.pods)
+
+
+def no_spare_room(second):
+    """Pods that moved earlier have taken the room that the replacement needs."""
+    if second.workload.spec.is_tied:
+        return False
+    return second.lacks_node and not any(
+        pod.deleted > second.time for pod in second.remaining_neighbors
+    )
+
+
+def needed_workload_down(second):
+    """A workload that it needs is down. A plain drain may have let the two outages overlap."""
+    needed = second.workload.needs
+    return bool(needed and needed.outages.at(second.time))
+
+
+EXCEPTIONS = (
+    users_responder,
+    node_left_cordoned,
+    tool_order,
+    broke_by_itself,
+    no_spare_room,
+    needed_workload_down,
+)

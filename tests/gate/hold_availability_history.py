@@ -1,0 +1,155 @@
+"""What has happened in one play of a scene. The judges read nothing else."""
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from tests.gate.hold_availability_schedules import NEVER, WorkloadSpec
+from tests.gate.hold_world import BEGIN
+
+LONG_AGO = -3600
+"""When the first pods were created."""
+
+
+@dataclass
+class Span:
+    start: float
+    end: float = NEVER
+
+    def __contains__(self, time):
+        return self.start <= time < self.end
+
+
+class Spans(list):
+    """The times at which something was true."""
+
+    def at(self, time):
+        return next((span for span in self if time in span), None)
+
+    @property
+    def is_open(self):
+        return bool(self) and self[-1].end == NEVER
+
+    def record(self, time, *, is_true):
+        """Return whether this is a change."""
+        if is_true == self.is_open:
+            return False
+        if is_true:
+            self.append(Span(time))
+        else:
+            self[-1].end = time
+        return True
+
+
+def moments(start, end):
+    """Yield a time in each second of a range."""
+    while start < end:
+        yield start
+        start += 1
+
+
+class Call(NamedTuple):
+    began: float
+    answered: float
+    denial: str
+    """The gate's message, or "" if it has admitted the call."""
+
+
+@dataclass(eq=False)
+class Node:
+    name: str
+    room: float
+    """How many pods fit, besides those that are tied to it."""
+    awaits_drain: bool = False
+    is_removed: bool = False
+    cordons: Spans = field(default_factory=Spans)
+    attempts: Spans = field(default_factory=Spans)
+    """When a tool was evicting its pods."""
+    pauses: Spans = field(default_factory=Spans)
+    """When an interrupted tool had left it cordoned."""
+    pods: list["Pod"] = field(default_factory=list)
+    """Every pod that has ever run on it."""
+
+    def pods_at(self, time):
+        return [pod for pod in self.pods if pod.scheduled <= time < pod.deleted]
+
+
+@dataclass(eq=False)
+class Pod:
+    name: str
+    workload: "Workload"
+    place: int
+    """A replacement has the place of the pod that it replaces."""
+    created: float
+    node: Node | None = None
+    scheduled: float = NEVER
+    started: float = NEVER
+    """When it had a node and the workload that it needs."""
+    broke: float = NEVER
+    deleted: float = NEVER
+    gone: float = NEVER
+    is_evicted: bool = False
+    deletion_cost: int = 0
+    ready: Spans = field(default_factory=Spans)
+    prepared: Spans = field(default_factory=Spans)
+    """When its responder had taken it out of service."""
+    calls: list[Call] = field(default_factory=list)
+
+    @property
+    def spec(self):
+        return self.workload.spec
+
+    @property
+    def is_extra(self):
+        """Whether it is a new pod of a stuck rollout."""
+        return self.place >= self.spec.size
+
+    @property
+    def home(self):
+        return (*self.spec.nodes, *self.spec.stuck_nodes)[self.place]
+
+    @property
+    def busy_until(self):
+        is_held = self.spec.busy_seconds and self.created < BEGIN
+        return BEGIN + self.spec.busy_seconds if is_held else -NEVER
+
+    def is_pending(self, time):
+        return self.created <= time < min(self.scheduled, self.deleted)
+
+    def calls_in_attempt(self, time):
+        """Return the calls that the attempt which runs at ``time`` has begun by then."""
+        attempt = self.node.attempts.at(time)
+        return [call for call in self.calls if attempt and attempt.start <= call.began <= time]
+
+
+@dataclass(eq=False)
+class Workload:
+    spec: WorkloadSpec
+    replicas: int
+    needs: "Workload | None"
+    pods: list[Pod] = field(default_factory=list)
+    """Every pod that it has ever had."""
+    outages: Spans = field(default_factory=Spans)
+
+    @property
+    def active_pods(self):
+        return [pod for pod in self.pods if pod.deleted == NEVER]
+
+    def ready_pods(self, time):
+        return [pod for pod in self.pods if pod.ready.at(time)]
+
+    def has_room(self, time):
+        return self.spec.size - len(self.ready_pods(time)) < self.spec.quarter
+
+    def empty_places(self, time):
+        """Return, for each place without a ready pod, since when it has had none."""
+        last_ready = [LONG_AGO] * self.spec.size
+        for pod in self.pods:
+            for span in pod.ready:
+                if span.start <= time:
+                    last_ready[pod.place] = max(last_ready[pod.place], span.end)
+        return [since for since in last_ready if since <= time]
+
+    def seconds_down(self, end):
+        """Return a time in each second without a ready pod, from the first drain until ``end``."""
+        ranges = (moments(max(each.start, BEGIN), min(each.end, end)) for each in self.outages)
+        return [time for each in ranges for time in each]

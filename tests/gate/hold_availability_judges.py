@@ -1,0 +1,207 @@
+"""Checks each answer under ``keepAvailable`` against the manual. It uses none of Usher's code.
+
+Where timing leaves a doubt, an eviction is judged by the earliest clock that the manual allows,
+and a denial by the latest.
+"""
+
+from itertools import pairwise
+
+from tests.gate.hold_availability_history import moments
+from tests.gate.hold_availability_schedules import ALL_AT_ONCE
+from tests.gate.hold_judge import RESTART, SLACK, Judge
+from tests.gate.hold_world import BEGIN
+from tests.gate.simulation import GATE_TIMEOUT
+
+TURN = 60
+"""How long it may take to hand a turn from one pod to the next."""
+RESET = 60
+"""A clock is reset when its condition has been met for so long without a call."""
+SURGE_HANDOVER = 15
+"""How long surge may take to notice its limit and undo its changes."""
+INSTANT = 1e-7
+
+EARLY = "was released early"
+SKIPPED_TURN = "skipped its turn after a pause in which its workload had room"
+NOT_LAST = "did not go last"
+BLOCKED_BY_BROKEN_POD = "still waits for a pod that was broken before the drain"
+BLOCKED_BY_ROLLOUT = "waits for a stuck rollout"
+
+
+def delay_of(scene):
+    """Return how late Usher may react."""
+    return SLACK + (RESTART if scene.restarts else 0) + 30 * (scene.read_seconds or 0)
+
+
+class PodJudge(Judge):
+    def __init__(self, scene, pod):
+        super().__init__()
+        self.scene, self.pod, self.workload, self.spec = scene, pod, pod.workload, pod.spec
+        self.delay = delay_of(scene)
+
+    def first_violation(self):
+        pod = self.pod
+        for call in pod.calls:
+            self.check(call.answered - call.began < GATE_TIMEOUT, call.began, "got a late answer")
+            if call.denial and not self.spec.has_responder:
+                self._check_denial(call.began)
+        for span in pod.prepared:
+            self._check_disruption(span.start - INSTANT)
+        if pod.is_evicted:
+            self._check_disruption(pod.deleted - INSTANT)
+        return next(iter(self.violations), None)
+
+    def fail(self, time, what):
+        super().fail(time, f"{self.pod.name} {what}")
+
+    def _neighbors(self, time):
+        pods = self.pod.node.pods_at(time)
+        return [PodJudge(self.scene, pod) for pod in pods if pod is not self.pod and pod.calls]
+
+    def _is_last_ready(self, time):
+        return self.spec.is_service and self.workload.ready_pods(time) == [self.pod]
+
+    @property
+    def _is_surged(self):
+        return self.scene.has_surge and self.spec.kind == "Deployment" and self.spec.size == 1
+
+    # --- the clock ------------------------------------------------------------------------------
+
+    def _clock_start(self, time, is_reset):
+        """``is_reset(start, end)`` judges the gap between two calls."""
+        calls = [call.began for call in self.pod.calls]
+        restarts = [end for start, end in pairwise(calls) if end <= time and is_reset(start, end)]
+        return max(calls[0], self.pod.busy_until, *restarts)
+
+    def _must_reset(self, start, end):
+        seconds_with_room = 0
+        for time in moments(start, end):
+            seconds_with_room = seconds_with_room + 1 if self.workload.has_room(time) else 0
+            if seconds_with_room > RESET + self.delay:
+                return self.spec.takes_turns
+        return False
+
+    def _may_reset(self, start, end):
+        cordons = self.pod.node.cordons
+        return end - start > RESET - SLACK or cordons.at(start) is not cordons.at(end)
+
+    def _earliest_limit(self, time):
+        return self._clock_start(time, self._must_reset) + self.spec.at_most - SLACK
+
+    def _latest_start(self, time):
+        """The policy does not hold an unready pod, so its clock may start when it is ready."""
+        ready_since = max((span.start for span in self.pod.ready if span.start <= time), default=0)
+        start = max(self._clock_start(time, self._may_reset), ready_since)
+        return next((call.began for call in self.pod.calls if call.began >= start), start)
+
+    # --- evictions ------------------------------------------------------------------------------
+
+    def _check_disruption(self, time):
+        self.check(time >= self.pod.busy_until, time, "was released while busy")
+        ready = self.pod.ready.at(time)
+        if not ready or time - ready.start < SLACK:
+            return
+        if self.spec.takes_turns and not self._may_have_turn(time):
+            first_limit = self._clock_start(time, lambda *_: False) + self.spec.at_most - SLACK
+            self.check(time >= first_limit, time, EARLY)
+            self.check(time >= self._earliest_limit(time), time, SKIPPED_TURN)
+        if self._is_last_ready(time) and not self._unseen_failures(time):
+            for other in self._neighbors(time):
+                is_held = other._must_be_held(time)
+                self.check(not is_held, time, f"{NOT_LAST}: {other.pod.name} is still held")
+
+    def _unseen_failures(self, time):
+        """Return when other pods have become unready by themselves, too recently to be seen."""
+        return [
+            span.end
+            for pod in self.workload.pods
+            for span in pod.ready
+            if time - self.delay < span.end <= time
+            and not (pod.is_evicted and span.end == pod.deleted)
+            and not pod.prepared.at(span.end)
+        ]
+
+    def _may_have_turn(self, time):
+        """A quarter go at a time. After half of ``atMost``, one may go beside older failures."""
+        spec, unseen = self.spec, self._unseen_failures(time)
+        empty = [since for since in self.workload.empty_places(time) if since not in unseen]
+        if len(empty) < spec.quarter:
+            return True
+        first_call = min(pod.calls[0].began for pod in self.workload.pods if pod.calls)
+        drain_began = max(
+            (each.start for each in self.pod.node.cordons if each.start <= time), default=BEGIN
+        )
+        return (
+            time >= first_call + spec.at_most / 2 - SLACK
+            and max(empty) < drain_began
+            and spec.size - len(empty) > 1
+        )
+
+    def _must_be_held(self, time):
+        """Whether the drain has called for the pod, and a policy holds it before and after."""
+        pod, calls = self.pod, self.pod.calls_in_attempt(time)
+        if not calls or not calls[-1].denial or pod.deleted < time + SLACK:
+            return False
+        if time + SLACK < pod.busy_until:
+            return True
+        if not self.spec.takes_turns or time + SLACK >= self._earliest_limit(time):
+            return False
+        around = moments(time - SLACK, time + SLACK)
+        return all(pod.ready.at(each) and not self._may_have_turn(each) for each in around)
+
+    # --- denials --------------------------------------------------------------------------------
+
+    def _check_denial(self, time):
+        if time <= self._latest_start(time) + self.delay:
+            return
+        if self.spec.takes_turns:
+            self._check_progress(time)
+        if self._may_be_held(time - self.delay) or self._may_be_held(time):
+            return
+        if not self._may_go_last(time):
+            is_overdue = time > self._latest_start(time) + self.spec.at_most
+            self.fail(time, "was denied after its limit" if is_overdue else "needs a second retry")
+
+    def _may_be_held(self, time):
+        """Whether a policy may hold the pod for its own sake."""
+        pod, spec, start = self.pod, self.spec, self._latest_start(time)
+        if time <= start + self.delay:
+            return True
+        if self._is_surged:
+            return time <= start + spec.at_most + SURGE_HANDOVER + self.scene.period
+        if not (spec.takes_turns and pod.ready.at(time)) or time > start + spec.at_most:
+            return False
+        called = [each for each in self.workload.pods if each.calls and each.calls[0].began <= time]
+        return len(called) > spec.quarter or bool(self.workload.empty_places(time))
+
+    def _may_go_last(self, time):
+        """A neighbor whose hold has ended leaves only at the tool's next retry."""
+        recent = [time, *moments(time - self.scene.period - self.delay, time)]
+        return any(map(self._is_last_ready, recent)) and any(
+            other.pod.calls[0].began <= time + SLACK and other._may_be_held(each)
+            for each in recent
+            for other in self._neighbors(each)
+        )
+
+    def _check_progress(self, time):
+        """While a workload has a free place, each round of calls moves one of its pods."""
+        scene, workload = self.scene, self.workload
+        is_ordered = any(drain.style != ALL_AT_ONCE for drain in scene.drains)
+        rounds = 3 if is_ordered else 1
+        since = time - rounds * scene.period - TURN - self.delay
+        if since < self.pod.busy_until or not self.pod.calls_in_attempt(since):
+            return
+        if self.pod.node.attempts.at(since) is not self.pod.node.attempts.at(time):
+            return
+        changes = (
+            change
+            for pod in workload.pods
+            for span in pod.ready
+            for change in (span.start, span.end)
+        )
+        if not self.pod.ready.at(time) or any(since <= each <= time + SLACK for each in changes):
+            return
+        if workload.has_room(time):
+            self.fail(time, BLOCKED_BY_ROLLOUT if self.spec.stuck_nodes else "gets no turn")
+        elif max(workload.empty_places(time)) < BEGIN and not self._is_last_ready(time):
+            half_time = self._latest_start(time) + self.spec.at_most / 2
+            self.check(since < half_time, time, BLOCKED_BY_BROKEN_POD)

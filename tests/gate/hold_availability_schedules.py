@@ -1,0 +1,287 @@
+"""Draws the availability model's scenes: workloads, nodes and their drains.
+
+Every duration is drawn here, so the plays with and without Usher get the same ones.
+"""
+
+import math
+import random
+from dataclasses import dataclass, fields, replace
+from enum import StrEnum
+from typing import NamedTuple
+
+from tests.gate.hold_callers import STYLES
+
+PER_CLUSTER = 12
+"""The pods of one scene. Each counts as a schedule."""
+SPARE = "spare"
+"""The node that nothing drains."""
+NEVER = math.inf
+LONG_LIMIT = 12 * 3600
+"""An ``atMost`` that no drain of a healthy workload reaches."""
+ALL_AT_ONCE = "all at once"
+IN_GROUPS = "in two groups"
+"""The tool calls for the second group when the first is gone, as Karpenter does."""
+
+
+class Fault(NamedTuple):
+    """The pod in one of a workload's places stops being ready."""
+
+    place: int
+    after: float
+    """Seconds after the first drain begins. If negative, the pod was broken before."""
+    is_lasting: bool
+    """Whether the pod's replacements are broken too."""
+
+
+@dataclass(frozen=True)
+class WorkloadSpec:
+    name: str
+    kind: str
+    nodes: tuple[str, ...]
+    """For each of its places, the node of the first pod."""
+    at_most: int
+    recreation: float = 0.01
+    """How long the workload's controller takes to create a replacement."""
+    startup: float = 3
+    grace: int = 0
+    strategy: str = "RollingUpdate"
+    is_tied: bool = False
+    """Whether a replacement can run only on the node of the pod that it replaces."""
+    needs: str = ""
+    """The workload that must have a ready pod before a replacement can start."""
+    follows: bool = False
+    """Whether running pods are also unready while that workload is down."""
+    faults: tuple[Fault, ...] = ()
+    stuck_nodes: tuple[str, ...] = ()
+    """The nodes of the extra pods of a stuck rollout, which never become ready."""
+    budget: int = 0
+    """The ``maxUnavailable`` of its PDB, or 0 without a PDB."""
+    has_responder: bool = False
+    busy_seconds: float = 0
+    """For how long a second policy holds the pods. A Job then ends."""
+
+    @property
+    def size(self):
+        return len(self.nodes)
+
+    @property
+    def quarter(self):
+        return math.ceil(self.size / 4)
+
+    @property
+    def is_service(self):
+        return self.kind != "Job"
+
+    @property
+    def takes_turns(self):
+        return self.is_service and self.size > 1 and not self.budget
+
+
+class Ending(StrEnum):
+    """What happens to a drained node."""
+
+    REBOOT = "reboot and uncordon"
+    REPLACE = "remove, and add a new node"
+    REMOVE = "remove"
+
+
+class OnTimeout(StrEnum):
+    FORCE = "delete the remaining pods"
+    GIVE_UP = "uncordon and give up"
+    START_OVER = "uncordon, and drain again after the pause"
+    RESUME = "keep the cordon, and resume after the pause"
+
+
+@dataclass(frozen=True)
+class DrainSpec:
+    node: str
+    style: str = ALL_AT_ONCE
+    ending: Ending = Ending.REBOOT
+    boot_seconds: float = 5
+    timeout: float | None = None
+    """When the first attempt times out or is interrupted."""
+    on_timeout: OnTimeout = OnTimeout.RESUME
+    pause: float = 0
+
+
+@dataclass(frozen=True)
+class Scene:
+    workloads: tuple[WorkloadSpec, ...]
+    drains: tuple[DrainSpec, ...]
+    period: float = 5
+    """The time between a tool's retries."""
+    is_parallel: bool = False
+    spare_room: float = math.inf
+    """How many more pods fit on the spare node. The other nodes are full."""
+    order: int = 0
+    """The seed of the order in which the tools call for the pods."""
+    has_surge: bool = True
+    restarts: bool = False
+    read_seconds: float | None = None
+
+    def describe(self):
+        return [
+            _describe(self, skip=("workloads", "drains")),
+            *map(_describe, self.workloads),
+            *map(_describe, self.drains),
+        ]
+
+
+def _describe(spec, skip=()):
+    """Leave out the fields that have their default."""
+    shown = [
+        f"{field.name}={value}"
+        for field in fields(spec)
+        if field.name not in skip and (value := getattr(spec, field.name)) != field.default
+    ]
+    return f"{type(spec).__name__}({', '.join(shown)})"
+
+
+class _Chance(random.Random):
+    def pick(self, *choices):
+        return self.choice(choices)
+
+    def happens(self, probability):
+        return self.random() < probability
+
+
+def draw(seed):
+    """The themes take turns, so that even a short run has the rare combinations."""
+    themes = (_anything, _healthy, _tied_beside_held, _resumed, _anything, _degraded)
+    return themes[seed % len(themes)](_Chance(seed))
+
+
+def _anything(chance, *given):
+    """Draw a scene around the ``given`` workloads, which may use node-0 and the spare node."""
+    nodes = [f"node-{number}" for number in range(chance.pick(1, 1, 2, 3))]
+    workloads = list(given)
+    for size in _sizes(chance, PER_CLUSTER - sum(each.size for each in given)):
+        spec = _workload(chance, f"app{len(workloads)}", size, nodes)
+        workloads.append(_with_trouble(chance, spec, workloads))
+    restarts, read_seconds = chance.pick((False, None), (False, None), (False, 0.2), (True, None))
+    return Scene(
+        tuple(workloads),
+        tuple(_drain(chance, node) for node in nodes),
+        period=chance.pick(5, 5, 5, 10, 10, 10, 20, 20, 20, 65),
+        is_parallel=chance.happens(0.5),
+        spare_room=chance.pick(math.inf, math.inf, math.inf, 0, 2, 5),
+        order=chance.randrange(1000),
+        has_surge=chance.happens(0.8),
+        restarts=restarts,
+        read_seconds=read_seconds,
+    )
+
+
+def _healthy(chance):
+    """Every replacement starts, so the drains must end without the help of ``atMost``."""
+    scene = _anything(chance)
+    nodes = [drain.node for drain in scene.drains]
+    workloads = [
+        replace(_workload(chance, f"app{number}", size, nodes), at_most=LONG_LIMIT)
+        for number, size in enumerate(_sizes(chance, PER_CLUSTER))
+    ]
+    period = chance.pick(1, 1, 5, 5, 5, 5, 10, 20, 20, 20, 65, 65, 400)
+    return replace(scene, workloads=tuple(workloads), spare_room=math.inf, period=period)
+
+
+def _tied_beside_held(chance):
+    database = WorkloadSpec(
+        "db",
+        chance.pick("StatefulSet", "StatefulSet", "Deployment"),
+        ("node-0",) * chance.pick(1, 1, 1, 2),
+        at_most=chance.pick(40, 120),
+        strategy=chance.pick("RollingUpdate", "Recreate"),
+        is_tied=True,
+    )
+    held = chance.pick(
+        WorkloadSpec("job", "Job", ("node-0",), at_most=60, busy_seconds=150),
+        WorkloadSpec("web", "Deployment", ("node-0",), at_most=90, startup=40, needs="db"),
+        WorkloadSpec("web", "Deployment", ("node-0",) * 2, at_most=90, startup=40, needs="db"),
+    )
+    return _with_first_drain(_anything(chance, database, held), DrainSpec("node-0"))
+
+
+def _resumed(chance):
+    kind, size = chance.pick("StatefulSet", "Deployment"), chance.pick(3, 3, 4)
+    store = WorkloadSpec("store", kind, ("node-0",) * size, at_most=90, startup=20)
+    drain = DrainSpec("node-0", timeout=chance.pick(8, 18), pause=chance.pick(110, 160))
+    return _with_first_drain(replace(_anything(chance, store), spare_room=math.inf), drain)
+
+
+def _degraded(chance):
+    nodes = (chance.pick(SPARE, SPARE, "node-0"), *("node-0",) * chance.pick(2, 3))
+    fault = Fault(0, -600, is_lasting=True)
+    kind = chance.pick("Deployment", "StatefulSet")
+    broken = WorkloadSpec("broken", kind, nodes, at_most=180, faults=(fault,))
+    stuck = WorkloadSpec("stuck", "Deployment", nodes[1:], at_most=180, stuck_nodes=nodes[:1])
+    scene = replace(_anything(chance, broken, stuck), spare_room=math.inf)
+    return _with_first_drain(scene, DrainSpec("node-0"))
+
+
+def _with_first_drain(scene, drain):
+    return replace(scene, drains=(drain, *scene.drains[1:]))
+
+
+def _sizes(chance, total):
+    while total:
+        size = min(total, chance.pick(1, 1, 1, 1, 2, 2, 3, 4, 5, 9))
+        total -= size
+        yield size
+
+
+def _workload(chance, name, size, nodes):
+    kind = chance.pick(*["Deployment"] * 3, "StatefulSet", "StatefulSet", "ReplicaSet", "Job")
+    recreation, startup = chance.pick((0.01, 3), (0.01, 3), (1, 8), (1, 8), (3, 40))
+    spec = WorkloadSpec(
+        name,
+        kind,
+        tuple(chance.pick(*nodes, *nodes, *nodes, SPARE) for _ in range(size)),
+        at_most=chance.pick(40, 60, 130),
+        recreation=recreation,
+        startup=startup,
+        grace=chance.pick(0, 2, 2, 30),
+    )
+    if kind == "Job":
+        return replace(spec, busy_seconds=chance.pick(0, 50, 150))
+    if kind == "Deployment" and chance.happens(0.25):
+        spec = replace(spec, strategy="Recreate")
+    has_responder = chance.happens(0.08)
+    # A PDB that refuses can make a responder wait forever. The node model covers that pair.
+    budget = 99 if has_responder else 1
+    return replace(
+        spec,
+        has_responder=has_responder,
+        budget=budget if chance.happens(0.15) else 0,
+        busy_seconds=50 if chance.happens(0.1) else 0,
+    )
+
+
+def _with_trouble(chance, spec, earlier):
+    if not spec.is_service:
+        return spec
+    spec = replace(spec, is_tied=chance.happens(0.2))
+    services = [each.name for each in earlier if each.is_service]
+    if services and chance.happens(0.25):
+        spec = replace(spec, needs=chance.choice(services), follows=chance.happens(0.5))
+    if chance.happens(0.1):
+        spec = replace(spec, **{chance.pick("startup", "recreation"): NEVER})
+    if chance.happens(0.2):
+        places = range(min(spec.size, chance.pick(1, 1, 2)))
+        faults = [Fault(n, chance.pick(-600, -30, 12, 47), chance.happens(0.5)) for n in places]
+        spec = replace(spec, faults=tuple(faults))
+    if (spec.kind, spec.strategy) == ("Deployment", "RollingUpdate") and chance.happens(0.15):
+        spec = replace(spec, stuck_nodes=(chance.pick(SPARE, *spec.nodes),) * spec.quarter)
+    return spec
+
+
+def _drain(chance, node):
+    drain = DrainSpec(
+        node,
+        style=chance.pick(ALL_AT_ONCE, ALL_AT_ONCE, IN_GROUPS, *STYLES),
+        ending=chance.pick(Ending.REBOOT, Ending.REBOOT, *Ending),
+        boot_seconds=chance.pick(5, 40),
+    )
+    if not chance.happens(0.3):
+        return drain
+    timeout, pause = chance.pick(18, 43, 103), chance.pick(20, 150)
+    return replace(drain, timeout=timeout, on_timeout=chance.pick(*OnTimeout), pause=pause)
