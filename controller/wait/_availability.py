@@ -139,13 +139,14 @@ class AvailabilityAddOn(AddOn):
         pods = {pod.uid: pod for pod in self._index.replicas(key)}
         evicted = [hold for hold in holds if hold.metadata.name not in pods]
         sizes = (hold.status.workload.size for hold in evicted)
+        replicas = [self._replica(pod) for pod in pods.values()]
         workload = Workload(
             key.name,
-            [self._replica(pod) for pod in pods.values()],
+            replicas,
             max(len(pods) + self._index.missing(key), *sizes, 0),
             self._has_surge and not self._core.is_standing_down(),
             self._index.has_newly_ready_pod(key),
-            max((hold.status.workload.ready for hold in evicted), default=0),
+            _ready_before_turns(holds, replicas),
             desired,
         )
         called = {
@@ -243,6 +244,7 @@ class AvailabilityAddOn(AddOn):
             lists_surge=SURGE_RESPONDER in to_eviction_candidate(pod, now).responders,
             first_call=held.hold.metadata.creation_timestamp,
             at_most=availability_limit(held.inputs),
+            most_ready=held.hold.status.workload.ready,
         )
 
     def _turn_of(self, key: Key, holds: list[EvictionHold], now: datetime) -> WorkloadTurn:
@@ -264,6 +266,13 @@ class AvailabilityAddOn(AddOn):
         if goes_last or (answer.problem and has_new_problem):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
+
+
+def _ready_before_turns(holds: list[EvictionHold], replicas: list[Replica]) -> int:
+    """Count the ready pods that a workload had before the turns that have been used."""
+    available = {each.uid for each in replicas if each.is_available}
+    answers = (hold.status.workload for hold in holds if hold.metadata.name not in available)
+    return max((each.ready for each in answers if each.awaits_replacement), default=0)
 
 
 def _awaited_pod(hold: EvictionHold) -> str:

@@ -33,6 +33,11 @@ class Applicant(NamedTuple):
     """Whether it has surge among its own responders, so that its replacement comes first."""
     first_call: datetime | None = None
     at_most: timedelta = timedelta.max
+    most_ready: int = 0
+    """The most ready pods that its workload has had during its wait, or 0 if that is unknown."""
+
+    def has_waited_half(self, now: datetime) -> bool:
+        return self.first_call is not None and now - self.first_call >= self.at_most / 2
 
 
 class Workload(NamedTuple):
@@ -75,22 +80,26 @@ def plan_answers(
     available, places = workload.available, _free_places(workload, applicants, now)
     turn.observe(WorkloadState(available, places=places), now)
     answers, in_line = {}, []
+    are_all_called = available <= {pod.uid for pod in applicants}
     for pod in applicants:
         protection = choose_protection(
             workload.name, workload.size, has_pdb=pod.has_pdb, has_surge=workload.has_surge
         )
         is_alone = protection in (Protection.SURGE, Protection.NONE)
         answers[pod.uid] = WorkloadAnswer(workload.name, protection, may_go_down=is_alone)
-        if protection is Protection.TURNS and pod.wants_turn and pod.uid in available:
+        if protection is not Protection.TURNS or pod.uid not in available:
+            continue
+        answers[pod.uid] = answers[pod.uid]._replace(
+            may_go_down=are_all_called, ready=max(len(available), workload.ready_before)
+        )
+        if pod.wants_turn:
             turn.note_yes(pod.name, pod.uid, pod.last_call, now)
             in_line.append(pod)
     for pod in in_line:
         ahead = turn.pod_ahead_of(pod.uid, now)
         if places <= 0 or ahead:
             answers[pod.uid] = answers[pod.uid]._replace(
-                problem=_problem(workload, ahead, places),
-                room_since=turn.room_since,
-                may_go_down=len(in_line) == len(available),
+                problem=_problem(workload, ahead, places), room_since=turn.room_since
             )
         else:
             turn.take(pod.name, pod.uid, now)
@@ -112,7 +121,11 @@ def _free_places(workload: Workload, applicants: Collection[Applicant], now: dat
     size = workload.size - min(len(stuck), unavailable - emptied)
     size = min(size, workload.desired or size)
     places = max_unavailable(size) - max(size - available, 0)
-    if not emptied and len(stuck | broken) == unavailable:
+    # If the drain has evicted a broken pod, only the count shows that its place was empty before.
+    has_lost_no_pod = any(
+        0 < each.most_ready <= available and each.has_waited_half(now) for each in waiting
+    )
+    if not emptied and (has_lost_no_pod or len(stuck | broken) == unavailable):
         places = max(places, 1)
     if workload.may_lose_a_pod_to_its_rollout:
         places -= 1
@@ -136,11 +149,7 @@ def _stuck_pods(workload: Workload, waiting: Collection[Applicant], now: datetim
 
 def _broken_pods(workload: Workload, waiting: Collection[Applicant], now: datetime) -> set[str]:
     """Return the pods that were unready before a drain which has waited half of ``atMost``."""
-    starts = [
-        each.first_call
-        for each in waiting
-        if each.first_call and now - each.first_call >= each.at_most / 2
-    ]
+    starts = [each.first_call for each in waiting if each.first_call and each.has_waited_half(now)]
     if not starts:
         return set()
     start = max(starts)

@@ -40,7 +40,10 @@ def concerns_workload(hold: EvictionHold) -> bool:
 
 def wants_turn(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> bool:
     """Whether nothing but a turn keeps the pod from being evicted."""
-    without_turn = hold.with_status(workload=WorkloadStatus())
+    stored, workload = hold.status.workload, WorkloadStatus()
+    if stored.takes_turns:  # a pod that goes last can still use a turn after its atMost
+        workload = WorkloadStatus(protection=stored.protection, last=stored.last)
+    without_turn = hold.with_status(workload=workload)
     return hold.is_open and decide_hold(without_turn, inputs, now).awaits_workload
 
 
@@ -60,7 +63,7 @@ class WorkloadAnswer(NamedTuple):
     problem: str = ""
     """Why a pod that wants a turn has none."""
     ready: int = 0
-    """With a turn, the number of pods that must be ready again before its place is free."""
+    """The workload's ready pods. After a turn, the place is free when as many are ready again."""
     room_since: datetime | None = None
     """Since when the workload has had a free place, which another pod may get first."""
     may_go_down: bool = False
@@ -121,7 +124,9 @@ def _next_status(stored: WorkloadStatus, answer: WorkloadAnswer, now: datetime) 
             ready=stored.ready,
             problem=problem,
         )
-    return status
+    if stored.takes_turns and not stored.ready:
+        return status  # an older release began this wait, and may have evicted pods since
+    return replace(status, ready=max(stored.ready, answer.ready))
 
 
 def record_replacement(hold: EvictionHold, *, is_ready: bool = True) -> EvictionHold:

@@ -124,7 +124,7 @@ class WorkloadStatus(ApiType):
     @property
     def awaits_replacement(self) -> bool:
         """Whether the pod has had a turn, and its workload has not recovered from that."""
-        return bool(self.size or self.ready)
+        return bool(self.size or (self.ready and self.turn_time))
 
     @property
     def is_surged(self) -> bool:

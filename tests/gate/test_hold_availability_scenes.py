@@ -1,0 +1,30 @@
+"""The smallest scenes of the faults that the availability model has found."""
+
+import pytest
+
+from tests.gate import hold_availability_model
+from tests.gate.hold_availability_schedules import DrainSpec, Fault, Scene, WorkloadSpec
+
+NODE = "node-0"
+JOB = WorkloadSpec("job", "Job", (NODE,), at_most=60, busy_seconds=150)
+
+
+def drain(*workloads, drains=None, **options):
+    """Play a scene that must need no exception, and return its workloads by name."""
+    scene = Scene(workloads, drains or (DrainSpec(NODE),), **options)
+    result = hold_availability_model.run(0, scene)
+    assert not result.violations, result.report()
+    assert not result.exceptions, result.report()
+    return result.cluster.workloads
+
+
+def test_last_ready_pod_of_a_pair_still_goes_last_after_at_most():
+    after = drain(WorkloadSpec("db", "StatefulSet", (NODE,) * 2, at_most=40, is_tied=True), JOB)
+    assert after["db"].outages[0].start >= after["job"].pods[0].deleted
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_evicted_broken_pod_keeps_its_place_for_only_half_of_at_most(kind):
+    faults = (Fault(0, -600, is_lasting=True),)
+    after = drain(WorkloadSpec("web", kind, (NODE,) * 4, at_most=180, faults=faults))
+    assert not after["web"].outages
