@@ -10,7 +10,7 @@ from tests.controller import objects
 from tests.controller.program import reasons, states
 from tests.gate.hold_availability_schedules import NEVER
 from tests.gate.hold_world import HoldWorld, NodeLink, instant
-from tests.gate.simulation import BUDGETS
+from tests.gate.simulation import BUDGETS, HOLDS
 from tests.webhook.gate.world import FAILOVER
 
 RESPONDER_SECONDS = 20
@@ -31,15 +31,18 @@ class ClusterApi(HoldWorld):
         self.changed, cluster.on_change = self._run_responder, self._publish
         self._publish()
 
+    def uid_of(self, pod):
+        return objects.uid(1_000_000 + self.cluster.pods.index(pod))
+
     def _publish(self):
         now = self.seconds
         for node in self.cluster.nodes.values():
             if self._has_changed(node, node.cordons.is_open, node.is_removed):
                 self._publish_node(node)
-        for number, pod in enumerate(self.cluster.pods):
+        for pod in self.cluster.pods:
             phase = (pod.node, pod.started, pod.deleted, pod.ready.is_open, now < pod.busy_until)
             if self._has_changed(pod, phase if now < pod.gone else None):
-                self._publish_pod(pod, objects.uid(1_000_000 + number))
+                self._publish_pod(pod, self.uid_of(pod))
         for each in self.cluster.workloads.values():
             if self._has_changed(each, each.replicas, each.active_pods, each.ready_pods(now)):
                 self._publish_workload(each)
@@ -75,6 +78,12 @@ class ClusterApi(HoldWorld):
             for replica_set in (f"{name}-{_OLD}", f"{name}-{_NEW}"):
                 metadata = {"uid": f"replicasets-{replica_set}", **_owned_by("Deployment", name)}
                 self.put(REPLICA_SETS.name, replica_set, metadata=metadata)
+
+    def write_hold(self, document):
+        stored = self.store.stored[HOLDS].get(document["metadata"]["name"])
+        created = stored["metadata"]["creationTimestamp"] if stored else _timestamp(self.seconds)
+        metadata = document["metadata"] | {"creationTimestamp": created}
+        return super().write_hold(document | {"metadata": metadata})
 
     def scale(self, name, document):
         version = self.find(DEPLOYMENTS.name, name)["metadata"]["resourceVersion"]

@@ -44,6 +44,13 @@ def users_responder(second):
     return second.lacks_node and any(pod.spec.has_responder for pod in second.remaining_neighbors)
 
 
+def neighbor_under_pdb(second):
+    """A PDB delays the node's drain. A pod that goes last does not wait for a PDB."""
+    return second.lacks_node and any(
+        pod.refused <= second.time for pod in second.remaining_neighbors
+    )
+
+
 def node_left_cordoned(second):
     """An interrupted tool has left the node cordoned, and the replacement waits for it."""
     nodes = {pod.node for pod in second.workload.pods if pod.node}
@@ -60,7 +67,7 @@ def tool_order(second):
 def broke_by_itself(second):
     """The last ready pod broke by itself. A faster drain would have replaced it sooner."""
     start = second.outage_start
-    return start < BEGIN or any(pod.broke == start for pod in second.workload.pods)
+    return start < BEGIN or any(abs(pod.broke - start) < 0.001 for pod in second.workload.pods)
 
 
 def no_spare_room(second):
@@ -80,6 +87,7 @@ def needed_workload_down(second):
 
 EXCEPTIONS = (
     users_responder,
+    neighbor_under_pdb,
     node_left_cordoned,
     tool_order,
     broke_by_itself,

@@ -85,6 +85,8 @@ class Pod:
     started: float = NEVER
     """When it had a node and the workload that it needs."""
     broke: float = NEVER
+    refused: float = NEVER
+    """When its PDB first refused its eviction."""
     deleted: float = NEVER
     gone: float = NEVER
     is_evicted: bool = False

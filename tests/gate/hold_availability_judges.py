@@ -60,6 +60,14 @@ class PodJudge(Judge):
     def _is_last_ready(self, time):
         return self.spec.is_service and self.workload.ready_pods(time) == [self.pod]
 
+    def _is_among_last(self, time):
+        """Whether drains have called for every ready pod, so that all would go at the limit."""
+        ready = self.workload.ready_pods(time)
+        are_called = all(pod.calls and pod.calls[0].began <= time for pod in ready)
+        return self._is_last_ready(time) or (
+            self.spec.takes_turns and self.pod in ready and are_called
+        )
+
     @property
     def _is_surged(self):
         return self.scene.has_surge and self.spec.kind == "Deployment" and self.spec.size == 1
@@ -104,6 +112,8 @@ class PodJudge(Judge):
             first_limit = self._clock_start(time, lambda *_: False) + self.spec.at_most - SLACK
             self.check(time >= first_limit, time, EARLY)
             self.check(time >= self._earliest_limit(time), time, SKIPPED_TURN)
+        if self._is_surged and self.spec.has_responder:
+            return  # a user's responder runs before surge, which is meant to save the pod
         if self._is_last_ready(time) and not self._unseen_failures(time):
             for other in self._neighbors(time):
                 is_held = other._must_be_held(time)
@@ -127,9 +137,7 @@ class PodJudge(Judge):
         if len(empty) < spec.quarter:
             return True
         first_call = min(pod.calls[0].began for pod in self.workload.pods if pod.calls)
-        drain_began = max(
-            (each.start for each in self.pod.node.cordons if each.start <= time), default=BEGIN
-        )
+        drain_began = self._latest_start(time) + SLACK  # Usher sees a drain only through its calls
         return (
             time >= first_call + spec.at_most / 2 - SLACK
             and max(empty) < drain_began
@@ -176,7 +184,7 @@ class PodJudge(Judge):
     def _may_go_last(self, time):
         """A neighbor whose hold has ended leaves only at the tool's next retry."""
         recent = [time, *moments(time - self.scene.period - self.delay, time)]
-        return any(map(self._is_last_ready, recent)) and any(
+        return any(map(self._is_among_last, recent)) and any(
             other.pod.calls[0].began <= time + SLACK and other._may_be_held(each)
             for each in recent
             for other in self._neighbors(each)

@@ -77,7 +77,7 @@ class UsherPlay(PlainPlay):
         self.check(not self._api.evictor_calls, self.cluster.seconds, "Usher evicted a pod itself")
 
     async def _ask_gate(self, pod):
-        denial = await self._usher.answer("jane", pod.name)
+        denial = await self._usher.answer("jane", pod.name, self._api.uid_of(pod))
         limit = limit_in(denial)
         if limit and pod.deleted == NEVER and not pod.spec.has_responder:
             self._check_status(pod, limit)
@@ -123,7 +123,11 @@ def run(seed, scene=None):
     plain = virtual_time.run(PlainPlay(scene).play())
     with capture_logs():
         protected = play(seed, UsherPlay(scene, seed))
-    cluster = protected.cluster
+    return _judge(seed, protected, plain)
+
+
+def _judge(seed, protected, plain):
+    cluster, scene = protected.cluster, protected.scene
     downtime = DowntimeJudge(cluster, plain.cluster, max(cluster.seconds, plain.cluster.seconds))
     for name in cluster.workloads:
         downtime.compare(name)

@@ -16,7 +16,6 @@ class Upgrade:
 
     def __init__(self, cluster, ask_gate):
         self._cluster, self._scene, self._ask_gate = cluster, cluster.scene, ask_gate
-        self._first_refusals = {}
 
     async def run(self):
         if self._scene.is_parallel:
@@ -105,8 +104,8 @@ class Upgrade:
 
     def _handle_refusal(self, pod):
         cluster = self._cluster
-        if pod not in self._first_refusals:
-            self._first_refusals[pod] = cluster.seconds
+        if pod.refused == NEVER:
+            pod.refused = cluster.seconds
             cluster.log(pod, "refused by its PDB")
-        elif cluster.seconds > self._first_refusals[pod] + BUDGET_PATIENCE:
+        elif cluster.seconds > pod.refused + BUDGET_PATIENCE:
             cluster.delete(pod, "deleted by the tool")

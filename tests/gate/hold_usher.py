@@ -63,11 +63,11 @@ class Usher:
         )
         self._replicas = {}
 
-    async def answer(self, user, pod):
+    async def answer(self, user, pod, uid=""):
         """Ask the gate about a ``pods/eviction`` call. Return its denial, or ""."""
         replicas = list(self._replicas.values())
         ready = [each for each in replicas if not each.gate.not_ready_reason()]
-        status = await self._world.chance.choice(ready or replicas).answer(user, pod, "")
+        status = await self._world.chance.choice(ready or replicas).answer(user, pod, uid)
         return status.get("message", "")
 
     async def run_gates(self):

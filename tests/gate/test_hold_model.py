@@ -10,10 +10,12 @@ from datetime import timedelta
 
 import pytest
 
-from controller.wait import _availability_plan
+from controller.wait import _availability, _availability_plan
+from rules._hold import availability as product_availability
 from rules._hold import clock as product_clock
 from rules._hold.conditions import PolicyWait
 from tests.gate import (
+    hold_availability_downtime,
     hold_availability_judges,
     hold_availability_model,
     hold_availability_schedules,
@@ -57,6 +59,30 @@ def test_model_notices_if_one_pod_too_many_gets_a_turn(monkeypatch):
     allowed = _availability_plan.max_unavailable
     monkeypatch.setattr(_availability_plan, "max_unavailable", lambda size: allowed(size) + 1)
     assert availability_model_reports(hold_availability_judges.EARLY)
+
+
+@pytest.mark.parametrize(
+    "message", [hold_availability_downtime.WORSE, hold_availability_judges.NOT_LAST]
+)
+def test_model_notices_if_no_pod_goes_last(monkeypatch, message):
+    monkeypatch.setattr(_availability, "plan_last_place", lambda *_, **__: None)
+    assert availability_model_reports(message)
+
+
+def test_model_notices_if_time_with_room_counts_toward_the_limit(monkeypatch):
+    monkeypatch.setattr(product_availability, "_BRIEF_ROOM", timedelta.max)
+    assert availability_model_reports(hold_availability_judges.SKIPPED_TURN)
+
+
+def test_model_notices_if_a_broken_pod_keeps_its_place(monkeypatch):
+    monkeypatch.setattr(_availability_plan.Applicant, "has_waited_half", lambda *_: False)
+    assert availability_model_reports(hold_availability_judges.BLOCKED_BY_BROKEN_POD)
+
+
+def test_model_notices_if_a_stuck_rollout_takes_a_place(monkeypatch):
+    monkeypatch.setattr(_availability_plan, "_stuck_pods", lambda *_: set())
+    monkeypatch.setattr(_availability_plan.Workload, "desired", None)
+    assert availability_model_reports(hold_availability_judges.BLOCKED_BY_ROLLOUT)
 
 
 def test_model_notices_if_every_limit_is_doubled(monkeypatch):
