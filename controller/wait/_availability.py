@@ -138,17 +138,7 @@ class AvailabilityAddOn(AddOn):
             return None
         pods = {pod.uid: pod for pod in self._index.replicas(key)}
         evicted = [hold for hold in holds if hold.metadata.name not in pods]
-        sizes = (hold.status.workload.size for hold in evicted)
-        opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods.values())
-        workload = Workload(
-            key.name,
-            [self._replica(pod) for pod in pods.values()],
-            max(len(pods) + self._index.missing(key), *sizes, 0),
-            self._has_surge and not opts_out and not self._core.is_standing_down(),
-            self._index.has_newly_ready_pod(key),
-            max((hold.status.workload.ready for hold in evicted), default=0),
-            desired,
-        )
+        workload = self._workload(key, pods, holds)._replace(desired=desired)
         called = {
             uid: _HeldPod(hold, inputs[uid])
             for hold in holds
@@ -170,6 +160,21 @@ class AvailabilityAddOn(AddOn):
             await self._note_replacement(hold, workload)
         nodes = {called[uid].hold.spec.node for uid, each in answers.items() if each.may_go_down}
         return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
+
+    def _workload(
+        self, key: Key, pods: dict[str, CachedPod], holds: list[EvictionHold]
+    ) -> Workload:
+        replicas = [self._replica(pod) for pod in pods.values()]
+        sizes = (hold.status.workload.size for hold in holds if hold.metadata.name not in pods)
+        opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods.values())
+        return Workload(
+            key.name,
+            replicas,
+            size=max(len(pods) + self._index.missing(key), *sizes, 0),
+            has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
+            has_newly_ready_pod=self._index.has_newly_ready_pod(key),
+            ready_before=_ready_before_turns(holds, replicas),
+        )
 
     async def _read_unready_pods(self, key: Key) -> int | None:
         """Read since when each is unready. In a rollout, return the desired replicas if known."""
@@ -244,6 +249,7 @@ class AvailabilityAddOn(AddOn):
             lists_surge=SURGE_RESPONDER in to_eviction_candidate(pod, now).responders,
             first_call=held.hold.metadata.creation_timestamp,
             at_most=availability_limit(held.inputs),
+            most_ready=held.hold.status.workload.ready,
         )
 
     def _turn_of(self, key: Key, holds: list[EvictionHold], now: datetime) -> WorkloadTurn:
@@ -265,6 +271,13 @@ class AvailabilityAddOn(AddOn):
         if goes_last or (answer.problem and has_new_problem):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
+
+
+def _ready_before_turns(holds: list[EvictionHold], replicas: list[Replica]) -> int:
+    """Count the ready pods that a workload had before the turns that have been used."""
+    available = {each.uid for each in replicas if each.is_available}
+    answers = (hold.status.workload for hold in holds if hold.metadata.name not in available)
+    return max((each.ready for each in answers if each.awaits_replacement), default=0)
 
 
 def _awaited_pod(hold: EvictionHold) -> str:
