@@ -52,8 +52,8 @@ HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "size": "The workload's pods at that turn. After the eviction, the pod counts as "
         "unavailable until there are this many again.",
         "problem": "Why the pod has no turn. While this is set, turnTime allows no eviction.",
-        "ready": "The workload's ready pods at that turn. After the eviction, the pod's place "
-        "stays taken until there are this many again.",
+        "ready": "The workload's ready pods at that turn, or else the most during this wait. "
+        "After a turn, the pod's place stays taken until there are this many again.",
         "last": "Set if the pod's eviction can take its workload down, so that it goes last.",
     },
     LastPlace: {

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
@@ -387,7 +387,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
@@ -599,8 +599,8 @@ spec:
                     description: Turns, Surge, PodDisruptionBudget or None.
                     type: string
                   ready:
-                    description: The workload's ready pods at that turn. After the eviction, the pod's place stays taken until
-                      there are this many again.
+                    description: The workload's ready pods at that turn, or else the most during this wait. After a turn,
+                      the pod's place stays taken until there are this many again.
                     format: int32
                     type: integer
                   size:
@@ -633,7 +633,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     api-approved.kubernetes.io: unapproved, installed by Usher where Kubernetes does not serve this group itself
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
@@ -836,7 +836,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     api-approved.kubernetes.io: unapproved, installed by Usher where Kubernetes does not serve this group itself
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
@@ -1277,7 +1277,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -52,7 +52,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -101,7 +101,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -152,7 +152,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -200,7 +200,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -267,7 +267,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -317,7 +317,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -364,7 +364,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -452,7 +452,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -495,7 +495,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -545,7 +545,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -576,7 +576,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   policyName: usher-only-bundles
   validationActions:
@@ -590,7 +590,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   policyName: usher-gate
   validationActions:
@@ -607,7 +607,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   policyName: usher-holds
   validationActions:

@@ -218,8 +218,8 @@ spec:
                   ready:
                     type: integer
                     format: int32
-                    description: The workload's ready pods at that turn. After the eviction, the pod's
-                      place stays taken until there are this many again.
+                    description: The workload's ready pods at that turn, or else the most during this
+                      wait. After a turn, the pod's place stays taken until there are this many again.
                   last:
                     type: object
                     description: Set if the pod's eviction can take its workload down, so that it goes
