@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from controller.wait._turns import WorkloadState, WorkloadTurn
 from rules._availability import Protection, choose_protection, max_unavailable, replaces_early
 from rules._hold.availability import WorkloadAnswer
+from rules._hold.record import CLOCK_ERROR
 
 _PAIR: Final = 2
 
@@ -121,10 +122,7 @@ def _free_places(workload: Workload, applicants: Collection[Applicant], now: dat
     size = workload.size - min(len(stuck), unavailable - emptied)
     size = min(size, workload.desired or size)
     places = max_unavailable(size) - max(size - available, 0)
-    # If the drain has evicted a broken pod, only the count shows that its place was empty before.
-    has_lost_no_pod = any(
-        0 < each.most_ready <= available and each.has_waited_half(now) for each in waiting
-    )
+    has_lost_no_pod = any(_has_lost_no_pod(workload, each, now) for each in waiting)
     if not emptied and (has_lost_no_pod or len(stuck | broken) == unavailable):
         places = max(places, 1)
     if workload.may_lose_a_pod_to_its_rollout:
@@ -156,6 +154,20 @@ def _broken_pods(workload: Workload, waiting: Collection[Applicant], now: dateti
     return {
         each.uid for each in workload.replicas if each.unready_since and each.unready_since < start
     }
+
+
+def _has_lost_no_pod(workload: Workload, pod: Applicant, now: datetime) -> bool:
+    """Whether a pod has waited half of ``atMost``, and only for places that were empty before.
+
+    If the drain has evicted a broken pod, its replacement is new, so only the count shows this.
+    A pod that is unready since the second half may replace one that has had a turn.
+    """
+    if not (pod.has_waited_half(now) and 0 < pod.most_ready <= len(workload.available)):
+        return False
+    if len(workload.replicas) < workload.size:
+        return False
+    times = (each.unready_since for each in workload.replicas if not each.is_available)
+    return all(since and not pod.has_waited_half(since + CLOCK_ERROR) for since in times)
 
 
 def _size_to_restore(workload: Workload, pod: Applicant) -> int:

@@ -28,3 +28,10 @@ def test_evicted_broken_pod_keeps_its_place_for_only_half_of_at_most(kind):
     faults = (Fault(0, -600, is_lasting=True),)
     after = drain(WorkloadSpec("web", kind, (NODE,) * 4, at_most=180, faults=faults))
     assert not after["web"].outages
+
+
+def test_recovery_of_a_broken_pod_frees_no_place_that_the_drain_emptied():
+    faults = (Fault(0, -600, is_lasting=False),)
+    spec = WorkloadSpec("web", "StatefulSet", (NODE,) * 4, at_most=100, startup=70, faults=faults)
+    _, first, second, _ = sorted(pod.deleted for pod in drain(spec)["web"].pods[:4])
+    assert second - first > 35
