@@ -6,7 +6,7 @@ never a whole workload.
 
 from typing import NamedTuple
 
-from tests.gate.hold_availability_history import Workload
+from tests.gate.hold_availability_history import INSTANT, Workload
 from tests.gate.hold_world import BEGIN
 
 
@@ -44,8 +44,10 @@ def users_responder(second):
     return second.lacks_node and any(pod.spec.has_responder for pod in second.remaining_neighbors)
 
 
-def neighbor_under_pdb(second):
-    """A PDB delays the node's drain. A pod that goes last does not wait for a PDB."""
+def pdb_decides(second):
+    """A PDB has let the last of several pods go, or refuses to evict a neighbor."""
+    if second.workload.spec.is_left_to_pdb:
+        return second.lacks_node and bool(second.remaining_neighbors)
     return second.lacks_node and any(
         pod.refused <= second.time for pod in second.remaining_neighbors
     )
@@ -60,7 +62,8 @@ def node_left_cordoned(second):
 def tool_order(second):
     """The tool evicted the last pod before it called for a neighbor that Usher then held."""
     return second.lacks_node and any(
-        not pod.calls_in_attempt(second.outage_start) for pod in second.remaining_neighbors
+        not pod.calls_in_attempt(second.outage_start - INSTANT)
+        for pod in second.remaining_neighbors
     )
 
 
@@ -87,7 +90,7 @@ def needed_workload_down(second):
 
 EXCEPTIONS = (
     users_responder,
-    neighbor_under_pdb,
+    pdb_decides,
     node_left_cordoned,
     tool_order,
     broke_by_itself,

@@ -6,6 +6,8 @@ from typing import NamedTuple
 from tests.gate.hold_availability_schedules import NEVER, WorkloadSpec
 from tests.gate.hold_world import BEGIN
 
+INSTANT = 1e-7
+"""Subtract it from the time of a change to see the state before."""
 LONG_AGO = -3600
 """When the first pods were created."""
 

@@ -6,8 +6,8 @@ and a denial by the latest.
 
 from itertools import pairwise
 
-from tests.gate.hold_availability_history import moments
-from tests.gate.hold_availability_schedules import ALL_AT_ONCE
+from tests.gate.hold_availability_history import INSTANT, moments
+from tests.gate.hold_availability_schedules import ALL_AT_ONCE, NEVER
 from tests.gate.hold_judge import RESTART, SLACK, Judge
 from tests.gate.hold_world import BEGIN
 from tests.gate.simulation import GATE_TIMEOUT
@@ -18,7 +18,6 @@ RESET = 60
 """A clock is reset when its condition has been met for so long without a call."""
 SURGE_HANDOVER = 15
 """How long surge may take to notice its limit and undo its changes."""
-INSTANT = 1e-7
 
 EARLY = "was released early"
 SKIPPED_TURN = "skipped its turn after a pause in which its workload had room"
@@ -114,6 +113,8 @@ class PodJudge(Judge):
             self.check(time >= self._earliest_limit(time), time, SKIPPED_TURN)
         if self._is_surged and self.spec.has_responder:
             return  # a user's responder runs before surge, which is meant to save the pod
+        if self.spec.is_left_to_pdb:
+            return
         if self._is_last_ready(time) and not self._unseen_failures(time):
             for other in self._neighbors(time):
                 is_held = other._must_be_held(time)
@@ -134,7 +135,7 @@ class PodJudge(Judge):
         """A quarter go at a time. After half of ``atMost``, one may go beside older failures."""
         spec, unseen = self.spec, self._unseen_failures(time)
         empty = [since for since in self.workload.empty_places(time) if since not in unseen]
-        if len(empty) < spec.quarter:
+        if len(empty) < spec.quarter or self._looks_scaled_down(time):
             return True
         first_call = min(pod.calls[0].began for pod in self.workload.pods if pod.calls)
         drain_began = self._latest_start(time) + SLACK  # Usher sees a drain only through its calls
@@ -142,6 +143,14 @@ class PodJudge(Judge):
             time >= first_call + spec.at_most / 2 - SLACK
             and max(empty) < drain_began
             and spec.size - len(empty) > 1
+        )
+
+    def _looks_scaled_down(self, time):
+        """Usher counts pods, so it misses one that left without a turn and is never recreated."""
+        return self.spec.recreation == NEVER and any(
+            not (pod.is_evicted and pod.ready.at(pod.deleted - INSTANT))
+            for pod in self.workload.pods
+            if pod.deleted <= time and not pod.prepared
         )
 
     def _must_be_held(self, time):
@@ -178,8 +187,16 @@ class PodJudge(Judge):
             return time <= start + spec.at_most + SURGE_HANDOVER + self.scene.period
         if not (spec.takes_turns and pod.ready.at(time)) or time > start + spec.at_most:
             return False
+        if self._may_count_extra_pods(time):
+            return True
         called = [each for each in self.workload.pods if each.calls and each.calls[0].began <= time]
         return len(called) > spec.quarter or bool(self.workload.empty_places(time))
+
+    def _may_count_extra_pods(self, time):
+        """Without surge, Usher may not read a Deployment, so only a pod's age shows it is stuck."""
+        recent = time - self.spec.at_most / 2
+        extra = [pod for pod in self.workload.pods if pod.is_extra]
+        return not self.scene.has_surge and any(pod.created > recent for pod in extra)
 
     def _may_go_last(self, time):
         """A neighbor whose hold has ended leaves only at the tool's next retry."""
@@ -207,6 +224,8 @@ class PodJudge(Judge):
             for change in (span.start, span.end)
         )
         if not self.pod.ready.at(time) or any(since <= each <= time + SLACK for each in changes):
+            return
+        if self._may_count_extra_pods(since):
             return
         if workload.has_room(time):
             self.fail(time, BLOCKED_BY_ROLLOUT if self.spec.stuck_nodes else "gets no turn")

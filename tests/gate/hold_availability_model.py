@@ -58,7 +58,7 @@ class UsherPlay(PlainPlay):
         super().__init__(scene)
         self._chance = random.Random(seed)
         self._api = self._usher = None
-        self._agreed_limits = {}
+        self._agreed_limits, self._first_mismatches = {}, {}
 
     async def _drain(self):
         self._api = ClusterApi(self._chance, self.cluster)
@@ -86,16 +86,17 @@ class UsherPlay(PlainPlay):
     def _check_status(self, pod, limit):
         """``usher status`` must show the gate's limit, once that has had time to be stored."""
         now, delay = self.cluster.seconds, delay_of(self.scene)
-        earlier = pod.calls_in_attempt(now - delay)
-        if not earlier or limit_in(earlier[-1].denial) != limit:
-            return
         if self._agreed_limits.get(pod) == limit:
             return
         wait = wait_in_status(self._api, pod.name)
-        if shown := wait and wait["limit"] and seconds_of(wait["limit"]):
+        if not (shown := wait and wait["limit"] and seconds_of(wait["limit"])):
+            return
+        if abs(shown - limit) <= delay:
             self._agreed_limits[pod] = limit
-            message = f"{pod.name} has the limit {shown} in the status, and {limit} at the gate"
-            self.check(abs(shown - limit) <= delay, now, message)
+        elif now > self._first_mismatches.setdefault((pod, limit), now) + delay:
+            self.fail(
+                now, f"{pod.name} has the limit {shown} in the status, but {limit} at the gate"
+            )
 
 
 class Result(NamedTuple):

@@ -73,6 +73,10 @@ class WorkloadSpec:
         return self.kind != "Job"
 
     @property
+    def is_left_to_pdb(self):
+        return bool(self.budget) and self.size + len(self.stuck_nodes) > 1
+
+    @property
     def takes_turns(self):
         return self.is_service and self.size > 1 and not self.budget
 
