@@ -17,10 +17,10 @@ from tests.chart.scene import ROLES, Scene
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 
-pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.exhaustive]
+pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.needs_go]
 
 _REPLICAS: Final = 3
-_VALUES: Final = {**ROLES, "replicas": _REPLICAS}
+_VALUES: Final = {**ROLES, "replicas": _REPLICAS, "mode": "native"}
 _DEPLOYMENT: Final = f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{RELEASE}"
 _SLICES: Final = (
     f"/apis/discovery.k8s.io/v1/namespaces/{NAMESPACE}/endpointslices"
@@ -33,7 +33,7 @@ _LIVES: Final = {"caLife": "66s", "leafLife": "60s", "wait": "5s"}
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with running_cluster(Mode.CRD_1_34, tmp_path_factory.mktemp("service")) as cluster:
+    with running_cluster(Mode.NATIVE, tmp_path_factory.mktemp("service")) as cluster:
         yield cluster
 
 
