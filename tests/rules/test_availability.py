@@ -277,3 +277,12 @@ def test_only_the_label_value_false_opts_out_of_surge():
     assert opts_out_of_surge({"usher.dev/surge": "false"})
     for labels in ({}, {"usher.dev/surge": "true"}, {"usher.dev/surge": "False"}, {"a": "false"}):
         assert not opts_out_of_surge(labels)
+
+
+def test_waiting_pod_remembers_the_most_ready_pods_unless_an_older_release_began_its_wait():
+    def remembered(hold, ready):
+        answer = NO_ROOM._replace(ready=ready)
+        return record_answer(hold, answer, serving(), at(1)).status.workload.ready
+
+    assert remembered(answered(NO_ROOM._replace(ready=3)), 2) == 3
+    assert remembered(answered(NO_ROOM), 2) == 0

@@ -4,7 +4,7 @@ import pytest
 
 from rules._availability import Protection
 from rules._hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
-from rules._hold.availability import WorkloadAnswer, record_answer
+from rules._hold.availability import WorkloadAnswer, record_answer, wants_turn
 from rules._hold.node import DELETED_NODE, NodeState
 from rules._hold.order import held_neighbor, plan_last_place
 from rules._hold.phases import decide_hold
@@ -98,6 +98,11 @@ def test_last_ready_pod_without_a_turn_stays_only_for_a_later_limit():
     assert "(pod web-1 is unavailable; otherwise it goes last on its node" in decision.reason
     assert (decision.until, decision.goes_last) == (at(60), True)
     assert plan(NO_ROOM, job()._replace(limit=at(5))) is None
+
+
+def test_pod_that_goes_last_still_wants_a_turn_after_its_own_limit():
+    assert wants_turn(last(NO_ROOM), serving(), at(20))
+    assert not wants_turn(answered(NO_ROOM), serving(), at(20))
 
 
 def test_pod_that_gets_a_sibling_while_it_goes_last_has_its_whole_limit():
