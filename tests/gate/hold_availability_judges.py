@@ -185,6 +185,8 @@ class PodJudge(Judge):
             return True
         if self._is_surged:
             return time <= start + spec.at_most + SURGE_HANDOVER + self.scene.period
+        if spec.size == 1 and spec.stuck_nodes:  # the last ready pod of two gets no turn
+            return time <= start + spec.at_most
         if not (spec.takes_turns and pod.ready.at(time)) or time > start + spec.at_most:
             return False
         if self._may_count_extra_pods(time):

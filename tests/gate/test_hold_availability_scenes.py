@@ -35,3 +35,9 @@ def test_recovery_of_a_broken_pod_frees_no_place_that_the_drain_emptied():
     spec = WorkloadSpec("web", "StatefulSet", (NODE,) * 4, at_most=100, startup=70, faults=faults)
     _, first, second, _ = sorted(pod.deleted for pod in drain(spec)["web"].pods[:4])
     assert second - first > 35
+
+
+def test_single_replica_in_a_stuck_rollout_stays_until_its_limit():
+    spec = WorkloadSpec("web", "Deployment", (NODE,), at_most=60, stuck_nodes=(NODE,))
+    pod = drain(spec, has_surge=False)["web"].pods[0]
+    assert pod.deleted - pod.calls[0].began == pytest.approx(60, abs=10)
