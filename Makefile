@@ -109,8 +109,10 @@ test-prebuilt: setup ## The other end-to-end tests of .ci/run, on Kubernetes 1.3
 test-offline: FUZZ_REQUESTS = 10000
 test-offline: slow-tests image-python site fuzz
 
+# The hold models repeat a schedule exactly only with the same hash seed.
 slow-tests: setup
-	$(DEFAULT_RUN) $(BIN)/pytest -n 2 --dist loadfile -m "slow and not (e2e or needs_go or real_nodes)"
+	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile \
+		-m "slow and not (e2e or needs_go or real_nodes)"
 
 test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
 	$(MAKE) fuzz
