@@ -109,9 +109,15 @@ class Pod:
             for variable in container.spec.get("env", []):
                 if key := variable.get("valueFrom", {}).get("secretKeyRef"):
                     secret = await self._source.read(f"secrets/{key['name']}")
-                    if secret is None:
-                        raise MissingError(f"secret {key['name']} does not exist")
-                    self._secrets[key["name"]] = secret["data"]
+                    data = secret["data"] if secret else {}
+                    if key["key"] not in data and not key.get("optional"):
+                        raise MissingError(f"secret {key['name']} has no key {key['key']}")
+                    self._secrets[key["name"]] = data
+
+    def _is_set(self, variable: dict[str, Any]) -> bool:
+        """A kubelet leaves out a variable whose optional key does not exist."""
+        key = variable.get("valueFrom", {}).get("secretKeyRef")
+        return not key or key["key"] in self._secrets[key["name"]]
 
     async def end(self, grace: float) -> None:
         """Ask all containers to end, kill them after ``grace`` seconds, take the network down."""
@@ -258,7 +264,7 @@ class Pod:
             **spec.get("securityContext", {}),
         }
         environment = {"PATH": IMAGE_PATH, "HOME": "/", **self._cluster}
-        for variable in spec.get("env", []):
+        for variable in filter(self._is_set, spec.get("env", [])):
             environment[variable["name"]] = expand(self._value(variable), environment)
         entrypoint = ("sleep", "infinity") if "/pause:" in spec["image"] else _ENTRYPOINT
         command = spec.get("command") or entrypoint

@@ -229,6 +229,20 @@ patches:
       verbs:
       - get
       - patch
+    - apiGroups:
+      - ''
+      resources:
+      - namespaces
+      verbs:
+      - list
+    - apiGroups:
+      - ''
+      resources:
+      - pods/eviction
+      resourceNames:
+      - usher-probe
+      verbs:
+      - create
 - patch: |
     apiVersion: rbac.authorization.k8s.io/v1
     kind: Role
@@ -288,6 +302,18 @@ patches:
       verbs:
       - get
       - update
+    - apiGroups:
+      - ''
+      resources:
+      - services
+      verbs:
+      - list
+    - apiGroups:
+      - discovery.k8s.io
+      resources:
+      - endpointslices
+      verbs:
+      - list
 - patch: |
     apiVersion: apps/v1
     kind: Deployment

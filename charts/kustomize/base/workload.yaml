@@ -182,6 +182,13 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+        env:
+        - name: USHER_GATE_SECRET
+          valueFrom:
+            secretKeyRef:
+              key: unset
+              name: usher-gate
+              optional: true
         args:
         - serve
         - --concurrency=512

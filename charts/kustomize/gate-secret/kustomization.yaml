@@ -14,10 +14,10 @@ patches:
                 env:
                   - name: USHER_GATE_SECRET
                     valueFrom:
-                      secretKeyRef: {name: usher-gate, key: secret}
+                      secretKeyRef: {name: usher-gate, key: secret, optional: false}
   - target: {kind: MutatingWebhookConfiguration, name: usher-gate}
     patch: |
-      - {op: remove, path: /metadata/annotations/usher.dev~1inject-gate-secret}
+      - {op: replace, path: /metadata/annotations/usher.dev~1inject-gate-secret, value: "false"}
       - {op: add, path: /webhooks/0/clientConfig/service/path, value: /gate/SECRET}
 replacements:
   - source: {kind: Secret, name: usher-gate, fieldPath: stringData.secret}

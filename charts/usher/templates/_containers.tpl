@@ -71,10 +71,7 @@ env:
 {{- $health := dict -}}
 {{- range include "usher.healthPorts" $root | fromYamlArray }}{{ if eq .part $part }}{{ $health = . }}{{ end }}{{ end -}}
 {{- $env := list -}}
-{{- if and (eq $part "webhook") $v.registration.gate.secret -}}
-{{- $key := dict "name" (printf "%s-gate" (include "usher.fullname" $root)) "key" "secret" -}}
-{{- $env = list (dict "name" "USHER_GATE_SECRET" "valueFrom" (dict "secretKeyRef" $key)) -}}
-{{- end -}}
+{{- if eq $part "webhook" }}{{ $env = include "usher.gateSecretEnv" $root | fromYamlArray }}{{ end -}}
 name: {{ $part }}
 {{ include "usher.anyContainer" (prepend $env $root) }}
 args:

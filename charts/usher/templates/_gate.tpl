@@ -16,11 +16,33 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if the certificate agent generates the gate secret and writes the webhook's path.
+{{/* Not empty if the certificate agent can generate the gate secret and write the webhook's path.
      It cannot do so for webhook.url, where the path is part of a field that the chart sets. */}}
-{{- define "usher.agentHasGateSecret" -}}
+{{- define "usher.agentCanHaveGateSecret" -}}
 {{- $v := .Values -}}
-{{- if and (ne $v.gate "off") (eq $v.certificates.source "own") (not $v.registration.gate.secret) (not $v.webhook.url) }}true{{ end -}}
+{{- if and (ne $v.gate "off") (eq $v.certificates.source "own") (not $v.webhook.url) }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if it does so. */}}
+{{- define "usher.agentHasGateSecret" -}}
+{{- if not .Values.registration.gate.secret }}{{ include "usher.agentCanHaveGateSecret" . }}{{ end -}}
+{{- end -}}
+
+{{/* The webhook's variable USHER_GATE_SECRET, as a YAML list. An apply does not remove a variable
+     that another installer has set. So a chart without a secret renders it too, and unsets it with
+     an optional key that does not exist. */}}
+{{- define "usher.gateSecretEnv" -}}
+{{- $hasSecret := not (empty .Values.registration.gate.secret) -}}
+{{- $isUsers := false -}}
+{{- range .Values.extraEnv }}{{ if eq .name "USHER_GATE_SECRET" }}{{ $isUsers = true }}{{ end }}{{ end -}}
+{{- if or $hasSecret (not $isUsers) -}}
+- name: USHER_GATE_SECRET
+  valueFrom:
+    secretKeyRef:
+      name: {{ include "usher.fullname" . }}-gate
+      key: {{ ternary "secret" "unset" $hasSecret }}
+      optional: {{ not $hasSecret }}
+{{- end -}}
 {{- end -}}
 
 {{/* Selects the eviction calls that the gate has not admitted. */}}

@@ -2,13 +2,23 @@
      lookups return nothing and the output depends on the values alone. */}}
 
 {{/* The gate secret: the user's, the installed one, or a new one. None is generated without a
-     cluster, because it would change on every render; see usher.agentHasGateSecret. */}}
+     cluster, because it would change on every render; see usher.agentHasGateSecret. Nor is one
+     generated if the agent already manages it, because the agent then owns the webhook's path. */}}
 {{- define "usher.gateSecret" -}}
 {{- if .Values.registration.gate.secret -}}
 {{- .Values.registration.gate.secret -}}
-{{- else if lookup "v1" "Namespace" "" "kube-system" -}}
+{{- else if and (lookup "v1" "Namespace" "" "kube-system") (not (include "usher.agentKeepsGateSecret" .)) -}}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace (printf "%s-gate" (include "usher.fullname" .)) -}}
 {{- dig "data" "secret" "" $installed | b64dec | default (randAlphaNum 40 | lower) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if an earlier installer has left the gate secret to the certificate agent. */}}
+{{- define "usher.agentKeepsGateSecret" -}}
+{{- $name := printf "%s-gate" (include "usher.fullname" .) -}}
+{{- $installed := lookup "admissionregistration.k8s.io/v1" "MutatingWebhookConfiguration" "" $name -}}
+{{- if eq (dig "metadata" "annotations" "usher.dev/inject-gate-secret" "" $installed) "true" -}}
+{{- include "usher.agentCanHaveGateSecret" . -}}
 {{- end -}}
 {{- end -}}
 

@@ -14,7 +14,9 @@
 {{- /* The controller's evictions pass the gate too, which checks wait again, but never fail closed. */}}
 {{- $exempt := ternary (list "usher.notByController" "usher.notByBreakGlass") list (eq .failurePolicy "Fail") }}
 {{- $at := dict "timeoutSeconds" $gate.timeoutSeconds "objectSelector" $objects }}
-{{- $annotations := ternary (dict "usher.dev/inject-gate-secret" "true") dict (empty .path) }}
+{{- /* "false" is spelled out, because an apply does not remove another installer's annotation. */}}
+{{- $injection := dict "usher.dev/inject-gate-secret" (toString (empty .path)) }}
+{{- $annotations := ternary $injection dict (eq .kind "Mutating") }}
 ---
 {{ include "usher.configuration" (list $ .kind .suffix $annotations) }}
 webhooks:
