@@ -58,7 +58,10 @@ def _built(kubectl: str, folder: Path) -> list[Object]:
 def test_it_is_up_to_date() -> None:
     made = files()
     found = {str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*.yaml")}
-    assert found == {*made, "gate-secret/kustomization.yaml"}
+    no_renaming = (
+        f"base/no-renaming/{each}.yaml" for each in ("kustomization", "object", "fields")
+    )
+    assert found == {*made, *no_renaming, "gate-secret/kustomization.yaml"}
     for name, text in made.items():
         assert (FOLDER / name).read_text(encoding="utf-8") == text, f"{name}: run 'make kustomize'"
 
@@ -130,6 +133,18 @@ def test_the_gate_secret_component_matches_the_chart(kubectl: str, tmp_path: Pat
     assert built[gate]["metadata"]["annotations"] == chart.one(*gate)["metadata"]["annotations"]
     webhook, _ = chart.one("Deployment")["spec"]["template"]["spec"]["containers"]
     assert pod["containers"][0]["env"] == webhook["env"]
+
+
+@pytest.mark.parametrize("program", ["kubectl-1.30", "kubectl-1.34"])
+@pytest.mark.parametrize(("folder", "field"), [(BASE, "namePrefix"), ("audit", "nameSuffix")])
+def test_renaming_fails_with_the_reason(tmp_path: Path, program, folder, field) -> None:
+    shutil.copytree(FOLDER, tmp_path / "usher")
+    overlay = {"resources": [f"usher/{folder}"], field: "team"}
+    (tmp_path / "kustomization.yaml").write_text(json.dumps(overlay))
+    command = [binary_path(program), "kustomize", tmp_path]
+    run = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (run.returncode, run.stdout) == (1, "")
+    assert "Remove namePrefix and nameSuffix" in run.stderr
 
 
 # --- a cluster -----------------------------------------------------------------------------------

@@ -38,6 +38,8 @@ _KUSTOMIZATION: Final = {
 _NAMES: Final = ("name", "namespace")
 _ONLY_HELM: Final = "usher.dev:one-release-in-a-cluster"
 _MANAGED_BY: Final = "app.kubernetes.io/managed-by"
+_NO_RENAMING: Final = "no-renaming"
+"""The folder in the base that makes a build with namePrefix or nameSuffix fail."""
 
 
 class _Lines(str):
@@ -68,7 +70,7 @@ def _base() -> dict[str, str]:
         "kind": "Namespace",
         "metadata": {"name": NAMESPACE, "labels": {f"{_POD_SECURITY}/enforce": "restricted"}},
     }
-    kustomization = {**_KUSTOMIZATION, "resources": ["namespace.yaml", *by_file]}
+    kustomization = {**_KUSTOMIZATION, "resources": ["namespace.yaml", *by_file, _NO_RENAMING]}
     written = {"namespace.yaml": [namespace], "kustomization.yaml": [kustomization], **by_file}
     return {name: _documents(documents) for name, documents in written.items()}
 

@@ -8,3 +8,4 @@ resources:
 - rights.yaml
 - workload.yaml
 - webhooks.yaml
+- no-renaming

@@ -5,6 +5,11 @@
 {{- if not (or $v.image.registry $v.global.imageRegistry (contains "/" $v.image.repository) (eq $v.image.pullPolicy "Never")) }}
 image.registry is empty, and the image {{ include "usher.image" . }} is not published. Name the registry that you have pushed it to, or set image.pullPolicy to "Never" if it is already on the nodes.
 {{- end }}
+{{- if not (regexMatch "^[A-Za-z0-9]([-_A-Za-z0-9]*[A-Za-z0-9])?$" .Chart.Name) }}
+The chart's alias {{ .Chart.Name | quote }} cannot be the value of a label. Start and end it with a letter or a digit.
+{{- else if not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" (include "usher.fullname" .)) }}
+The names of the release and the chart give {{ include "usher.fullname" . | quote }}, which is not a valid name for a Service. Set nameOverride or fullnameOverride.
+{{- end }}
 {{- if and $v.podDisruptionBudget.enabled (has (toString $v.podDisruptionBudget.maxUnavailable) (list "0" "0%")) }}
 podDisruptionBudget.maxUnavailable is 0, which blocks drains of nodes that run Usher. Set it to 1 or more.
 {{- end }}

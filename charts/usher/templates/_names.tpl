@@ -1,14 +1,16 @@
 {{/* Object names, labels and metadata. */}}
 
 {{/* Prefix of object names. It leaves room for suffixes within 63 characters, and starts with
-     a letter, as Service names must, even if the release name starts with a digit. */}}
+     a letter, as Service names must, even if the release name starts with a digit. Those names
+     cannot have the capitals and underscores of a parent chart's alias, or a release's dots. */}}
 {{- define "usher.fullname" -}}
-{{- $name := default .Chart.Name .Values.nameOverride -}}
-{{- $full := printf "%s-%s" .Release.Name $name -}}
-{{- if regexMatch "^[0-9]" .Release.Name -}}
-{{- $full = printf "%s-%s" $name .Release.Name -}}
-{{- else if contains $name .Release.Name -}}
-{{- $full = .Release.Name -}}
+{{- $name := default .Chart.Name .Values.nameOverride | lower | replace "_" "-" -}}
+{{- $release := .Release.Name | replace "." "-" -}}
+{{- $full := printf "%s-%s" $release $name -}}
+{{- if regexMatch "^[0-9]" $release -}}
+{{- $full = printf "%s-%s" $name $release -}}
+{{- else if contains $name $release -}}
+{{- $full = $release -}}
 {{- end -}}
 {{- default $full .Values.fullnameOverride | trunc 50 | trimSuffix "-" -}}
 {{- end -}}

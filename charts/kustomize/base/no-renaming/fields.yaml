@@ -1,0 +1,4 @@
+namePrefix:
+  - {group: kustomize.usher.dev, kind: NoRenaming, path: renaming}
+nameSuffix:
+  - {group: kustomize.usher.dev, kind: NoRenaming, path: renaming}

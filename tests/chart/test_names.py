@@ -1,0 +1,55 @@
+"""The names of the chart's objects, for each name that Helm accepts for a release or an alias."""
+
+import json
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from cluster.release import VERSION
+from tests.chart.cluster import CHART, documents
+from tests.chart.rendering import helm_path
+
+pytestmark = pytest.mark.e2e
+
+
+def _render(folder, release, alias):
+    dependency = {"name": "usher", "version": VERSION, "alias": alias}
+    parent = {"apiVersion": "v2", "name": "all", "version": "1.0.0", "dependencies": [dependency]}
+    (folder / "Chart.yaml").write_text(json.dumps(parent))
+    shutil.copytree(CHART, folder / "charts" / "usher")
+    command = [helm_path(), "template", release, folder, "--kube-version=1.30.3"]
+    command.append(f"--set={alias}.image.pullPolicy=Never")
+    return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize(
+    ("release", "alias", "name"),
+    [
+        ("platform", "guard2", "platform-guard2"),
+        ("platform", "evictionGuard", "platform-evictionguard"),
+        ("eu.platform", "eviction_guard", "eu-platform-eviction-guard"),
+    ],
+)
+def test_alias_gives_valid_names(tmp_path, release, alias, name):
+    objects = documents(_render(tmp_path, release, alias).stdout)
+    named = [each["metadata"]["name"] for each in objects if "rbac" not in each["apiVersion"]]
+    assert [each for each in named if not re.fullmatch("[a-z][-a-z0-9.]*", each)] == []
+    (deployment,) = (each for each in objects if each["kind"] == "Deployment")
+    assert deployment["metadata"]["name"] == name
+    # A selector is immutable, and fullnameOverride has always made such an alias work.
+    assert deployment["spec"]["selector"]["matchLabels"]["app.kubernetes.io/name"] == alias
+
+
+@pytest.mark.parametrize(
+    ("release", "alias", "remedy"),
+    [
+        ("1st", "2nd", "Set nameOverride or fullnameOverride"),
+        ("platform", "_guard", "Start and end it with a letter or a digit"),
+    ],
+)
+def test_alias_that_cannot_work_fails_with_the_remedy(tmp_path, release, alias, remedy):
+    run = _render(tmp_path, release, alias)
+    assert run.returncode == 1
+    assert remedy in run.stderr
