@@ -10,6 +10,7 @@ from tests.chart.release import Release
 from tests.chart.small import SMALL, cluster
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.waiting import eventually
+from tests.examples.shell import blocks, page
 
 __all__ = ["cluster"]
 pytestmark = pytest.mark.e2e
@@ -75,7 +76,7 @@ def see_a_mutation(cluster, terminal):
 
 def roll_out_the_guards(cluster, terminal):
     answer = section("Roll out the guards")
-    grant, read_log, enforce = answer.blocks("sh")
+    grant, read_log, step, enforce = answer.blocks("sh")
     ((request, admitted),) = transcript(answer)
     terminal.run(grant)
     await_output(terminal, request, admitted)
@@ -87,6 +88,13 @@ def roll_out_the_guards(cluster, terminal):
     terminal.files["webhook.log"] = cluster.log(name, "webhook")
     log = terminal.run(f"cat webhook.log |{read_log.partition('|')[2]}")
     answer.assert_explains(log, "eviction-right", "requester-identity")
+
+    # The step's file turns the gate on, and the command must keep it off.
+    steps = blocks(page("enforcement.md"), "yaml")
+    terminal.files["2-truth.yaml"] = next(each for each in steps if "2-truth.yaml" in each)
+    rendered = terminal.run(f"{step.strip()} --dry-run=client")
+    assert "--gate=off" in rendered
+    assert "--enforce=responder-identity=audit" in rendered
 
     terminal.run(enforce)
     cluster.await_rollout()
