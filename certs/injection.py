@@ -13,18 +13,15 @@ from cryptography import x509
 
 from certs._gate_secret import wanted_path
 from certs.contents import decode_bundle, encode_bundle
+from cluster._registration.webhooks import KINDS
 from cluster.client import Cluster, Document
 from cluster.failures import NotFound
 from cluster.key import Key
-from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS, Resource
+from cluster.resources import Resource
 
 _MANAGER: Final = "usher-certs"
 """The field manager. It owns only the caBundles and the gate's path; installers keep the rest."""
 _API_VERSION: Final = "admissionregistration.k8s.io/v1"
-_KINDS: Final = {
-    VALIDATING_CONFIGURATIONS: "ValidatingWebhookConfiguration",
-    MUTATING_CONFIGURATIONS: "MutatingWebhookConfiguration",
-}
 
 
 class ConfigurationRef(NamedTuple):
@@ -34,7 +31,7 @@ class ConfigurationRef(NamedTuple):
     name: str
 
     def __str__(self) -> str:
-        return f"{_KINDS[self.resource]} {self.name}"
+        return f"{KINDS[self.resource]} {self.name}"
 
 
 class WebhookConfiguration(NamedTuple):
@@ -69,7 +66,7 @@ class CaBundleClient:
             try:
                 document = await self._cluster.get(target.resource, Key("", target.name))
             except NotFound:
-                continue  # it may be installed later
+                continue  # it may be installed later; certs._monitor reports it
             found.append(WebhookConfiguration(target, document))
         return found
 
@@ -91,7 +88,7 @@ class CaBundleClient:
             client["service"] = {"path": path}
         patch: dict[str, Any] = {
             "apiVersion": _API_VERSION,
-            "kind": _KINDS[target.resource],
+            "kind": KINDS[target.resource],
             "metadata": {
                 "name": target.name,
                 "uid": metadata["uid"],

@@ -1,6 +1,6 @@
 """The certificate agent's Prometheus metrics. All labels have bounded cardinality."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from cryptography import x509
@@ -8,6 +8,7 @@ from prometheus_client import CollectorRegistry, Gauge, disable_created_metrics
 
 from certs.contents import StoreContents
 from certs.injection import ConfigurationRef, WebhookConfiguration
+from cluster._registration.faults import Cause
 from cluster.metrics import MetricFactory
 
 _PREFIX: Final = "usher_certs_"
@@ -38,6 +39,12 @@ class AgentMetrics:
             "Whether a webhook configuration's caBundles match the stored CAs.",
             "resource",
             "name",
+        )
+        self._registration_broken = new.gauge(
+            "registration_broken",
+            "Whether a webhook configuration is missing, does not reach Usher or has another gate "
+            "secret, by cause.",
+            "cause",
         )
         self.served = Gauge(
             f"{_PREFIX}leaf_served",
@@ -74,6 +81,10 @@ class AgentMetrics:
         for each in found:
             target = each.target
             self._in_sync.labels(target.resource.name, target.name).set(target not in stale)
+
+    def _record_faults(self, causes: Collection[Cause]) -> None:
+        for cause in Cause:
+            self._registration_broken.labels(cause).set(cause in causes)
 
     def _set_validity(self, role: str, certificate: x509.Certificate | None) -> None:
         begin = certificate.not_valid_before_utc.timestamp() if certificate else 0

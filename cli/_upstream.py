@@ -4,8 +4,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from cli._check.state import Probe, read_gate_answer
 from cli.status.leadership import Leadership
+from cluster._registration.probe import Probe, read_gate_answer
 from cluster._upstream import UpstreamState
 from cluster.client import Cluster
 from cluster.failures import Forbidden

@@ -32,7 +32,9 @@ _SEED = "USHER_TEST_SEED"
 
 _LONGEST_FIRST = (
     "chart/test_e2e_held_pods.py",
+    "chart/test_e2e_installers.py",
     "chart/test_e2e_helm.py",
+    "chart/test_e2e_broken_registration.py",
     "chart/test_e2e_topology.py",
     "outage/test_e2e_pool_upgrade.py",
     "outage/test_e2e_troubled_drains.py",

@@ -10,13 +10,14 @@ from msgspec import structs
 
 from cli._check.hold_storage import StorageFault
 from cli._check.report import Outcome, Protection
-from cli._check.state import GATE_WEBHOOKS, ClusterState, Probe
+from cli._check.state import GATE_WEBHOOKS, ClusterState
 from cli._check.unready import Recoveries
 from cli.preflight._waits import gets_surge, selecting_policies
 from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reasons import daemon_set_pod, mirror_pod
 from cli.preflight.results import PreflightResult, check_pod
+from cluster._registration.probe import Probe
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy
 from rules.times import ZERO

@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import chain
 from typing import Final, TypeVar
 
 from msgspec import to_builtins
@@ -16,14 +17,8 @@ from cli._check.hold_storage import (
     is_schema_outdated,
 )
 from cli._check.quotas import ResourceQuota
-from cli._check.state import (
-    GATE_WEBHOOKS,
-    ClusterState,
-    GateAnswer,
-    Probe,
-    Webhook,
-    read_gate_answer,
-)
+from cli._check.registration import read_registration
+from cli._check.state import GATE_WEBHOOKS, ClusterState
 from cli._check.webhooks import covers_namespace, required_pod_webhooks
 from cli._preflight_inputs import (
     if_permitted,
@@ -46,26 +41,21 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.leadership import Leadership, read_leader_status
 from cluster._hold.store import HOLDS
-from cluster.client import PROBE, Cluster
-from cluster.failures import (
-    Forbidden,
-    NotFound,
-    Rejected,
-    ServerFailure,
-    TooManyRequests,
-)
+from cluster._registration.client import SERVICES, RegistrationClient
+from cluster._registration.faults import find_faults
+from cluster._registration.probe import GateAnswer, Probe
+from cluster._registration.webhooks import KINDS, ConfigurationKey, Webhook, WebhookConfiguration
+from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
 from cluster.resources import (
     DISRUPTION_BUDGETS,
     EVICTION_REQUESTS,
     EVICTIONS,
-    MUTATING_CONFIGURATIONS,
     NODES,
     PODS,
-    VALIDATING_CONFIGURATIONS,
     Resource,
 )
-from cluster.responses import RequestAttributes, raise_for_status
+from cluster.responses import RequestAttributes
 from cluster.transport import HttpRequest
 from controller.eviction.planning._expired_requests import deadline_failure_time
 from rules._hold.node import node_state
@@ -78,14 +68,8 @@ from rules.texts import printable
 
 _T = TypeVar("_T")
 _ModelT = TypeVar("_ModelT", bound=ApiType)
-_SERVICES: Final = Resource("", "v1", "services")
+_Configurations = dict[ConfigurationKey, Sequence[Webhook]]
 _STATEFUL_SETS: Final = Resource("apps", "v1", "statefulsets")
-_GATE_FAILURE: Final = 'gate.usher.dev":'
-"""Part of the API server's error when it cannot call a gate that fails closed."""
-
-
-class _WebhookConfiguration(ApiType):
-    webhooks: tuple[Webhook, ...] = ()
 
 
 class _StatefulSetSpec(ApiType):
@@ -97,7 +81,7 @@ class _StatefulSet(ApiType):
     spec: _StatefulSetSpec = _StatefulSetSpec()
 
 
-class CheckClient(Cluster):
+class CheckClient(RegistrationClient):
     """Reads what it may, and collects the permissions that it lacks."""
 
     async def read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
@@ -128,10 +112,11 @@ class CheckClient(Cluster):
             holds=await attempt(list_holds(self, namespace)) or {},
             settings=leadership.settings if leadership else ControllerSettings(),
         )
+        configurations = await attempt(self._list_configurations())
         state = ClusterState(
             context,
             pods=await attempt(self._list_widely(PODS, DrainedPod, namespace)) or (),
-            webhooks=await attempt(self._list_webhooks()),
+            webhooks=None if configurations is None else list(chain(*configurations.values())),
             leadership=leadership,
             is_api_served=is_served,
             namespace=namespace,
@@ -140,19 +125,25 @@ class CheckClient(Cluster):
         )
         namespaces = filter(None, (namespace, "default", *context.namespace_labels))
         gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
-        answer = await attempt(self._probe_gate(gated)) if gated else None
+        answer = await attempt(self.probe_gate(gated)) if gated else None
         is_older = leadership and leadership.leader and not leadership.settings.is_recorded
         if is_older and answer and answer.probe is Probe.FAILED_OPEN:
             answer = GateAnswer(Probe.NOT_UNDERSTOOD)
         missing = [denied.permission for denied in denials]
         state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
-        return await self._with_details(state, evictions or ())
+        return await self._with_details(state, evictions or (), configurations)
 
     async def _with_details(
-        self, state: ClusterState, evictions: Iterable[Eviction]
+        self,
+        state: ClusterState,
+        evictions: Iterable[Eviction],
+        configurations: _Configurations | None,
     ) -> ClusterState:
         """Add what only refines the report, so that a missing permission is only a note."""
         denials: list[Forbidden] = []
+        if configurations is not None:
+            found = await read_registration(self, configurations, state.own_namespace, denials)
+            state = replace(state, registration_faults=dict(find_faults(found)))
         state = await self._with_room(state, denials)
         state = await self._with_workloads(state, denials)
         state = await self._with_services(state, denials)
@@ -240,7 +231,7 @@ class CheckClient(Cluster):
             if each.service and state.is_reported(each.service.namespace)
         ):
             return state
-        read = self._list(_SERVICES, ObjectWithSpec, state.namespace)
+        read = self._list(SERVICES, ObjectWithSpec, state.namespace)
         selectors = {
             Key(each.metadata.namespace, each.metadata.name): each.spec.get("selector", {})
             for each in await if_permitted(read, denials) or ()
@@ -276,13 +267,12 @@ class CheckClient(Cluster):
             return await self._list(resource, model)
         return await self._list(resource, model, namespace)
 
-    async def _list_webhooks(self) -> list[Webhook]:
-        return [
-            webhook
-            for resource in (MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS)
-            for configuration in await self._list(resource, _WebhookConfiguration)
-            for webhook in configuration.webhooks
-        ]
+    async def _list_configurations(self) -> _Configurations:
+        return {
+            ConfigurationKey(resource, each.metadata.name): each.webhooks
+            for resource in KINDS
+            for each in await self._list(resource, WebhookConfiguration)
+        }
 
     async def _read_leadership(self, leases: Sequence[Key]) -> Leadership:
         try:
@@ -290,25 +280,3 @@ class CheckClient(Cluster):
         except InputError:
             return Leadership(leases[0])
         return read_leader_status(key, lease, self.time.now())
-
-    async def _probe_gate(self, namespace: str) -> GateAnswer:
-        """Dry-run the eviction of a pod that does not exist, which the gate answers with a warning.
-
-        The API server's errors are never shown: they can contain the gate's URL, with its secret.
-        """
-        call = RequestAttributes("create", PODS, namespace, "eviction")
-        body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE}}
-        path = PODS.path(namespace, PROBE, "eviction")
-        request = HttpRequest("POST", call, path, {"dryRun": "All"}, body)
-        async with await self._send_with_reauth(request) as response:
-            answer = read_gate_answer(response.headers.getall("Warning", ()))
-            try:
-                await raise_for_status(response, call)
-            except NotFound:
-                pass  # admission let it pass
-            except (Rejected, ServerFailure, TooManyRequests) as failure:
-                if _GATE_FAILURE in failure.message:
-                    return GateAnswer(Probe.FAILED_CLOSED)
-                if answer.probe is not Probe.ANSWERED:
-                    return GateAnswer(Probe.DENIED)
-        return answer

@@ -1,13 +1,8 @@
 """What ``usher check`` reads from a cluster. None stands for something that it may not read."""
 
-import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from enum import Enum, auto
-from typing import Final, NamedTuple
-from urllib.parse import urlsplit
-
-import msgspec
+from typing import Final
 
 from cli._check.hold_storage import HoldStorage
 from cli._check.quotas import ResourceQuota
@@ -16,90 +11,17 @@ from cli.preflight._workloads import WorkloadObjects
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.status.leadership import Leadership
+from cluster._registration.faults import Fault
+from cluster._registration.probe import GateAnswer
+from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
-from rules.api import ApiType, EvictionRequest
+from rules.api import EvictionRequest
 from rules.field import Path
-from rules.policies import LabelSelector, selector_matches
+from rules.policies import selector_matches
 
-GATE_WEBHOOKS: Final = ("gate.usher.dev", "start.gate.usher.dev")
+GATE_WEBHOOKS: Final = ("gate.usher.dev", START_WEBHOOK)
 POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
-_read_gate_warning: Final = re.compile(r"Usher's gate answered.*mode=(\w+) secret=(\w+)").search
-
-
-class WebhookRule(ApiType):
-    operations: tuple[str, ...] = ()
-    api_groups: tuple[str, ...] = ()
-    resources: tuple[str, ...] = ()
-    scope: str = "*"
-
-
-class _ServiceReference(ApiType):
-    namespace: str = ""
-    name: str = ""
-
-
-class _ClientConfig(ApiType):
-    service: _ServiceReference | None = None
-    host: str = msgspec.field(default="", name="url")
-
-    def __post_init__(self) -> None:
-        msgspec.structs.force_setattr(self, "host", urlsplit(self.host).hostname or "")
-
-
-class Webhook(ApiType):
-    """An entry of a webhook configuration, without its path, which holds the secret."""
-
-    name: str = ""
-    namespace_selector: LabelSelector | None = None
-    object_selector: LabelSelector = LabelSelector()
-    failure_policy: str = ""
-    rules: tuple[WebhookRule, ...] = ()
-    client_config: _ClientConfig = _ClientConfig()
-
-    @property
-    def service(self) -> Key | None:
-        """None if the webhook has a URL."""
-        service = self.client_config.service
-        return Key(service.namespace, service.name) if service else None
-
-    @property
-    def is_beside_api_server(self) -> bool:
-        """Whether it listens on loopback, as those of a managed control plane do."""
-        return self.client_config.host in ("localhost", "127.0.0.1", "::1")
-
-
-class Probe(Enum):
-    """The result of a dry-run eviction of a pod that does not exist."""
-
-    NOT_SENT = auto()
-    ANSWERED = auto()
-    FAILED_OPEN = auto()
-    FAILED_CLOSED = auto()
-    NOT_UNDERSTOOD = auto()
-    """Usher is older than 0.3, and its gate admits the call without a warning."""
-    DENIED = auto()
-    """Another webhook or policy rejected the call."""
-
-
-class GateAnswer(NamedTuple):
-    probe: Probe = Probe.NOT_SENT
-    mode: str = "hold"
-    authentication: str = "valid"
-    """Whether the secret was valid, unset or wrong."""
-
-    @property
-    def has_failed(self) -> bool:
-        return self.probe in (Probe.FAILED_OPEN, Probe.FAILED_CLOSED)
-
-
-def read_gate_answer(warnings: Iterable[str]) -> GateAnswer:
-    """Read the gate's warnings. Of its two webhooks, only one is called with the secret."""
-    found = filter(None, map(_read_gate_warning, warnings))
-    answers = [GateAnswer(Probe.ANSWERED, *match.groups()) for match in found]
-    return min(
-        answers, key=lambda a: a.authentication == "wrong", default=GateAnswer(Probe.FAILED_OPEN)
-    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,6 +58,7 @@ class ClusterState:
     active_revisions: Mapping[Key, str] = field(default_factory=dict)
     """The revision that serves each blue-green workload. Read only during a release."""
     quotas: Sequence[ResourceQuota] = ()
+    registration_faults: Mapping[ConfigurationKey, Fault] = field(default_factory=dict)
 
     @property
     def workload_objects(self) -> WorkloadObjects:
@@ -143,7 +66,7 @@ class ClusterState:
 
     @property
     def is_installed(self) -> bool:
-        has_webhook = any(each.name.endswith(".usher.dev") for each in self.webhooks or ())
+        has_webhook = any(each.belongs_to_usher for each in self.webhooks or ())
         may_be_hidden = self.webhooks is None and self.is_api_served
         return has_webhook or may_be_hidden or bool(self.leadership and self.leadership.leader)
 

@@ -5,9 +5,10 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from cli._check.pods import PodForecast, is_kept_by_pdb, stays_on_node
-from cli._check.state import ClusterState, Webhook, WebhookRule
+from cli._check.state import ClusterState
 from cli.preflight._availability import keeps_available
 from cli.preflight.pods import DrainedPod
+from cluster._registration.webhooks import Webhook, WebhookRule
 from rules.policies import selector_matches
 
 
@@ -94,7 +95,7 @@ def _stays_available(servers: Sequence[PodForecast], state: ClusterState) -> boo
 
 
 def _others(state: ClusterState) -> Iterator[Webhook]:
-    return (each for each in state.webhooks or () if not each.name.endswith(".usher.dev"))
+    return (each for each in state.webhooks or () if not each.belongs_to_usher)
 
 
 def _rules_for(webhook: Webhook, *resources: str) -> list[WebhookRule]:

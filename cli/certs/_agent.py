@@ -2,16 +2,18 @@
 
 import asyncio
 import signal
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 import structlog
 
+from certs._monitor import RegistrationMonitor
 from certs.agent import Agent, AgentSettings
 from certs.store import DirectoryStore
 from cli.certs._location import StoreLocation
+from cluster._registration.client import RegistrationClient
 from cluster.health import health_server
 
 _log = structlog.get_logger()
@@ -24,6 +26,8 @@ class AgentProcess:
     health_bind: tuple[str, ...]
     health_port: int | None
     """None serves no health checks and no metrics."""
+    connect: Callable[[], RegistrationClient]
+    """Creates the monitor's client. Called only if there are webhook configurations."""
 
     def run(self) -> None:
         """Run the agent until SIGTERM or SIGINT."""
@@ -38,7 +42,7 @@ class AgentProcess:
 
     async def _run_with_health_server(self, agent: Agent) -> None:
         if self.health_port is None:
-            await agent.run()
+            await self._run_with_monitor(agent)
             return
         health = health_server(
             self.health_bind,
@@ -49,7 +53,17 @@ class AgentProcess:
         )
         async with health as addresses:
             _log.info("serving health checks", health=addresses)
+            await self._run_with_monitor(agent)
+
+    async def _run_with_monitor(self, agent: Agent) -> None:
+        targets = self.location.targets
+        if not targets:
             await agent.run()
+            return
+        async with self.connect() as client, asyncio.TaskGroup() as tasks:
+            monitor = RegistrationMonitor(client, targets, self.settings.names, agent.metrics)
+            tasks.create_task(monitor.run())
+            tasks.create_task(agent.run())
 
 
 async def _run_until_signal(work: Coroutine[Any, Any, None]) -> None:

@@ -457,7 +457,7 @@ def test_the_agent_writes_the_gate_path_only_if_the_chart_leaves_it_out(values, 
     found = render(values)
     gate = found.one("MutatingWebhookConfiguration", "usher-gate")
     assert gate["webhooks"][0]["clientConfig"]["service"].get("path") == path
-    is_asked = "usher.dev/inject-gate-secret" in gate["metadata"]["annotations"]
+    is_asked = gate["metadata"]["annotations"]["usher.dev/inject-gate-secret"] == "true"
     is_read = "--gate-secret-file=/certs/gate-secret" in _flags(found.objects, "webhook")
     assert is_asked == is_read == (path is None)
 
@@ -581,7 +581,7 @@ def _rights(found: Rendered) -> set[tuple[str, str, str]]:
     """What the service account of Usher may do, as (verb, resource, group)."""
     own = {f"{RELEASE}"}
     return {
-        (verb, resource, group)
+        _PROBE if _is_probe(rule) else (verb, resource, group)
         for role in (*found.all("ClusterRole"), *found.all("Role"))
         if role["metadata"]["name"] in own
         for rule in role["rules"]
@@ -591,6 +591,13 @@ def _rights(found: Rendered) -> set[tuple[str, str, str]]:
     }
 
 
+def _is_probe(rule: Object) -> bool:
+    """Whether a rule allows only the dry run that tests the gate, and no other eviction."""
+    return (rule["resources"], rule.get("resourceNames")) == (["pods/eviction"], ["usher-probe"])
+
+
+_PROBE: Final = ("create", "pods/eviction of usher-probe", "")
+_SERVICES: Final = {("list", "services", ""), ("list", "endpointslices", "discovery.k8s.io")}
 _POLICIES: Final = {
     ("list", "responderpolicies", "usher.dev"),
     ("list", "clusterresponderpolicies", "usher.dev"),
@@ -642,7 +649,12 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
                 "registration": {"pods": {"enabled": False}},
             },
             set(),
-            {("create", "events", ""), ("create", "evictionrequests", "lifecycle.k8s.io"), _ROLE},
+            {
+                ("create", "events", ""),
+                ("create", "evictionrequests", "lifecycle.k8s.io"),
+                _ROLE,
+                _PROBE,
+            },
             id="events",
         ),
         pytest.param(
@@ -743,7 +755,10 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
             id="truth",
         ),
         pytest.param(
-            {"certificates": {"source": "cert-manager"}}, set(), _BUNDLES | _SECRETS, id="cm"
+            {"certificates": {"source": "cert-manager"}},
+            set(),
+            _BUNDLES | _SECRETS | _SERVICES | {_PROBE},
+            id="cm",
         ),
         pytest.param(
             {"registration": {"mutating": {"enabled": False}}},
@@ -770,6 +785,7 @@ def test_without_controller_and_gate_only_the_guards_rights_are_left() -> None:
         ("list", "pods", ""),
         *_BUNDLES,
         *_SECRETS,
+        *_SERVICES,
     }
 
 

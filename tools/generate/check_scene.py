@@ -7,11 +7,13 @@ from typing import Any, Final
 
 from cli._check.building import build_report
 from cli._check.report import Report
-from cli._check.state import ClusterState, GateAnswer, Probe, Webhook
+from cli._check.state import ClusterState
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.status.leadership import read_leader_status
+from cluster._registration.probe import GateAnswer, Probe
+from cluster._registration.webhooks import Webhook
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
 from rules.pdbs import DisruptionBudget

@@ -151,12 +151,18 @@
   severity: critical
   summary: A webhook configuration's caBundle lacks Usher's CA.
   description: API servers cannot call the webhook. Check the certs container's log.
+- alert: UsherRegistrationBroken
+  expr: max by (cause) (usher_certs_registration_broken{ {{- $own }}}) == 1
+  for: 5m
+  severity: critical
+  summary: A webhook configuration of Usher does not work ({{ "{{" }} $labels.cause }}).
+  description: Drains may ignore Usher, or start no responders. usher check and the certs container's log give the remedy.
 - alert: UsherCertificateAgentAbsent
   expr: absent(usher_certs_not_after_timestamp_seconds{ {{- $own }},certificate="ca"})
   for: 15m
   severity: warning
   summary: Metrics of Usher's certificate agent are missing.
-  description: The CA and caBundle alerts cannot fire. The certs container is down or its port is not scraped.
+  description: The CA, caBundle and registration alerts cannot fire. The certs container is down or its port is not scraped.
 {{- end }}
 {{- if .values.controller.enabled }}
 - alert: UsherNoLeader

@@ -229,6 +229,16 @@
   resourceNames: [{{ . | join ", " }}]
   verbs: [get, patch]
 {{- end }}
+{{- if ne .Values.gate "off" }}
+# It tests the gate with a dry run for a pod that does not exist, in a namespace that is gated.
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [pods/eviction]
+  resourceNames: [usher-probe]
+  verbs: [create]
+{{- end }}
 {{- end -}}
 
 {{- define "usher.webhookNamespacedRules" -}}
@@ -281,6 +291,15 @@
   resources: [secrets]
   resourceNames: [{{ include "usher.secretName" . }}]
   verbs: [get, update]
+{{- if not .Values.webhook.url }}
+# It checks that the Service leads to a ready pod.
+- apiGroups: [""]
+  resources: [services]
+  verbs: [list]
+- apiGroups: [discovery.k8s.io]
+  resources: [endpointslices]
+  verbs: [list]
+{{- end }}
 {{- end -}}
 
 {{/* Rules of all components of a workload. Takes (list root workload "Cluster"|"Namespaced"). */}}

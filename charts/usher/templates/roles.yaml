@@ -116,6 +116,9 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     verbs: [list]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list]
   # A dry run for a pod that does not exist tests the gate.
   - apiGroups: [""]
     resources: [pods/eviction]

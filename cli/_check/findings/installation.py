@@ -5,20 +5,21 @@ from typing import Final
 
 from cli._check.finding import Finding, Occurrence, cluster_where
 from cli._check.forecast import Forecast
-from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState, Probe
+from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._missing_api import MISSING_API
 from cli.preflight._upstream import TURN_OFF
 from cli.status.formatting import describe_leader
+from cluster._registration.faults import NO_ANSWER, WRONG_SECRET
+from cluster._registration.probe import Probe
+from cluster._registration.webhooks import START_WEBHOOK
 
 _GATE: Final = "The gate"
 _CONTROLLER: Final = "The controller"
 _UNKNOWN: Final = "unknown"
-_CALL_REMEDY: Final = (
-    "check that Usher's pods are ready and up to date, and that the API server can reach them"
-)
+_BROKEN_REGISTRATION: Final = "broken-registration"
 _PROBE_FAILURES: Final = {
-    Probe.FAILED_OPEN: ("did not answer a dry run, so drains ignore it", _CALL_REMEDY),
-    Probe.FAILED_CLOSED: ("did not answer a dry run, and every eviction fails", _CALL_REMEDY),
+    Probe.FAILED_OPEN: ("did not answer a dry run, so drains ignore it", NO_ANSWER.remedy),
+    Probe.FAILED_CLOSED: ("did not answer a dry run, and every eviction fails", NO_ANSWER.remedy),
     Probe.DENIED: (
         "could not be tested, because the API server rejected a dry-run eviction",
         "run 'kubectl drain --dry-run=server' to see which webhook or policy rejects it",
@@ -51,9 +52,38 @@ def _describe_controller(state: ClusterState) -> str:
     return f"{leader}; paused" if leadership.pause else leader
 
 
+def _broken_registration(forecast: Forecast) -> Iterator[Occurrence]:
+    for key, fault in forecast.state.registration_faults.items():
+        yield Occurrence(str(key), fault.message, fault.remedy)
+
+
+def _gate_failure(state: ClusterState, message: str, remedy: str) -> Occurrence:
+    """Report a symptom. Its own remedy does not help while a configuration is broken."""
+    if state.registration_faults:
+        remedy = f"fix the problem {_BROKEN_REGISTRATION} first"
+    return Occurrence(_GATE, message, remedy)
+
+
+def _unregistered_gate(forecast: Forecast) -> Iterator[Occurrence]:
+    if not forecast.state.is_registered(GATE_WEBHOOKS):
+        message = "is not registered, so kubectl drain ignores all policies and responders"
+        yield _gate_failure(forecast.state, message, "apply the chart with gate=hold")
+
+
 def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
     if failure := _PROBE_FAILURES.get(forecast.state.gate.probe):
-        yield Occurrence(_GATE, *failure)
+        yield _gate_failure(forecast.state, *failure)
+
+
+def _wrong_secret(forecast: Forecast) -> Iterator[Occurrence]:
+    state = forecast.state
+    if not state.gate.has_wrong_secret:
+        return
+    cause = "is not called with its secret"
+    if not state.is_registered((START_WEBHOOK,)):
+        cause = f"lacks its webhook {START_WEBHOOK}, which has the secret"
+    message = f"{cause}, so it holds pods without starting their responders"
+    yield _gate_failure(state, message, WRONG_SECRET.remedy)
 
 
 def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
@@ -82,26 +112,17 @@ FINDINGS: Final = (
         ),
     ),
     Finding(
-        "gate-not-registered",
-        "Evictions skip the gate.",
-        cluster_where(
-            lambda state: not state.is_registered(GATE_WEBHOOKS),
-            _GATE,
-            "is not registered, so kubectl drain ignores all policies and responders",
-            "apply the chart with gate=hold",
-        ),
+        _BROKEN_REGISTRATION,
+        "One of Usher's webhook configurations is missing, or does not lead to Usher.",
+        _broken_registration,
     ),
+    Finding("gate-not-registered", "Evictions skip the gate.", _unregistered_gate),
     Finding("gate-not-answering", "Evictions skip the gate, or fail.", _failed_probe),
     Finding("gate-not-holding", "The gate admits every eviction.", _other_mode),
     Finding(
         "gate-wrong-secret",
         "The gate is called without its secret, so it starts no responder.",
-        cluster_where(
-            lambda state: state.gate.mode == "hold" and state.gate.authentication == "wrong",
-            _GATE,
-            "is not called with its secret, so it holds pods without starting their responders",
-            "apply the chart again, and check the path and caBundle of its webhook configurations",
-        ),
+        _wrong_secret,
     ),
     Finding(
         "gate-without-secret",

@@ -15,7 +15,7 @@ from cli.certs.running import _explain_error
 from cli.certs.storage import StorageOptions
 from cli.settings.model import Option, typed_command
 from cli.settings.values import HealthBind
-from cluster.client import Cluster
+from cluster._registration.client import RegistrationClient
 
 _ALL_ADDRESSES: Final = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
 
@@ -61,7 +61,8 @@ def command(options: AgentOptions) -> None:
     options.configure_logs()
     # Load the kubeconfig now: the agent's process must not depend on the options.
     kubeconfig = options.load_kubeconfig() if location.secret or location.targets else None
-    location = replace(location, cluster=partial(Cluster, kubeconfig, "usher-certs"))
-    process = AgentProcess(location, settings, options.health_bind, options.health_port)
+    connect = partial(RegistrationClient, kubeconfig, "usher-certs")
+    location = replace(location, cluster=connect)
+    process = AgentProcess(location, settings, options.health_bind, options.health_port, connect)
     server = Server(process.run, (options.log_format, options.log_level))
     run_server(server, _explain_error, may_restart=kubeconfig is None)

@@ -3,10 +3,10 @@
 import pytest
 
 from cli._check.building import build_report
-from cli._check.state import Webhook
 from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._objects import ObjectWithSpec
 from cli.status._remaining import remaining_pods
+from cluster._registration.webhooks import Webhook
 from cluster.key import Key
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
 from rules.decode import decode_model

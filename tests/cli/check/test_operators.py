@@ -5,11 +5,11 @@ import yaml
 from msgspec import structs
 
 from cli._check.building import build_report
-from cli._check.state import Webhook, WebhookRule
 from cli._check.text import render
 from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._objects import ObjectWithSpec
 from cli.status._remaining import remaining_pods
+from cluster._registration.webhooks import Webhook, WebhookRule
 from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector, ResponderPolicy

@@ -8,7 +8,7 @@ from msgspec import structs
 
 from cli._check.as_json import report_json
 from cli._check.building import build_report
-from cli._check.state import GateAnswer, Probe
+from cluster._registration.probe import GateAnswer, Probe
 from cluster._upstream import UpstreamState
 from rules._availability import SURGE_LABEL
 from rules.policies import SURGE_RESPONDER

@@ -15,11 +15,12 @@ from cli._check import findings
 from cli._check.as_json import report_json
 from cli._check.building import build_report
 from cli._check.catalog import FINDINGS
-from cli._check.state import GateAnswer, Probe, Webhook, read_gate_answer
 from cli._check.text import render
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.catalog import REASONS
 from cli.status.leadership import Leadership, read_leader_status
+from cluster._registration.probe import GateAnswer, Probe, read_gate_answer
+from cluster._registration.webhooks import Webhook
 from cluster.controller_lease import PAUSED
 from rules.api import MIRROR_ANNOTATION
 from rules.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector

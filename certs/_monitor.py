@@ -1,0 +1,154 @@
+"""Report the webhook configurations that are missing, do not reach Usher or have another secret.
+
+The agent cannot repair these faults, and they must not fail its readiness probe: the webhook may
+still serve other configurations. So they appear in the log and in a metric.
+"""
+
+import asyncio
+from collections import Counter, defaultdict
+from collections.abc import Awaitable, Sequence
+from contextlib import aclosing, suppress
+from typing import Final, TypeVar
+
+import structlog
+
+from certs.agent import describe_failure
+from certs.injection import ConfigurationRef
+from certs.metrics import AgentMetrics
+from cluster._registration.client import RegistrationClient
+from cluster._registration.faults import Fault, Registration, find_faults, probe_fault
+from cluster._registration.probe import GateAnswer, Probe
+from cluster._registration.webhooks import (
+    START_WEBHOOK,
+    ConfigurationKey,
+    Webhook,
+    WebhookConfiguration,
+)
+from cluster.failures import ClusterFailure, Forbidden, NotFound
+from cluster.key import Key
+from cluster.resources import NAMESPACES
+from rules._selector_text import format_selector
+from rules.decode import decode
+from rules.policies import LabelSelector
+
+_log = structlog.get_logger()
+_T = TypeVar("_T")
+
+_CHECK_SECONDS: Final = 60.0
+_RECHECK_SECONDS: Final = 10.0
+"""The interval while there is a fault."""
+_CONFIRMATIONS: Final = 4
+"""Checks in a row that must find a fault. Installations and rollouts cause short ones."""
+
+
+class RegistrationMonitor:
+    def __init__(
+        self,
+        client: RegistrationClient,
+        targets: Sequence[ConfigurationRef],
+        names: Sequence[str],
+        metrics: AgentMetrics,
+    ) -> None:
+        """Watch ``targets``, which must call one of ``names``."""
+        self._client = client
+        self._managed = [ConfigurationKey(*each) for each in targets]
+        self._names = names
+        self._metrics = metrics
+        self._sightings: Counter[Fault] = Counter()
+        self._reported: dict[Fault, list[str]] = {}
+        self._logged_denials: set[str] = set()
+        self._gated_namespace = ""
+
+    async def run(self) -> None:
+        """Check until cancelled."""
+        while True:
+            try:
+                await self.check()
+            except (ClusterFailure, OSError) as failure:  # the agent's own reads log these
+                _log.debug("cannot check the webhook configurations", error=str(failure))
+            await asyncio.sleep(_RECHECK_SECONDS if self._sightings else _CHECK_SECONDS)
+
+    async def check(self) -> None:
+        """Check once, and report the faults that have lasted. Raises ClusterFailure."""
+        registration = await self._read()
+        faults = dict(find_faults(registration))
+        for key, webhooks in registration.configurations.items():
+            gate = next(filter(_sees_every_eviction, webhooks), None)
+            if gate is None or key in faults:
+                continue
+            answer = await self._if_permitted(self._probe(gate))
+            if fault := probe_fault(answer or GateAnswer()):
+                faults[key] = fault
+        self._report(faults)
+
+    async def _read(self) -> Registration:
+        configurations = {}
+        for key in self._managed:
+            with suppress(NotFound):
+                document = await self._client.get(key.resource, Key("", key.name))
+                configurations[key] = decode(WebhookConfiguration, document).webhooks
+        registration = Registration(configurations, self._managed, self._names)
+        services = {
+            key: service
+            for key in registration.called_services
+            if (service := await self._if_permitted(self._client.read_service(key)))
+        }
+        return registration._replace(services=services)
+
+    async def _probe(self, gate: Webhook) -> GateAnswer:
+        """Test the gate in a namespace that it selects. One that has worked is used again."""
+        known, self._gated_namespace = self._gated_namespace, ""
+        namespace = known or await self._find_namespace(gate.namespace_selector or LabelSelector())
+        if not namespace:
+            return GateAnswer()
+        answer = await self._client.probe_gate(namespace)
+        if answer.probe is Probe.ANSWERED:
+            self._gated_namespace = namespace
+        return answer
+
+    async def _find_namespace(self, selector: LabelSelector) -> str:
+        text = format_selector(selector)
+        pages = self._client.pages(NAMESPACES, selector=text, is_metadata_enough=True)
+        async with aclosing(pages):
+            async for page in pages:
+                for namespace in page.items:
+                    if "deletionTimestamp" not in namespace["metadata"]:
+                        return str(namespace["metadata"]["name"])
+        return ""
+
+    async def _if_permitted(self, call: Awaitable[_T]) -> _T | None:
+        try:
+            return await call
+        except Forbidden as denied:
+            if not denied.is_terminating and denied.permission not in self._logged_denials:
+                self._logged_denials.add(denied.permission)
+                _log.warning(
+                    "cannot check that API servers reach the webhook",
+                    error=describe_failure(denied),
+                )
+            return None
+
+    def _report(self, faults: dict[ConfigurationKey, Fault]) -> None:
+        self._sightings = Counter({each: self._sightings[each] + 1 for each in faults.values()})
+        lasting: defaultdict[Fault, list[str]] = defaultdict(list)
+        for key, fault in faults.items():
+            if self._sightings[fault] >= _CONFIRMATIONS:
+                lasting[fault].append(str(key))
+        for fault, configurations in lasting.items():
+            if configurations != self._reported.get(fault):
+                _log.error(
+                    f"a webhook configuration {fault.message}",
+                    cause=fault.cause.value,
+                    configurations=configurations,
+                    remedy=fault.remedy,
+                )
+        if self._reported and not faults:
+            _log.info("the webhook configurations work again")
+        self._reported = dict(lasting)
+        self._metrics._record_faults({each.cause for each in lasting})  # noqa: SLF001
+
+
+def _sees_every_eviction(webhook: Webhook) -> bool:
+    """Whether this is the gate, and no condition of the user could make it skip the dry run."""
+    is_filtered = webhook.match_conditions or webhook.object_selector != LabelSelector()
+    return webhook.name == START_WEBHOOK and not is_filtered

@@ -1,0 +1,80 @@
+"""Webhook configurations, without the paths of their webhooks, which can hold the gate secret."""
+
+from typing import Final, NamedTuple
+from urllib.parse import urlsplit
+
+import msgspec
+
+from cluster.key import Key
+from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS, Resource
+from rules.api import ApiType, ObjectMeta
+from rules.policies import LabelSelector
+
+START_WEBHOOK: Final = "start.gate.usher.dev"
+"""The gate's webhook that is called with the secret."""
+KINDS: Final = {
+    MUTATING_CONFIGURATIONS: "MutatingWebhookConfiguration",
+    VALIDATING_CONFIGURATIONS: "ValidatingWebhookConfiguration",
+}
+
+
+class WebhookRule(ApiType):
+    operations: tuple[str, ...] = ()
+    api_groups: tuple[str, ...] = ()
+    resources: tuple[str, ...] = ()
+    scope: str = "*"
+
+
+class _ServiceReference(ApiType):
+    namespace: str = ""
+    name: str = ""
+    port: int = 443
+
+
+class _ClientConfig(ApiType):
+    service: _ServiceReference | None = None
+    host: str = msgspec.field(default="", name="url")
+    ca_bundle: str = ""
+
+    def __post_init__(self) -> None:
+        msgspec.structs.force_setattr(self, "host", urlsplit(self.host).hostname or "")
+
+
+class Webhook(ApiType):
+    """An entry of a webhook configuration."""
+
+    name: str = ""
+    namespace_selector: LabelSelector | None = None
+    object_selector: LabelSelector = LabelSelector()
+    failure_policy: str = ""
+    rules: tuple[WebhookRule, ...] = ()
+    client_config: _ClientConfig = _ClientConfig()
+    match_conditions: tuple[ApiType, ...] = ()
+
+    @property
+    def service(self) -> Key | None:
+        """None if the webhook has a URL."""
+        service = self.client_config.service
+        return Key(service.namespace, service.name) if service else None
+
+    @property
+    def is_beside_api_server(self) -> bool:
+        """Whether it listens on loopback, as those of a managed control plane do."""
+        return self.client_config.host in ("localhost", "127.0.0.1", "::1")
+
+    @property
+    def belongs_to_usher(self) -> bool:
+        return self.name.endswith(".usher.dev")
+
+
+class WebhookConfiguration(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+    webhooks: tuple[Webhook, ...] = ()
+
+
+class ConfigurationKey(NamedTuple):
+    resource: Resource
+    name: str
+
+    def __str__(self) -> str:
+        return f"{KINDS[self.resource]}/{self.name}"
