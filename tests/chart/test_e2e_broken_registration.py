@@ -142,6 +142,8 @@ def _monitor(cluster, checks=_CONFIRMATIONS, user=f"system:serviceaccount:{NAMES
 def test_cause_is_named_and_applying_again_repairs_it(drain, breakage, cause, problem, text):
     cluster = drain.cluster
     cluster.plane.kubectl(*breakage, check=True)
+    if cause is Cause.NO_ANSWER:  # the API server would keep using its open connections
+        cluster.plane.kubectl("delete", "pods", "--all", "-n", NAMESPACE, check=True)
     eventually(lambda: _monitor(cluster)[0] == [cause], "the agent finds the cause")
     _, (logged,) = _monitor(cluster, _CONFIRMATIONS + 1)
     assert text in logged["event"]
