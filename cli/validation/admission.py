@@ -14,6 +14,8 @@ from cli.patching import PatchError, PatchType
 from cli.rbac.authorizer import Authorizer
 from cli.validation import checks
 from cli.validation._effects import effect_findings, null_findings, unknown_field_finding
+from cli.validation._patch_annotations import patched_annotations
+from cli.validation._yaml_flaws import yaml_flaw_findings
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.kinds import check_kind
 from cli.validation.reporting import (
@@ -21,10 +23,8 @@ from cli.validation.reporting import (
     field_input_error,
     field_warning,
     manifest_report,
-    yaml_to_json_findings,
 )
 from cli.validation.responder_declarations import (
-    ManifestKey,
     annotations_outside_pods,
     declared_responders,
     find_misplaced,
@@ -143,7 +143,7 @@ def _validate_known_kind(
 ) -> DocumentReport:
     schema = manifest.kind_schema
     assert schema is not None  # noqa: S101 - checked by the caller
-    findings: list[Finding] = []
+    findings = list(yaml_flaw_findings(manifest))
     if settings.operation != Operation.DELETE:
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
         findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
@@ -163,7 +163,8 @@ def _validate_known_kind(
 
 def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> DocumentReport:
     """Validate the pod templates and responder annotations in other kinds, such as CRs."""
-    findings = list(find_misplaced(manifest, mode=settings.mode, strict=settings.strict))
+    findings = list(yaml_flaw_findings(manifest))
+    findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
         message = "skipped: a manifest is an object, not a single value"
         findings.append(field_warning(manifest, checks.JSON_VALUES, message))
@@ -182,42 +183,34 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
             request = _admission_request(manifest, pod, None, schema, settings)
             violations, _ = _run_rules(request, settings)
             findings += (_to_finding(manifest, each, request, settings) for each in violations)
-    for mention in annotations_outside_pods(manifest) if not settings.subresource else ():
-        found = list(_annotation_findings(manifest, mention, settings))
+    annotations = [(each.path, each.value) for each in annotations_outside_pods(manifest)]
+    annotations += patched_annotations(manifest)
+    for path, annotation in annotations if not settings.subresource else ():
+        found = list(_annotation_findings(manifest, path, annotation, settings))
         is_validated = is_validated or bool(found)
         findings += found
     return manifest_report(manifest, list(suppress(manifest, findings)), skipped=not is_validated)
 
 
 def _annotation_findings(
-    manifest: Manifest, mention: ManifestKey, settings: ValidationSettings
+    manifest: Manifest, field: Path, annotation: str, settings: ValidationSettings
 ) -> Iterator[Finding]:
     """Validate a responder annotation as if it were on a pod."""
-    pod = decode_model(Pod, {"metadata": {"annotations": {mention.key: mention.value}}})
+    pod = decode_model(Pod, {"metadata": {"annotations": {RESPONDERS_ANNOTATION: annotation}}})
     root = Path("template")
     request = _admission_request(manifest, pod, None, KindSchema(Pod, root), settings)
     violations, _ = _run_rules(request, settings)
     for violation in violations:
-        path = Path(mention.path + violation.error.field.partition(annotation_path(root))[2])
+        path = Path(field + violation.error.field.partition(annotation_path(root))[2])
         yield violation_finding(manifest, violation, path)
-
-
-def _duplicate_key_may_hide_responders(manifest: Manifest) -> bool:
-    """Whether a duplicate YAML key could have overwritten a responder declaration."""
-    keys = {problem.duplicate_key for problem in manifest.problems if problem.duplicate_key}
-    return bool(keys) and (
-        any(key == RESPONDERS_ANNOTATION or key.lower().endswith("annotations") for key in keys)
-        or bool(pod_template_paths(manifest))
-    )
 
 
 def _decode_manifest(manifest: Manifest) -> tuple[ValidatedObject | None, list[Finding]]:
     """Decode a manifest if Usher validates its kind, and return the object and any errors."""
     schema = manifest.kind_schema
-    if schema is not None or manifest.value is None or _duplicate_key_may_hide_responders(manifest):
-        found = list(yaml_to_json_findings(manifest))
-        if found:
-            return None, found
+    flaws = list(yaml_flaw_findings(manifest))
+    if any(flaw.broken for flaw in flaws):
+        return None, flaws
     if schema is None:
         return None, list(check_kind(manifest))
     try:

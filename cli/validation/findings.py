@@ -107,6 +107,8 @@ class Report:
     """The nouns for the summary. A cluster audit uses "kind" and "object"."""
     rules_url: str = ""
     """The URL of the rule reference, if it is published."""
+    left_out_by_reason: dict[str, list[str]] = field(default_factory=dict)
+    """The files in ``left_out`` that were left out for their content."""
 
     @property
     def documents(self) -> Iterator[DocumentReport]:

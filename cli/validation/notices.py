@@ -7,9 +7,6 @@ from cli.validation.skipped_guards import explain_skipped_guards
 from rules.decode import KIND_SCHEMAS
 from rules.texts import pluralize
 
-_MAX_NAMED = 3
-"""How many excluded paths to list."""
-
 
 def notices(report: Report, given: list[str], *, expects_objects: bool) -> Iterator[Notice]:
     """Yield a notice about the objects, guards, statuses and paths that validation skipped.
@@ -30,7 +27,8 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
             f"the status of {pluralize(ignored, 'object')} was ignored, as an API server would "
             "ignore it in this write; use --stored to validate it"
         )
-    if report.left_out:
-        named = ", ".join(report.left_out[:_MAX_NAMED])
-        more = ", …" if len(report.left_out) > _MAX_NAMED else ""
-        yield Notice(f"left out: {named}{more}; name a path to validate it")
+    explained = {name for names in report.left_out_by_reason.values() for name in names}
+    if excluded := [name for name in report.left_out if name not in explained]:
+        yield Notice(f"left out: {', '.join(excluded)}; name a path to validate it")
+    for reason, names in report.left_out_by_reason.items():
+        yield Notice(f"left out {reason}: {', '.join(names)}")

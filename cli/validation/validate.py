@@ -15,14 +15,15 @@ from cli.manifests.sources import (
 from cli.manifests.stored import StoredObjects
 from cli.options import is_on_command_line
 from cli.output.destinations import write_report
-from cli.progress import with_progress_bar
 from cli.rbac.authorizer import Authorizer, with_implied_groups
 from cli.rbac.reading import RbacManifests
 from cli.settings.validate import ValidateOptions
+from cli.validation._repository.old import without_fragments
+from cli.validation._repository.run import RepositoryRun
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import Notice, Report
 from cli.validation.notices import notices
-from cli.validation.run import read_old_objects, validate_file
+from cli.validation.run import read_old_objects
 from cluster import clock
 from rules.mutations import fill_target_uid
 from rules.request import User
@@ -42,8 +43,7 @@ def validate(options: ValidateOptions) -> int:
     stored = _read_old_objects(options.old, report, only_files=only_files)
     settings = _validation_settings(options, report, stored, sources.files)
     is_only = only_files and len(sources.files) == 1
-    for source in with_progress_bar(sources.files, "Validating"):
-        report.files.append(validate_file(source, settings, is_only=is_only))
+    RepositoryRun(sources.files, options, settings, is_only=is_only).add_to(report)
     _log_skipped_objects(report, options)
     report.notices += notices(report, settings.identity_flags, expects_objects=not only_files)
     write_report(report, options.output, quiet=options.quiet)
@@ -106,6 +106,8 @@ def _read_old_objects(old: str | None, report: Report, *, only_files: bool) -> S
         message = f"{old} contains no manifests, so every object is validated as new"
         report.notices.append(Notice(message))
         return StoredObjects(())
+    if not is_file:
+        sources = without_fragments(sources)
     return read_old_objects(sources, report, is_file=is_file)
 
 

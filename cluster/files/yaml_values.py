@@ -38,6 +38,10 @@ class DocumentError:
     """The keys and indexes that lead to the value with the error."""
 
     duplicate_key: str = ""
+    overwritten: Any = field(default=None, compare=False)
+    """The earlier value of the duplicate key."""
+    kubectl_accepts: bool = False
+    """Whether kubectl converts the document to JSON anyway."""
 
     @property
     def path(self) -> str:
@@ -201,11 +205,11 @@ class _DocumentBuilder:
     def _add_key(self, value: Any, text: str, place: SourcePosition) -> None:
         frame = self._frames[-1]
         if not isinstance(value, str):
-            self._report_problem(
-                f"the key {text or 'null'} must be a string; put it in quotes", place
-            )
+            message = f"the key {text or 'null'} must be a string; put it in quotes"
+            self._report_problem(message, place, kubectl_accepts=value is not None)
         if text in frame.keys:
-            self._report_problem(f"the key '{text}' appears twice; remove one", place, text)
+            message = f"the key '{text}' appears twice; remove one"
+            self._report_problem(message, place, text, kubectl_accepts=True)
         frame.keys.add(text)
         frame.size += len(text) // _CHARACTERS_PER_VALUE
         frame.key, frame.key_place = text, place
@@ -215,11 +219,14 @@ class _DocumentBuilder:
         anchored = self._anchors.get(event.anchor or "")
         if anchored is None:
             raise _InvalidDocument(f"the alias '*{event.anchor}' must name an anchor before it")
-        if self._expects_key:
-            raise _InvalidDocument("a key must be a string, not an alias")
+        if self._expects_key and not isinstance(anchored.value, str):
+            raise _InvalidDocument("a key must be a string, not an alias of another value")
         self.expanded += anchored.size
         if self.expanded > MAX_VALUES or len(self._frames) + anchored.height > MAX_DEPTH:
             raise _InvalidDocument(ALIAS_LIMIT)
+        if self._expects_key:
+            self._add_key(anchored.value, anchored.value, place)
+            return
         place.members = anchored.place.members
         place.text, place.text_line = anchored.place.text, anchored.place.text_line
         self._add_to_parent(anchored.value, place, None, anchored.size, anchored.height)
@@ -273,15 +280,34 @@ class _DocumentBuilder:
 
     def _reject_tag(self, tag: str, place: SourcePosition) -> None:
         short = tag.replace("tag:yaml.org,2002:", "!!")
-        self._report_problem(f"must be plain JSON values, without the tag {short}", place)
+        message = f"must be plain JSON values, without the tag {short}"
+        self._report_problem(message, place, kubectl_accepts=True)
 
-    def _report_problem(self, message: str, place: SourcePosition, duplicate_key: str = "") -> None:
+    def _report_problem(
+        self,
+        message: str,
+        place: SourcePosition,
+        duplicate_key: str = "",
+        *,
+        kubectl_accepts: bool = False,
+    ) -> None:
         keys = (
             frame.key if isinstance(frame.value, dict) else len(frame.value)
             for frame in self._frames
         )
         steps = tuple(key for key in keys if key is not None)
-        self.problems.append(DocumentError(message, place.line, place.column, steps, duplicate_key))
+        overwritten = self._frames[-1].value.get(duplicate_key) if duplicate_key else None
+        self.problems.append(
+            DocumentError(
+                message,
+                place.line,
+                place.column,
+                steps,
+                duplicate_key,
+                overwritten,
+                kubectl_accepts,
+            )
+        )
 
     def _position_of(self, event: yaml.Event) -> SourcePosition:
         mark: Any = event.start_mark  # libyaml sets it on every event

@@ -1,0 +1,1 @@
+"""Validate what a repository would apply, which can differ from what its files say."""

@@ -1,0 +1,66 @@
+"""Build a kustomization with the installed Kustomize, without network access or plugins."""
+
+import os
+import shutil
+import subprocess
+from typing import Final
+
+from cli.manifests.objects import Manifest, read_manifests
+from cli.validation._repository.kustomizations import Kustomization
+
+_PROGRAMS: Final = {"kustomize": "build", "kubectl": "kustomize"}
+_TIMEOUT_SECONDS: Final = 120
+_ENVIRONMENT: Final = {
+    "GIT_ALLOW_PROTOCOL": "none",
+    "KUBECONFIG": os.devnull,  # Some kubectl wrappers ask the cluster for its version.
+    "KUBERC": "off",  # Its default flags could enable plugins.
+}
+
+
+class BuildError(Exception):
+    """A kustomization was not built. The message says why."""
+
+
+def build(kustomization: Kustomization) -> list[Manifest]:
+    """Return the objects that a kustomization applies. Raises BuildError."""
+    if kustomization.is_component:
+        raise BuildError("it is a component that no kustomization here uses")
+    if kustomization.obstacle:
+        raise BuildError(kustomization.obstacle)
+    # Flux also allows files outside the kustomization's directory.
+    flags = ["--load-restrictor", "LoadRestrictionsNone"]
+    output = _run([*_find_program(), *flags, str(kustomization.file.parent)])
+    manifests = []
+    for part in read_manifests("output", output):
+        if not isinstance(part, Manifest):
+            raise BuildError(f"Kustomize's output {part.message}")
+        manifests.append(part)
+    return manifests
+
+
+def _find_program() -> list[str]:
+    for name, subcommand in _PROGRAMS.items():
+        if program := shutil.which(name):
+            return [program, subcommand]
+    raise BuildError("neither kustomize nor kubectl is on PATH")
+
+
+def _run(command: list[str]) -> bytes:
+    try:
+        done = subprocess.run(  # noqa: S603 - no shell, and the directory is an absolute path
+            command,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            env=os.environ | _ENVIRONMENT,
+            timeout=_TIMEOUT_SECONDS,
+            check=False,
+        )
+    except subprocess.TimeoutExpired:
+        raise BuildError(f"Kustomize did not finish in {_TIMEOUT_SECONDS} seconds") from None
+    except OSError as error:
+        raise BuildError(f"{command[0]} could not be run: {error.strerror}") from None
+    if done.returncode != 0:
+        lines = done.stderr.decode(errors="replace").splitlines()
+        message = " ".join(line.strip() for line in lines if not line.startswith("# Warning"))
+        raise BuildError(f"Kustomize failed: {message or f'exit code {done.returncode}'}")
+    return done.stdout
