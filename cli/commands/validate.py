@@ -29,6 +29,7 @@ def command(options: ValidateOptions) -> int:
 
     Checks Evictions, EvictionRequests, responder policies, pods, and pod templates in any kind.
     Other objects are counted as skipped. Directories are searched for *.yaml, *.yml and *.json,
-    except hidden directories, links, node_modules and chart templates. No network is used.
+    except hidden directories, links, node_modules and chart templates. Kustomizations are built
+    with kustomize or kubectl from PATH. No network is used.
     """
     return validate(options)

@@ -20,6 +20,8 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
         yield Notice(
             f"nothing was validated: no object is of a kind with rules ({kinds})", expects_objects
         )
+    if not documents and report.left_out_by_reason:
+        yield Notice("nothing was validated: every file was left out", expects_objects)
     if report.skipped_guards:
         yield Notice(explain_skipped_guards(report.skipped_guards, given))
     if ignored := sum(document.ignores_status for document in documents):

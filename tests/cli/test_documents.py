@@ -161,7 +161,7 @@ def test_json_on_a_yaml_path_may_use_surrogate_pairs() -> None:
         ("~: x", "the key ~ must be a string", (1, 1)),
         ("? [a]\n: x", "a key must be a string", (1, 3)),
         ("a: {{ .Values.b }}", "render templates", (1, 5)),
-        ("a: &x b\n*x : c", "a key must be a string", (2, 1)),
+        ("a: &x [b]\n*x : c", "a key must be a string", (2, 1)),
         ("a: !!binary aGk=", "without the tag !!binary", (1, 4)),
         ("a: !!set {b: c}", "without the tag !!set", (1, 4)),
         ("a: !!timestamp 2026-07-01", "without the tag !!timestamp", (1, 4)),

@@ -167,7 +167,7 @@ def test_a_typed_list_names_the_kind_of_its_items(usher: Usher) -> None:
 def test_problems_in_a_list_belong_to_their_item(usher: Usher) -> None:
     text = "kind: List\nkind: List\nitems:\n"
     text += "- {kind: ConfigMap, a: 1, a: 2}\n"
-    text += "- {apiVersion: v1, kind: Pod, spec: {a: 1, a: 2}}\n"
+    text += "- {apiVersion: v1, kind: Pod, spec: {a: 1, a: 2, evictionResponders: []}}\n"
     run = usher("validate", "-o", "json", _write(text))
     assert run.exit_code == 2
     assert _found(run) == [("error", 5, "spec", "json-values")]
@@ -176,7 +176,7 @@ def test_problems_in_a_list_belong_to_their_item(usher: Usher) -> None:
 def test_every_problem_of_a_long_list_is_found(usher: Usher) -> None:
     item = "- {apiVersion: v1, kind: Pod, a: 1, a: 2}\n"
     run = usher("validate", _write("kind: List\nitems:\n" + item * 10_000))
-    assert "10000 errors" in run.stdout
+    assert "10000 warnings" in run.stdout
 
 
 def test_an_empty_list_is_fine(usher: Usher) -> None:
@@ -217,7 +217,7 @@ def test_file_names_of_any_bytes(usher: Usher) -> None:
 
 def test_an_unreadable_file_does_not_stop_the_others(usher: Usher, monkeypatch: Any) -> None:
     _write(REQUEST, "a.yaml")
-    _write("a: [", "b.yaml")
+    _write("kind: [", "b.yaml")
     Path("c.yaml").symlink_to("c.yaml")
     _write(REQUEST.replace("Eviction\n", "x\n", 9), "d.yaml")
     run = usher("validate", ".")

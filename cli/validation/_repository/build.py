@@ -1,11 +1,16 @@
 """Build a kustomization with the installed Kustomize, without network access or plugins."""
 
+import json
 import os
 import shutil
 import subprocess
+import tempfile
+from pathlib import Path
 from typing import Final
 
 from cli.manifests.objects import Manifest, read_manifests
+from cli.validation._repository.applications import Application
+from cli.validation._repository.files import real_path
 from cli.validation._repository.kustomizations import Kustomization
 
 _PROGRAMS: Final = {"kustomize": "build", "kubectl": "kustomize"}
@@ -23,19 +28,32 @@ class BuildError(Exception):
 
 def build(kustomization: Kustomization) -> list[Manifest]:
     """Return the objects that a kustomization applies. Raises BuildError."""
-    if kustomization.is_component:
-        raise BuildError("it is a component that no kustomization here uses")
     if kustomization.obstacle:
         raise BuildError(kustomization.obstacle)
-    # Flux also allows files outside the kustomization's directory.
-    flags = ["--load-restrictor", "LoadRestrictionsNone"]
-    output = _run([*_find_program(), *flags, str(kustomization.file.parent)])
+    if kustomization.application is None:
+        output = _run_kustomize(kustomization.directory)
+    else:
+        output = _build_application(kustomization.application)
     manifests = []
     for part in read_manifests("output", output):
         if not isinstance(part, Manifest):
             raise BuildError(f"Kustomize's output {part.message}")
         manifests.append(part)
     return manifests
+
+
+def _build_application(application: Application) -> bytes:
+    """Apply an application's components and patches in a temporary overlay."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = real_path(name)
+        base = Path(os.path.relpath(application.directory, folder))  # Bases may not be absolute.
+        overlay = {
+            "resources": [str(base)],
+            "components": [str(base / component) for component in application.components],
+            "patches": application.patches,
+        }
+        (folder / "kustomization.yaml").write_text(json.dumps(overlay), encoding="utf-8")
+        return _run_kustomize(folder)
 
 
 def _find_program() -> list[str]:
@@ -45,7 +63,9 @@ def _find_program() -> list[str]:
     raise BuildError("neither kustomize nor kubectl is on PATH")
 
 
-def _run(command: list[str]) -> bytes:
+def _run_kustomize(directory: Path) -> bytes:
+    # Flux also allows files outside the kustomization's directory.
+    command = [*_find_program(), "--load-restrictor", "LoadRestrictionsNone", str(directory)]
     try:
         done = subprocess.run(  # noqa: S603 - no shell, and the directory is an absolute path
             command,

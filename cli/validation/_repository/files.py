@@ -1,5 +1,6 @@
 """Recognize what a file of a repository is, from its place and its text."""
 
+import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -11,6 +12,11 @@ from cluster.files.content import encoding_of
 _USHER: Final = re.compile(r"usher\.dev|lifecycle\.k8s\.io|evictionResponders|ResponderPolicy")
 _OBJECT: Final = re.compile(r"""(^|[{,])[\s"']*(apiVersion|kind)["']?\s*:""", re.MULTILINE)
 _TEMPLATE: Final = re.compile(r"\{[{%]")
+
+
+def real_path(path: str | Path) -> Path:
+    """Resolve links. Unlike Path.resolve(), this does not raise for a loop."""
+    return Path(os.path.realpath(path))
 
 
 def read_text(path: Path) -> str | None:

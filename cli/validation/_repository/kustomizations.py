@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from cli.manifests.objects import Manifest, read_manifests
-from cli.validation._repository.files import read_text
+from cli.validation._repository.applications import Application
+from cli.validation._repository.files import read_text, real_path
 
 FILE_NAMES: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _REMOTE: Final = re.compile(r"[a-z+]+:|[^/@]+@|github\.com[/:]", re.IGNORECASE)
@@ -34,6 +35,10 @@ class Kustomization:
     """A kustomization file, and everything that it and its bases and components use."""
 
     file: Path
+    directory: Path
+    """What its references are relative to."""
+    application: Application | None = None
+    """The Flux or Argo CD object in ``file``, if that acts as an overlay of ``directory``."""
     is_component: bool = False
     kustomizations: set[Path] = field(default_factory=set)
     """Its own file, and those of its bases and components."""
@@ -55,12 +60,20 @@ def kustomization_file(directory: Path) -> Path | None:
     return next((directory / name for name in FILE_NAMES if os.path.isfile(directory / name)), None)  # noqa: PTH113
 
 
-def read_kustomizations(files: Iterable[Path]) -> list[Kustomization]:
-    """Read kustomization files, and return those that none of the others uses."""
+def read_kustomizations(
+    files: Iterable[Path], applications: Iterable[Application] = ()
+) -> list[Kustomization]:
+    """Read kustomization files. Return those that are deployed, or that no other one uses."""
     reader = _Reader()
     found = [reader.read(file) for file in sorted(set(files))]
+    deployed_unchanged = set()
+    for application in applications:
+        if application.components or application.patches:
+            found.append(reader.read_application(application))
+        else:
+            deployed_unchanged.add(kustomization_file(application.directory))
     used = {file for each in found for file in each.kustomizations if file != each.file}
-    return [each for each in found if each.file not in used]
+    return [each for each in found if each.file not in used or each.file in deployed_unchanged]
 
 
 class _Reader:
@@ -71,7 +84,7 @@ class _Reader:
     def read(self, file: Path) -> Kustomization:
         if file in self._read:
             return self._read[file]
-        found = self._read[file] = Kustomization(file, kustomizations={file})
+        found = self._read[file] = Kustomization(file, file.parent, kustomizations={file})
         self._unfinished.add(file)
         for document in _parse(found, read_text(file), file.name):
             found.is_component = document.get("kind") == "Component"
@@ -79,6 +92,13 @@ class _Reader:
             _add_patches_and_inputs(found, document)
             _add_plugins(found, document)
         self._unfinished.remove(file)
+        return found
+
+    def read_application(self, application: Application) -> Kustomization:
+        file = application.file
+        found = Kustomization(file, application.directory, application, kustomizations={file})
+        self._add_resources(found, {"resources": ["."], "components": application.components})
+        _add_patches_and_inputs(found, {"patches": application.patches})
         return found
 
     def _add_resources(self, found: Kustomization, document: Any) -> None:
@@ -177,4 +197,4 @@ def _local_paths(found: Kustomization, entries: Iterable[Any]) -> Iterator[Path]
         if _REMOTE.match(entry) and not re.search(r":\s", entry.partition("/")[0]):
             found.obstacle = f"it needs {entry} from the network"
         elif not _is_inline(entry):
-            yield Path(os.path.realpath(found.file.parent / entry))
+            yield real_path(found.directory / entry)

@@ -6,13 +6,13 @@ from pathlib import Path
 from cli.manifests.sources import Source
 from cli.manifests.stored import StoredObject, StoredObjects
 from cli.validation._repository.build import BuildError, build
-from cli.validation._repository.files import is_unrelated
+from cli.validation._repository.files import is_unrelated, real_path
 from cli.validation._repository.kustomizations import (
     Kustomization,
     kustomization_file,
     read_kustomizations,
 )
-from cli.validation._repository.selection import find_kustomizations, real_path, source_path
+from cli.validation._repository.selection import find_kustomizations, source_path
 from cli.validation.admission import report_malformed
 
 
@@ -25,13 +25,16 @@ def old_build(
     """
     if old is None:
         return None
-    directory = kustomization.file.parent
+    directory = kustomization.directory
     for folder in filter(directory.is_relative_to, folders):
         file = kustomization_file(real_path(old) / directory.relative_to(folder))
         if file is None:
             continue
+        applications = []
+        if kustomization.application is not None:  # It is assumed to be unchanged.
+            applications.append(kustomization.application._replace(directory=file.parent))
         try:
-            manifests = build(read_kustomizations([file])[0])
+            manifests = build(read_kustomizations([file], applications)[-1])
         except BuildError as error:
             raise BuildError(f"in --old, {error}") from None
         objects = [StoredObject(each, not report_malformed(each).findings) for each in manifests]

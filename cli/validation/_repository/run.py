@@ -18,7 +18,7 @@ from cli.validation._repository.build import BuildError, build
 from cli.validation._repository.kustomizations import Kustomization
 from cli.validation._repository.old import old_build
 from cli.validation._repository.placeholders import excuse_placeholders
-from cli.validation._repository.selection import find_kustomizations, real_path, source_path
+from cli.validation._repository.selection import find_kustomizations, source_path
 from cli.validation._repository.verdicts import Checked, Role
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport, Finding, Notice, Report
@@ -61,6 +61,7 @@ class RepositoryRun:
         """The built objects to report under each kustomization file."""
         self._unbuilt: defaultdict[str, list[str]] = defaultdict(list)
         """The kustomizations that were not built, by reason."""
+        self._unused_components: list[str] = []
 
     def add_to(self, report: Report) -> None:
         """Validate everything, and add the results and what was left out to ``report``."""
@@ -81,6 +82,10 @@ class RepositoryRun:
         for reason, names in self._unbuilt.items():
             message = f"not built, so patches were not applied: {', '.join(names)}: {reason}"
             report.notices.append(Notice(printable(message), is_warning=True))
+        if self._unused_components:
+            names = self._unused_components
+            message = f"not built, because nothing here uses these components: {', '.join(names)}"
+            report.notices.append(Notice(message))
 
     @property
     def _is_deployment(self) -> bool:
@@ -153,11 +158,24 @@ class RepositoryRun:
                 verdict = verdicts.judge(finding, source, role, built, kustomization.patched_kinds)
                 if verdict is not None and self._is_reported(path, kustomization):
                     self._verdicts[path].append((finding, verdict))
-        changes = (kustomization.patches | kustomization.kustomizations) & self._selected.keys()
-        if built is not None and changes:
-            written = [(role, source) for _, role, source in sources]
-            if introduced := list(verdicts.introduced_by_build(built, written)):
-                self._built[kustomization.file] += introduced
+        if built is not None:
+            self._add_introduced(kustomization, built, sources)
+
+    def _add_introduced(
+        self,
+        kustomization: Kustomization,
+        built: Sequence[DocumentReport],
+        sources: Sequence[tuple[Path, Role, Checked]],
+    ) -> None:
+        """Report what only the build has, if a selected file can have caused it."""
+        changes_all = not (kustomization.patches | kustomization.kustomizations).isdisjoint(
+            self._selected
+        )
+        selected = [source.report for path, _, source in sources if path in self._selected]
+        written = [(role, source) for _, role, source in sources]
+        for document in verdicts.introduced_by_build(built, written):
+            if changes_all or any(verdicts.may_be_source(each, document) for each in selected):
+                self._built[kustomization.file].append(document)
 
     def _is_reported(self, path: Path, kustomization: Kustomization) -> bool:
         """Whether a file is selected, or is used by a selected kustomization and not excluded."""
@@ -169,12 +187,16 @@ class RepositoryRun:
 
     def _build(self, kustomization: Kustomization) -> list[DocumentReport] | None:
         """Validate what a kustomization applies. Return None if it cannot be built."""
+        name = self._source(kustomization.file).name
+        if kustomization.is_component:
+            self._unused_components.append(name)
+            return None
         try:
             manifests = build(kustomization)
-            folders = [real_path(path) for path in self._options.paths]
+            folders = [files.real_path(path) for path in self._options.paths]
             stored = old_build(kustomization, folders, self._options.old)
         except BuildError as error:
-            self._unbuilt[str(error)].append(self._source(kustomization.file).name)
+            self._unbuilt[str(error)].append(name)
             return None
         settings = self._settings if stored is None else replace(self._settings, stored=stored)
         return [

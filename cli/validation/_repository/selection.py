@@ -1,11 +1,11 @@
 """Find the kustomizations that use the files on the command line."""
 
-import os
 from collections.abc import Sequence
 from pathlib import Path
 
 from cli.manifests.sources import Source
-from cli.validation._repository.files import files_below, repository_root
+from cli.validation._repository.applications import find_applications
+from cli.validation._repository.files import files_below, real_path, repository_root
 from cli.validation._repository.kustomizations import (
     FILE_NAMES,
     Kustomization,
@@ -14,16 +14,11 @@ from cli.validation._repository.kustomizations import (
 )
 
 
-def real_path(path: str) -> Path:
-    """Resolve links. Unlike Path.resolve(), this does not raise for a loop."""
-    return Path(os.path.realpath(path))
-
-
 def source_path(source: Source) -> Path:
     """Return the path by which kustomizations know a file."""
     path = Path(source.path)
     if path.name in FILE_NAMES:  # Its references are relative to the link, not to its target.
-        return real_path(str(path.parent)) / path.name
+        return real_path(path.parent) / path.name
     return real_path(source.path)
 
 
@@ -38,8 +33,19 @@ def find_kustomizations(selected: Sequence[Path], named: set[Path]) -> list[Kust
         candidates += files_below(root)
     folders = {file.parent for file in candidates}
     files = [file for folder in folders if (file := kustomization_file(folder))]
+    if not files:
+        return []
+    applications = [
+        each
+        for each in find_applications(sorted(set(candidates)))
+        if kustomization_file(each.directory) in files
+    ]
     wanted = set(selected)
-    return [each for each in read_kustomizations(files) if not each.files.isdisjoint(wanted)]
+    return [
+        each
+        for each in read_kustomizations(files, applications)
+        if not each.files.isdisjoint(wanted)
+    ]
 
 
 def _kustomize_repository(file: Path) -> Path | None:

@@ -45,6 +45,8 @@ def judge(
     """Return what remains of a finding in a file, given the ``built`` objects, if any."""
     if role == Role.INPUT:
         return _in_generator_input(finding, source)
+    if role == Role.KUSTOMIZATION:
+        return finding  # about a whole annotation, which is invalid wherever it is set
     if built is None:
         return _without_build(finding, source, role, patched_kinds)
     if _is_written(finding, source, role) and any(
@@ -78,7 +80,7 @@ def introduced_by_build(
             if not any(_reappears(*each, finding, document) for each in written)
         )
         if findings or not (
-            document.skipped or any(_may_be_source(each, document) for each in validated)
+            document.skipped or any(may_be_source(each, document) for each in validated)
         ):
             yield replace(document, findings=findings)
 
@@ -87,7 +89,7 @@ def most_severe(findings: Sequence[Finding]) -> Finding | None:
     return min(findings, key=lambda finding: list(Severity).index(finding.severity), default=None)
 
 
-def _may_be_source(source: DocumentReport, built: DocumentReport) -> bool:
+def may_be_source(source: DocumentReport, built: DocumentReport) -> bool:
     """Whether a built object may come from a resource. Kustomize adds prefixes and suffixes."""
     return source.object.kind == built.object.kind and source.object.name in built.object.name
 
@@ -101,7 +103,7 @@ def _reappears(
     if (finding.severity, finding.suppressed) != (other.severity, other.suppressed):
         return False
     if role == Role.RESOURCE:
-        return finding.field == other.field and _may_be_source(source, built)
+        return finding.field == other.field and may_be_source(source, built)
     # JSON patches and commonAnnotations have their own field paths.
     return finding.field == other.field or source.object.kind != built.object.kind
 

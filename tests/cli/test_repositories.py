@@ -1,0 +1,334 @@
+"""``usher validate`` judges what a repository would apply, with the real Kustomize."""
+
+import json
+import threading
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
+from pathlib import Path
+
+import pytest
+
+from tests.controlplane import NoToolchainError, binary_path
+from tests.controlplane.availability import skip_or_fail
+
+POLICY = """\
+apiVersion: usher.dev/v1alpha1
+kind: ResponderPolicy
+metadata: {name: db}
+spec:
+  podSelector: {matchLabels: {app: db}}
+  wait:
+    atMost: 10m
+    minAge: 5m
+"""
+INCOMPLETE_POLICY = POLICY.replace("    atMost: 10m\n", "")
+POLICY_PATCH = POLICY[: POLICY.index("spec:")] + "spec:\n  wait: {atMost: 1h}\n"
+DEPLOYMENT = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: db}
+spec:
+  template:
+    metadata:
+      labels: {app: db}
+      annotations: {team: shop}
+    spec: {containers: [{name: db, image: db}]}
+"""
+VALID = """'[{"name": "db.acme.io/failover", "priority": 11000}]'"""
+INVALID = VALID.replace("db.acme.io/", "")
+INVALID_DEPLOYMENT = DEPLOYMENT.replace("team: shop", f"usher.dev/eviction-responders: {INVALID}")
+JSON_PATCH = f"""\
+- op: add
+  path: /spec/template/metadata/annotations/usher.dev~1eviction-responders
+  value: {INVALID}
+"""
+COMPONENT = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
+OVERLAY = "resources: [../base]\nnamePrefix: prod-\n"
+FLUX = """\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: apps}
+spec: {path: ./apps, postBuild: {substitute: {WAIT: 1h}}}
+"""
+
+
+@pytest.fixture
+def kustomize(monkeypatch):
+    try:
+        monkeypatch.setenv("PATH", str(binary_path("kubectl-1.34").parent))
+    except NoToolchainError as error:
+        skip_or_fail(str(error))
+
+
+@pytest.fixture
+def no_kustomize(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+
+@pytest.fixture(params=["kustomize", "no_kustomize"])
+def with_and_without_kustomize(request):
+    request.getfixturevalue(request.param)
+
+
+def write(files):
+    for name, text in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_text(text, encoding="utf-8")
+
+
+def write_base(text, folder="base"):
+    write({f"{folder}/kustomization.yaml": "resources: [db.yaml]\n", f"{folder}/db.yaml": text})
+
+
+def write_overlay(patch, folder="prod"):
+    kustomization = OVERLAY + "patches: [{path: patch.yaml}]\n"
+    write({f"{folder}/kustomization.yaml": kustomization, f"{folder}/patch.yaml": patch})
+
+
+def inline_patch(kind, patch):
+    return f"patches:\n- target: {{kind: {kind}}}\n  patch: {json.dumps(patch)}\n"
+
+
+def validate(usher, *arguments):
+    """Return the exit code, the findings as short texts, and the whole report."""
+    run = usher("validate", "-o", "json", *arguments)
+    report = json.loads(run.stdout)
+    found = [f"{f['file']}:{f['line']} {f['severity']} {f['rule']}" for f in report["findings"]]
+    return run.exit_code, found, report
+
+
+@pytest.mark.parametrize(
+    "labels", ["app: db, app: db", "app: a, app: b", "1: a", "a: !!str b, c: !x d"]
+)
+def test_yaml_flaw_fails_only_a_workload_with_responders(usher, labels):
+    flawed = DEPLOYMENT.replace("app: db", labels)
+    write({"db.yaml": flawed})
+    assert validate(usher, "db.yaml")[:2] == (0, ["db.yaml:7 warning json-values"])
+    write({"db.yaml": flawed.replace("team: shop", f"usher.dev/eviction-responders: {VALID}")})
+    assert validate(usher, "db.yaml")[:2] == (2, ["db.yaml:7 error json-values"])
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        INVALID_DEPLOYMENT.replace("    spec:", "      annotations: {}\n    spec:"),
+        INVALID_DEPLOYMENT + "apiVersion: v1\nkind: Service\nspec: {}\n",
+        POLICY + "apiVersion: v1\nkind: Service\nspec: {}\n",
+        POLICY + "    minAge: 1m\n",
+    ],
+)
+def test_duplicate_key_that_overwrites_what_usher_reads_fails(usher, text):
+    assert usher("validate", "-", stdin=text).exit_code == 2
+
+
+def test_alias_can_be_a_key(usher):
+    text = INVALID_DEPLOYMENT.replace("name: db}", "name: &name db}", 1)
+    write({"db.yaml": text.replace("app: db", "*name : a")})
+    assert validate(usher, "db.yaml")[:2] == (1, ["db.yaml:8 error prefixed-keys"])
+
+
+@pytest.mark.parametrize("paths", [["."], ["base/db.yaml"], ["prod/patch.yaml"], ["prod"]])
+def test_overlay_completes_a_base(usher, kustomize, paths):
+    write_base(INCOMPLETE_POLICY)
+    write_overlay(POLICY_PATCH)
+    assert validate(usher, "--fail-on-warnings", *paths)[0] == 0
+
+
+def test_incomplete_base_fails_alone_or_if_one_overlay_leaves_it(usher, kustomize):
+    write_base(INCOMPLETE_POLICY)
+    write_overlay(POLICY_PATCH)
+    expected = (1, ["base/db.yaml:6 error required-fields"])
+    assert validate(usher, "base")[:2] == expected
+    write({"test/kustomization.yaml": OVERLAY})
+    assert validate(usher, ".")[:2] == expected
+    assert validate(usher, "test")[:2] == expected
+
+
+def test_missing_kustomize_is_a_warning(usher, no_kustomize):
+    write_base(INCOMPLETE_POLICY)
+    write_overlay(POLICY_PATCH)
+    code, found, report = validate(usher, ".")
+    assert (code, found) == (0, ["base/db.yaml:6 warning required-fields"])
+    assert report["summary"]["warnings"] == 2
+    assert "prod/kustomization.yaml: neither kustomize nor kubectl" in report["notices"][0]
+
+
+def test_failed_build_is_a_warning_and_the_files_are_still_validated(usher, kustomize):
+    write({"kustomization.yaml": "resources: [db.yaml, gone.yaml]", "db.yaml": INVALID_DEPLOYMENT})
+    code, found, report = validate(usher, ".")
+    assert (code, found) == (1, ["db.yaml:8 error prefixed-keys"])
+    assert "Kustomize failed" in report["notices"][0]
+    assert "gone.yaml" in report["notices"][0]
+
+
+@pytest.mark.parametrize(
+    ("files", "place"),
+    [
+        ({"c/p.yaml": INVALID_DEPLOYMENT}, "c/p.yaml:8"),
+        ({"c/p.yaml": JSON_PATCH}, "c/p.yaml:1"),
+        (
+            {"c/kustomization.yaml": COMPONENT + inline_patch("Deployment", JSON_PATCH)},
+            "c/kustomization.yaml:5",
+        ),
+    ],
+)
+def test_component_introduces_invalid_responders(usher, with_and_without_kustomize, files, place):
+    write_base(DEPLOYMENT)
+    patches = "patches: [{path: p.yaml, target: {kind: Deployment}}]\n"
+    write({"c/kustomization.yaml": COMPONENT + patches} | files)
+    write({"prod/kustomization.yaml": OVERLAY + "components: [../c]\n"})
+    assert validate(usher, ".")[:2] == (1, [f"{place} error prefixed-keys"])
+
+
+@pytest.mark.parametrize("path", [".", "prod/kustomization.yaml"])
+def test_overlay_removes_a_required_field(usher, kustomize, path):
+    write_base(POLICY)
+    patch = inline_patch("ResponderPolicy", "- {op: remove, path: /spec/wait/atMost}")
+    write({"prod/kustomization.yaml": OVERLAY + patch})
+    code, found, report = validate(usher, path)
+    assert (code, found) == (1, ["prod/kustomization.yaml:1 error required-fields"])
+    assert report["findings"][0]["object"]["name"] == "prod-db"
+
+
+def test_base_that_flux_also_deploys_must_be_valid(usher, kustomize):
+    write_base(INCOMPLETE_POLICY, "apps")
+    write({"flux.yaml": FLUX, "prod/patch.yaml": POLICY_PATCH})
+    write({"prod/kustomization.yaml": "resources: [../apps]\npatches: [{path: patch.yaml}]"})
+    assert validate(usher, ".")[:2] == (1, ["apps/db.yaml:6 error required-fields"])
+
+
+@pytest.mark.parametrize(
+    "application",
+    [
+        FLUX.replace("./apps,", "./apps, components: [../c],"),
+        "apiVersion: argoproj.io/v1alpha1\nkind: Application\n"
+        "spec: {source: {path: apps, kustomize: {components: [../c]}}}",
+    ],
+)
+def test_components_of_flux_and_argo_cd_are_applied(usher, kustomize, application):
+    write_base(POLICY, "apps")
+    patch = inline_patch("ResponderPolicy", "- {op: remove, path: /spec/wait/atMost}")
+    write({"app.yaml": application, "c/kustomization.yaml": COMPONENT + patch})
+    assert validate(usher, ".")[:2] == (1, ["app.yaml:1 error required-fields"])
+
+
+def test_patch_sets_an_invalid_value(usher, with_and_without_kustomize):
+    write_base(POLICY)
+    write_overlay(POLICY_PATCH.replace("1h", "soon"))
+    code, _, report = validate(usher, "prod/patch.yaml")
+    assert code == 1
+    assert [(f["file"], f["field"]) for f in report["findings"]] == [
+        ("prod/patch.yaml", "spec.wait.atMost")
+    ]
+
+
+def test_unnamed_and_excluded_files_are_not_reported(usher, kustomize):
+    write({"a/kustomization.yaml": "resources: [bad.yaml, db.yaml]"})
+    write({"a/bad.yaml": INVALID_DEPLOYMENT, "a/db.yaml": POLICY})
+    assert validate(usher, "a/db.yaml")[:2] == (0, [])
+    assert validate(usher, "--exclude", "bad.yaml", "a")[:2] == (0, [])
+
+
+def test_old_directory_is_built_too(usher, kustomize):
+    pod = "apiVersion: v1\nkind: Pod\nmetadata:\n  name: db\n  labels: {a: b}\n"
+    for tree, priority in (("old", "11000"), ("new", "12000")):
+        annotation = f"usher.dev/eviction-responders: {VALID.replace('11000', priority)}"
+        write_base(pod, f"{tree}/base")
+        write_overlay(f"{pod}  annotations: {{{annotation}}}\n", f"{tree}/prod")
+    assert validate(usher, "--old", "old", "old")[0] == 0
+    code, _, report = validate(usher, "--old", "old", "new")
+    assert (code, [f["rule"] for f in report["findings"]]) == (1, ["fixed-pod-responders"])
+
+
+@pytest.mark.parametrize(
+    "reference",
+    [
+        "resources: [URL]",
+        "Components: [URL]",
+        "patches: [{path: URL}]",
+        "patchesStrategicMerge: [URL]",
+        "configMapGenerator: [{name: a, files: [key=URL]}]",
+        "openapi: {path: URL}",
+        "transformers: [plugin.yaml]",
+    ],
+)
+def test_remote_files_are_not_fetched(usher, kustomize, tmp_path, reference):
+    requests = []
+
+    class Handler(SimpleHTTPRequestHandler):
+        def log_message(self, *_):
+            requests.append(self.path)
+
+    with HTTPServer(("127.0.0.1", 0), partial(Handler, directory=tmp_path)) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        url = f"http://127.0.0.1:{server.server_port}/a.yaml"
+        plugin = f"apiVersion: builtin\nkind: PatchTransformer\nmetadata: {{name: a}}\npath: {url}"
+        write_base(POLICY)
+        write({"base/plugin.yaml": plugin, "prod/kustomization.yaml": OVERLAY})
+        write({"base/kustomization.yaml": f"bases: [db.yaml]\n{reference.replace('URL', url)}"})
+        code, _, report = validate(usher, ".")
+        server.shutdown()
+    assert (code, requests) == (0, [])
+    assert f"it needs {url} from the network" in report["notices"][0]
+
+
+def test_plugins_are_not_run(usher, kustomize):
+    write({"kustomization.yaml": "resources: [db.yaml]\ngenerators: [g.yaml]", "db.yaml": POLICY})
+    write({"g.yaml": "apiVersion: viaduct.ai/v1\nkind: ksops\nmetadata: {name: a}\n"})
+    assert "it needs the plugin ksops" in validate(usher, ".")[2]["notices"][0]
+
+
+def test_files_that_are_left_out_are_named(usher, no_kustomize):
+    left_out = {
+        "app/broken.yaml": "apiVersion: v1\nkind: [",
+        "app/config.json": "{}",
+        "playbook.yaml": "kind: {{ kind }}\n{% if a %}\n",
+        "tsconfig.json": '{\n  /* see: docs */\n  "a": 1, // b\n  "c": 2\n}',
+    }
+    generator = "configMapGenerator: [{name: a, files: [broken.yaml, key=config.json]}]"
+    write(left_out | {"db.yaml": POLICY, "app/kustomization.yaml": generator})
+    code, found, report = validate(usher, ".")
+    assert (code, found, report["leftOut"]) == (0, [], list(left_out))
+    text = usher("validate", ".").stderr
+    assert [name for name in left_out if name not in text] == []
+    assert usher("validate", "tsconfig.json").exit_code == 2
+
+
+@pytest.mark.parametrize("text", [DEPLOYMENT + "a: [", POLICY + "{% if a %}"])
+def test_unparsable_manifest_in_a_directory_fails(usher, text):
+    write({"db.yaml": text})
+    assert usher("validate", ".").exit_code == 2
+
+
+def test_named_chart_template_is_left_out(usher):
+    write({"c/Chart.yaml": "name: c", "c/templates/db.yaml": "{{- if .Values.a }}\n" + POLICY})
+    code, found, report = validate(usher, "c/Chart.yaml", "c/templates/db.yaml")
+    assert (code, found, report["leftOut"]) == (0, [], ["c/templates/db.yaml"])
+
+
+def test_variable_is_a_warning_only_if_flux_substitutes_variables(usher):
+    write({"apps/db.yaml": POLICY.replace("10m", "${WAIT}")})
+    assert validate(usher, "apps")[0] == 1
+    write({"flux.yaml": FLUX})
+    code, _, report = validate(usher, "apps")
+    assert (code, [f["message"] for f in report["findings"]]) == (
+        0,
+        ["not validated: Flux substitutes a variable in this value"],
+    )
+    write({"apps/db.yaml": INCOMPLETE_POLICY.replace("5m", "${WAIT}")})
+    assert validate(usher, "apps")[0] == 1
+
+
+def test_encrypted_value_is_a_warning(usher):
+    secret = "ENC[AES256_GCM,data:YQ==,iv:YQ==,tag:YQ==,type:str]"
+    write({"db.yaml": POLICY.replace("10m", secret) + f"sops:\n  mac: {secret}\n"})
+    code, _, report = validate(usher, "db.yaml")
+    assert (code, [f["message"] for f in report["findings"]]) == (
+        0,
+        ["not validated: SOPS has encrypted this value"],
+    )
+
+
+def test_own_charts_are_valid(usher, kustomize):
+    code, _, report = validate(usher, Path(__file__).parents[2] / "charts")
+    assert (code, report["summary"]["warnings"]) == (0, 0)
