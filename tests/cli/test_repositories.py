@@ -201,8 +201,10 @@ def test_base_that_flux_also_deploys_must_be_valid(usher, kustomize):
     "application",
     [
         FLUX.replace("./apps,", "./apps, components: [../c],"),
-        "apiVersion: argoproj.io/v1alpha1\nkind: Application\n"
-        "spec: {source: {path: apps, kustomize: {components: [../c]}}}",
+        (
+            "apiVersion: argoproj.io/v1alpha1\nkind: Application\n"
+            "spec: {source: {path: apps, kustomize: {components: [../c]}}}"
+        ),
     ],
 )
 def test_components_of_flux_and_argo_cd_are_applied(usher, kustomize, application):
