@@ -284,6 +284,7 @@ def test_files_that_are_left_out_are_named(usher, no_kustomize):
     left_out = {
         "app/broken.yaml": "apiVersion: v1\nkind: [",
         "app/config.json": "{}",
+        "app/unlisted.yaml": DEPLOYMENT + "a: [",
         "playbook.yaml": "kind: {{ kind }}\n{% if a %}\n",
         "tsconfig.json": '{\n  /* see: docs */\n  "a": 1, // b\n  "c": 2\n}',
     }
@@ -300,6 +301,14 @@ def test_files_that_are_left_out_are_named(usher, no_kustomize):
 def test_unparsable_manifest_in_a_directory_fails(usher, text):
     write({"db.yaml": text})
     assert usher("validate", ".").exit_code == 2
+
+
+def test_old_pod_with_braces_in_a_value_is_not_a_template(usher):
+    pod = "apiVersion: v1\nkind: Pod\nmetadata:\n  name: db\n  annotations: {a: '{{ b }}'}\n"
+    new = pod.replace("a: '{{ b }}'", f"usher.dev/eviction-responders: {VALID}")
+    write({"old/db.yaml": pod, "old/a.json": "{ // a", "new/db.yaml": new})
+    code, found, _ = validate(usher, "--old", "old", "new")
+    assert (code, found) == (1, ["new/db.yaml:5 error fixed-pod-responders"])
 
 
 def test_named_chart_template_is_left_out(usher):

@@ -10,8 +10,6 @@ from cli.manifests.sources import NoManifests, Source, search
 from cluster.files.content import encoding_of
 
 _USHER: Final = re.compile(r"usher\.dev|lifecycle\.k8s\.io|evictionResponders|ResponderPolicy")
-_OBJECT: Final = re.compile(r"""(^|[{,])[\s"']*(apiVersion|kind)["']?\s*:""", re.MULTILINE)
-_TEMPLATE: Final = re.compile(r"\{[{%]")
 
 
 def real_path(path: str | Path) -> Path:
@@ -32,14 +30,6 @@ def read_text(path: Path) -> str | None:
 
 def mentions_usher(text: str) -> bool:
     return bool(_USHER.search(text))
-
-
-def is_unrelated(path: Path) -> bool:
-    """Whether a file is no manifest, or is a template, and has nothing that Usher reads."""
-    text = read_text(path)
-    if text is None or mentions_usher(text):
-        return False
-    return not _OBJECT.search(text) or bool(_TEMPLATE.search(text))
 
 
 def is_chart_template(path: Path) -> bool:

@@ -6,13 +6,14 @@ from pathlib import Path
 from cli.manifests.sources import Source
 from cli.manifests.stored import StoredObject, StoredObjects
 from cli.validation._repository.build import BuildError, build
-from cli.validation._repository.files import is_unrelated, real_path
+from cli.validation._repository.files import real_path
 from cli.validation._repository.kustomizations import (
     Kustomization,
     kustomization_file,
     read_kustomizations,
 )
 from cli.validation._repository.selection import find_kustomizations, source_path
+from cli.validation._repository.unparsable import is_unparsable_and_unused
 from cli.validation.admission import report_malformed
 
 
@@ -53,5 +54,5 @@ def without_fragments(sources: Sequence[Source]) -> list[Source]:
     return [
         source
         for path, source in zip(paths, sources, strict=True)
-        if path in resources or not (path in fragments or is_unrelated(path))
+        if path in resources or not (path in fragments or is_unparsable_and_unused(path))
     ]

@@ -12,13 +12,13 @@ from cli.manifests.objects import Manifest
 from cli.manifests.sources import STANDARD_INPUT, Source, search
 from cli.progress import with_progress_bar
 from cli.settings.validate import ValidateOptions
-from cli.validation import checks
 from cli.validation._repository import files, verdicts
 from cli.validation._repository.build import BuildError, build
 from cli.validation._repository.kustomizations import Kustomization
 from cli.validation._repository.old import old_build
 from cli.validation._repository.placeholders import excuse_placeholders
 from cli.validation._repository.selection import find_kustomizations, source_path
+from cli.validation._repository.unparsable import is_unparsable_and_unused
 from cli.validation._repository.verdicts import Checked, Role
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport, Finding, Notice, Report
@@ -28,7 +28,7 @@ from rules.texts import printable
 
 _TEMPLATES: Final = "chart templates, which need 'helm template'"
 _INPUTS: Final = "inputs of Kustomize generators and transformers"
-_UNRELATED: Final = "unparsable files that are templates or not manifests"
+_UNPARSABLE: Final = "unparsable files that are templates, not manifests, or unlisted"
 
 
 class RepositoryRun:
@@ -224,10 +224,4 @@ class RepositoryRun:
             return ""
         if path in self._named:
             return _TEMPLATES if files.is_chart_template(path) else ""
-        is_unparsable = any(finding.broken for finding in findings) and all(
-            finding.rule in (checks.READABLE_FILE, checks.JSON_VALUES) for finding in findings
-        )
-        # A chart's templates are only found in a directory if the user names it.
-        if is_unparsable and files.is_unrelated(path) and not files.is_chart_template(path):
-            return _UNRELATED
-        return ""
+        return _UNPARSABLE if self._is_deployment and is_unparsable_and_unused(path) else ""
