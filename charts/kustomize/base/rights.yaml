@@ -343,6 +343,31 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - admissionregistration.k8s.io
+  resources:
+  - validatingwebhookconfigurations
+  verbs:
+  - list
+- apiGroups:
+  - apps
+  resources:
+  - replicasets
+  - statefulsets
+  verbs:
+  - list
+- apiGroups:
+  - batch
+  resources:
+  - jobs
+  verbs:
+  - list
+- apiGroups:
+  - ''
+  resources:
+  - replicationcontrollers
+  verbs:
+  - list
+- apiGroups:
   - usher.dev
   resources:
   - responderpolicies
@@ -430,13 +455,21 @@ rules:
   - resourcequotas
   - persistentvolumes
   - services
+  - replicationcontrollers
   verbs:
   - list
 - apiGroups:
   - apps
   resources:
   - deployments
+  - replicasets
   - statefulsets
+  verbs:
+  - list
+- apiGroups:
+  - batch
+  resources:
+  - jobs
   verbs:
   - list
 - apiGroups:

@@ -73,6 +73,9 @@ webhooks:
   matchConditions:
   - name: not-by-usher-controller
     expression: request.userInfo.username != "system:serviceaccount:usher-system:usher"
+  - name: not-an-update-with-target-uid
+    expression: request.resource.resource != "evictionrequests" || request.operation != "UPDATE" || object.?spec.?target.?pod.?uid.orValue("")
+      == ""
   rules:
   - apiGroups:
     - lifecycle.k8s.io
@@ -80,6 +83,7 @@ webhooks:
     - v1alpha1
     operations:
     - CREATE
+    - UPDATE
     resources:
     - evictionrequests
     scope: Namespaced
@@ -128,10 +132,9 @@ webhooks:
       - kube-node-lease
       - usher-system
   matchConditions:
-  - name: service-account-changes-responders
-    expression: request.userInfo.username.startsWith("system:serviceaccount:") && (object.metadata.?annotations[?"usher.dev/eviction-responders"]
-      != oldObject.metadata.?annotations[?"usher.dev/eviction-responders"] || (request.?subResource.orValue("") == "" && object.spec.?evictionResponders
-      != oldObject.spec.?evictionResponders))
+  - name: changes-responders
+    expression: object.metadata.?annotations[?"usher.dev/eviction-responders"] != oldObject.metadata.?annotations[?"usher.dev/eviction-responders"]
+      || (request.?subResource.orValue("") == "" && object.spec.?evictionResponders != oldObject.spec.?evictionResponders)
   rules:
   - apiGroups:
     - ''

@@ -12,19 +12,22 @@ webhooks:
     namespaceSelector:
       {{- toYaml . | nindent 6 }}
     {{- end }}
-    {{- if or .Values.controller.enabled $at.matchConditions }}
     matchConditions:
       {{- with include "usher.notByController" . | trim }}
       {{- . | nindent 6 }}
       {{- end }}
+      # Other updates of a request, such as withdrawals, must not depend on this webhook.
+      - name: not-an-update-with-target-uid
+        expression: >-
+          request.resource.resource != "evictionrequests" || request.operation != "UPDATE"
+          || object.?spec.?target.?pod.?uid.orValue("") == ""
       {{- with $at.matchConditions }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
-    {{- end }}
     rules:
       - apiGroups: [lifecycle.k8s.io]
         apiVersions: [v1alpha1]
-        operations: [CREATE]
+        operations: [CREATE, UPDATE]
         resources: [evictionrequests]
         scope: Namespaced
       - apiGroups: [lifecycle.k8s.io]
@@ -56,7 +59,8 @@ webhooks:
 {{- end }}
 {{- if $pods.enabled }}
 ---
-# Undoes a ServiceAccount's change to a pod's responders, because a denial would stop an operator.
+# Keeps the responders that policies added when a pod's manifest is applied again. Also undoes a
+# ServiceAccount's change to a pod's responders, because a denial would stop an operator.
 # Always fails open: pods.validate.usher.dev decides those writes next.
 {{ include "usher.configuration" (list . "Mutating" "-pod-updates") }}
 webhooks:
@@ -68,13 +72,12 @@ webhooks:
       {{- include "usher.podNamespaces" (list . $pods.namespaceSelector "Mutating" "-pod-updates") | nindent 6 }}
     matchConditions:
       # The API server discards the spec of a status update.
-      - name: service-account-changes-responders
+      - name: changes-responders
         expression: >-
-          request.userInfo.username.startsWith("system:serviceaccount:")
-          && (object.metadata.?annotations[?"usher.dev/eviction-responders"]
+          object.metadata.?annotations[?"usher.dev/eviction-responders"]
           != oldObject.metadata.?annotations[?"usher.dev/eviction-responders"]
           || (request.?subResource.orValue("") == ""
-          && object.spec.?evictionResponders != oldObject.spec.?evictionResponders))
+          && object.spec.?evictionResponders != oldObject.spec.?evictionResponders)
       {{- with $pods.matchConditions }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
