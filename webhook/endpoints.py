@@ -10,9 +10,12 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 
 import structlog
 
+from rules._reapplied import Reapplication, with_own_count
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
-from rules.facts import Facts, Lookup
+from rules.facts import NO_FACTS, Facts, Lookup
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
+from rules.patch import Document
+from rules.request import Request
 from webhook._responder_keeper import ResponderKeeper
 from webhook._warnings import with_warnings
 from webhook.metrics import WebhookMetrics
@@ -89,14 +92,37 @@ class MutatingEndpoint:
         """Start mutating ``review``, which arrived at the ``perf_counter`` time ``began``."""
         if review.request is None:
             return PendingReview({}, lambda _: self._decide(review, UNCHANGED, began))
-        if self._keeper and (kept := self._keeper.keep(review)):  # no mutation covers pod updates
+        request, document = review.request, review.document()
+        if pending := self._start_restoring(review, request, document, began):
+            return pending  # no mutation covers those updates
+        run = MutationRun(request, document, self._policy)
+
+        def decide(facts: Facts) -> bytes:
+            result = with_own_count(request, document, run.build_patch(facts))
+            return self._decide(review, result, began)
+
+        return PendingReview(run.needed_lookups(), decide)
+
+    def _start_restoring(
+        self, review: Review, request: Request, document: Document, began: float
+    ) -> PendingReview | None:
+        """Start restoring the stored values that an update may not change, if it lacks any."""
+        reapplication = Reapplication(request, document, self._policy)
+
+        def restore(facts: Facts) -> bytes:
+            result = reapplication.build_patch(facts)
+            warnings = [f"Usher {applied.note}" for applied in result.made]
+            return self._decide(review, result, began, warnings)
+
+        if reapplication.build_patch(NO_FACTS).made:
+            return PendingReview({}, restore)
+        # A ServiceAccount's write must not depend on a lookup.
+        if self._keeper and (kept := self._keeper.keep(review)):
             return PendingReview(
                 {}, lambda _: self._decide(review, kept.patch, began, [kept.warning])
             )
-        run = MutationRun(review.request, review.document(), self._policy)
-        return PendingReview(
-            run.needed_lookups(), lambda facts: self._decide(review, run.build_patch(facts), began)
-        )
+        lookups = reapplication.needed_lookups()
+        return PendingReview(lookups, restore) if lookups else None
 
     def _decide(
         self, review: Review, result: MutationResult, began: float, warnings: Sequence[str] = ()

@@ -1,6 +1,7 @@
 """An EvictionRequest without a target UID gets the UID of the named pod.
 
-If the pod does not exist, the UID stays empty and validation rejects the request.
+If the pod does not exist, the UID stays empty and validation rejects the request. If an update
+leaves out the UID again, as ``kubectl replace`` does, the webhook restores the stored one.
 
 Why: the UID protects a pod recreated under the same name, but users usually know only the name.
 Source: Usher's own mutation.

@@ -28,7 +28,8 @@ from tests.controlplane.availability import skip_or_fail
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, running_cluster
-from tests.e2e.objects import FIRST, pod
+from tests.e2e.objects import FIRST, SECOND, pod
+from tests.e2e.test_mutations import ASK, add_policy
 from tests.e2e.waiting import eventually
 from tests.gate.cloudnative_pg import OPERATOR, PATCH_PODS
 from tests.gate.scene import Webhook
@@ -482,3 +483,73 @@ def test_service_account_s_write_is_admitted_with_the_stored_field(
         assert answer.ok, answer.message
         assert answer.body["spec"].get("evictionResponders") == stored
         assert answer.body["metadata"]["labels"] == {"a": "b"}
+
+
+# --- an unchanged manifest, written again ---------------------------------------------------------
+
+_WRITES: Final = (("apply",), ("apply", "--server-side"), ("replace",))
+_OWN: Final = [{"name": FIRST, "priority": 10_000}, {"name": "db.acme.io/backup", "priority": 9000}]
+
+
+@pytest.fixture
+def meshed(users: Users, webhook: Webhook) -> Iterator[Users]:
+    """A namespace with all mutating webhooks, and a policy that adds a responder to its pods."""
+    rbac.grant_everywhere(users.cluster, WEBHOOK_USER, *ASK)
+    add_policy(users.cluster, "mesh", (SECOND, 5000), namespace=users.namespace)
+    kind, pods = "MutatingWebhookConfiguration", {"pods": {"policies": True}}
+    with registered(users.cluster, webhook.usher, kind, registration=pods):
+        preview = partial(users.cluster.create, users.namespace, _pod("dry"), "?dryRun=All")
+        eventually(lambda: SECOND in str(preview().body), "the policy is in effect")
+        yield users
+
+
+def _kubectl(users: Users, write: tuple[str, ...], document: Object) -> str:
+    """Write ``document``. Return the error, or "" if the write is admitted."""
+    arguments = (*write, "--validate=false", "-f", "-")
+    run = users.cluster.kubectl(users.namespace, *arguments, document=document)
+    return run.stderr if run.returncode else ""
+
+
+def _write_twice(users: Users, write: tuple[str, ...], document: Object, resource: str) -> None:
+    """Create the object. Check that writing it again changes nothing that Usher has set."""
+
+    def stored() -> tuple[Object, Object]:
+        body = users.call("GET", users.path(resource, document["metadata"]["name"])).body
+        annotations = body["metadata"].get("annotations", {})
+        return body["spec"], {k: v for k, v in annotations.items() if k.startswith("usher.dev/")}
+
+    assert _kubectl(users, write if "apply" in write else ("create",), document) == ""
+    before = stored()
+    assert resource != "pods" or SECOND in str(before)
+    assert _kubectl(users, write, document) == ""
+    assert stored() == before
+
+
+def _manifest(name: str, responders: list[Object], *, in_field: bool = False) -> Object:
+    """Kubernetes rejects a replacement that lacks the token volume, so the pod has none."""
+    spec: Object = {"automountServiceAccountToken": False}
+    if in_field:
+        return _pod(name, evictionResponders=responders, **spec)
+    annotations = {RESPONDERS_ANNOTATION: json.dumps(responders)} if responders else None
+    return _pod(name, annotations, **spec)
+
+
+def test_unchanged_manifests_can_be_written_again(meshed: Users) -> None:
+    for number, write in enumerate(_WRITES):
+        name = f"web-{number}"
+        _write_twice(meshed, write, _manifest(f"plain-{number}", []), "pods")
+        _write_twice(meshed, write, _manifest(name, _OWN), "pods")
+        assert "field is immutable" in _kubectl(meshed, write, _manifest(name, _OWN[:1]))
+        request = request_for(name, name)
+        del request["spec"]["target"]["pod"]["uid"]
+        _write_twice(meshed, write, request, "evictionrequests")
+        request["spec"]["target"]["pod"]["name"] = f"plain-{number}"
+        assert "spec.target" in _kubectl(meshed, write, request)
+
+
+@native_only
+def test_unchanged_manifest_with_the_native_field_can_be_written_again(meshed: Users) -> None:
+    for number, write in enumerate(_WRITES):
+        name = f"web-{number}"
+        _write_twice(meshed, write, _manifest(name, _OWN, in_field=True), "pods")
+        assert "is invalid" in _kubectl(meshed, write, _manifest(name, _OWN[:1], in_field=True))

@@ -161,7 +161,7 @@ def test_a_change_is_a_patch(site: Running, cluster: FakeCluster) -> None:
     "call",
     [
         creation(),
-        review("UPDATE", eviction_request(target=NAMELESS), eviction_request()),
+        review("UPDATE", eviction_request(), eviction_request()),
         review("DELETE", None, eviction_request()),
         review("CONNECT", None, None),
         review("CREATE", eviction_request(target={"pod": {"name": "no-such-pod"}})),
@@ -237,8 +237,33 @@ def test_where_responders_go_is_asked(site: Running, cluster: FakeCluster, *, na
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
     document = changed(site, new_pod())
     assert (document["spec"].get("evictionResponders") == [ENTRY]) is native
-    assert ("annotations" in document["metadata"]) is not native
+    annotations = document["metadata"]["annotations"]
+    assert annotations.pop("usher.dev/own-responders") == "0"
+    assert list(annotations) == ([] if native else [ANNOTATION])
     assert sorted(cluster.asked) == ["labels default", "native", "policies", "policies default"]
+
+
+def test_replaced_request_keeps_its_uid_without_a_lookup(
+    site: Running, cluster: FakeCluster
+) -> None:
+    stored = eviction_request()
+    assert changed(site, review("UPDATE", eviction_request(target=NAMELESS), stored)) == stored
+    assert cluster.asked == []
+
+
+def test_reapplied_pod_needs_a_lookup_only_if_an_older_release_created_it(
+    site: Running, cluster: FakeCluster
+) -> None:
+    cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
+    stored = changed(site, new_pod())
+    cluster.asked.clear()
+    assert changed(site, review("UPDATE", pod(), stored, kind=POD)) == stored
+    assert cluster.asked == []
+    del stored["metadata"]["annotations"]["usher.dev/own-responders"]
+    update = review("UPDATE", pod(), stored, kind=POD, userInfo={"username": "jane"})
+    assert changed(site, update) == stored
+    cluster.silent = True
+    assert mutate(site, update).response == {"uid": UID, "allowed": True}
 
 
 def test_where_responders_go_can_be_said(tmp_path: Path, cluster: FakeCluster) -> None:

@@ -1,0 +1,145 @@
+"""An unchanged manifest can be written again, although Usher has mutated its object."""
+
+import json
+
+import pytest
+
+from rules._reapplied import OWN_RESPONDERS, Reapplication, with_own_count
+from rules.evaluate import evaluate
+from rules.facts import NO_FACTS
+from rules.mutate import UNCHANGED, MutationPolicy
+from rules.patch import render
+from tests.cases import change
+from tests.rules.json_patch import apply_patch
+from tests.rules.revising import ANNOTATION, CRD, NATIVE, facts, policy, request, revise
+from tests.rules.test_mutate import EVICTION, REQUEST, crowded, nameless
+
+FIRST = {"name": "db.acme.io/failover", "priority": 10000}
+SECOND = {"name": "db.acme.io/backup", "priority": 9000}
+ADDED = ("mesh.acme.io/drain", 5000)
+MESH = facts(
+    policy("other", ("x.io/y", 2000), podSelector={"matchLabels": {"a": "b"}}),
+    policy("mesh", ADDED),
+)
+
+
+def annotated(*entries):
+    annotations = {"annotations": {ANNOTATION: json.dumps(entries)}} if entries else {}
+    return {"metadata": {"name": "db-0", **annotations}, "spec": {}}
+
+
+def with_field(*entries):
+    return {"metadata": {"name": "db-0"}, "spec": {"evictionResponders": list(entries)}}
+
+
+def created(manifest, mode, known=MESH, *, has_count=True):
+    creation = request("Pod", manifest)
+    result = revise(creation, manifest, known, mode)
+    if has_count:
+        result = with_own_count(creation, manifest, result)
+    return apply_patch(manifest, render(result.steps))
+
+
+def restored(kind, new, old, known=NO_FACTS, enabled=MutationPolicy()):
+    result = Reapplication(request(kind, new, old), new, enabled).build_patch(known)
+    return apply_patch(new, render(result.steps))
+
+
+MANIFESTS = [
+    pytest.param(annotated(FIRST), CRD, id="annotation"),
+    pytest.param(annotated(), CRD, id="no list"),
+    pytest.param(with_field(FIRST), NATIVE, id="field"),
+    pytest.param(annotated(FIRST), NATIVE, id="annotation in native mode"),
+    pytest.param(annotated(), NATIVE, id="no list in native mode"),
+]
+
+
+@pytest.mark.parametrize(("manifest", "mode"), MANIFESTS)
+def test_unchanged_manifest_gets_the_stored_list_whatever_the_policies_say_now(manifest, mode):
+    stored = created(manifest, mode)
+    update = request("Pod", manifest, stored)
+    assert not evaluate(update).allowed
+    assert Reapplication(update, manifest, mode).needed_lookups() == {}
+    assert restored("Pod", manifest, stored) == stored
+    assert (
+        Reapplication(request("Pod", stored, stored), stored, mode).build_patch(MESH) == UNCHANGED
+    )
+
+
+@pytest.mark.parametrize(("manifest", "mode"), MANIFESTS)
+def test_pod_from_an_older_release_is_compared_with_the_current_policies(manifest, mode):
+    stored = created(manifest, mode, has_count=False)
+    assert restored("Pod", manifest, stored, MESH) == stored
+    assert restored("Pod", manifest, stored, facts()) == manifest
+    assert restored("Pod", manifest, stored, NO_FACTS) == manifest
+    assert restored("Pod", manifest, stored, MESH, MutationPolicy(on=frozenset())) == manifest
+
+
+@pytest.mark.parametrize("has_count", [True, False])
+@pytest.mark.parametrize(("build", "mode"), [(annotated, CRD), (with_field, NATIVE)])
+@pytest.mark.parametrize(
+    "entries",
+    [
+        pytest.param([FIRST], id="last own responder removed"),
+        pytest.param([], id="all removed"),
+        pytest.param([SECOND, FIRST], id="reordered"),
+        pytest.param([FIRST, SECOND | {"priority": 8000}], id="priority changed"),
+        pytest.param([FIRST, SECOND, {"name": "a.io/b", "priority": 5000}], id="added"),
+    ],
+)
+def test_real_change_is_still_denied(entries, build, mode, has_count):
+    stored = created(build(FIRST, SECOND), mode, has_count=has_count)
+    result = restored("Pod", build(*entries), stored, MESH)
+    assert result == build(*entries)
+    assert not evaluate(request("Pod", result, stored)).allowed
+
+
+def test_unreadable_annotation_is_not_taken_for_an_empty_list():
+    unreadable = {"metadata": {"annotations": {ANNOTATION: "unreadable"}}}
+    assert restored("Pod", unreadable, created(annotated(), CRD), MESH) == unreadable
+
+
+@pytest.mark.parametrize("count", ["", "-1", "many", "9" * 5000], ids=lambda text: text[:4])
+def test_invalid_count_is_ignored(count):
+    stored = created(annotated(FIRST), CRD)
+    stored["metadata"]["annotations"][OWN_RESPONDERS] = count
+    assert restored("Pod", annotated(), stored, MESH) == annotated()
+
+
+def test_reinvocation_keeps_the_first_count():
+    twice = created(created(annotated(FIRST), CRD), CRD, facts(policy("late", ("a.io/b", 2000))))
+    assert len(json.loads(twice["metadata"]["annotations"][ANNOTATION])) == 3
+    assert restored("Pod", annotated(FIRST), twice) == twice
+
+
+def test_pod_that_no_policy_selects_gets_no_count():
+    assert created(annotated(FIRST), CRD, facts()) == annotated(FIRST)
+
+
+def test_status_update_is_left_to_validation():
+    update = request("Pod", annotated(), created(annotated(), CRD), subresource="status")
+    assert Reapplication(update, annotated(), CRD).build_patch(MESH) == UNCHANGED
+
+
+def test_request_without_a_uid_gets_the_stored_one():
+    assert not evaluate(request("EvictionRequest", nameless(), REQUEST)).allowed
+    assert restored("EvictionRequest", nameless(), REQUEST) == REQUEST
+    off = MutationPolicy(on=frozenset())
+    assert restored("EvictionRequest", nameless(), REQUEST, enabled=off) == nameless()
+
+
+@pytest.mark.parametrize("target", [{"name": "other-0"}, {"name": "web-0", "uid": "other"}])
+def test_request_for_another_pod_is_left_to_validation(target):
+    other = change(REQUEST, {"spec.target.pod": target}, [])
+    assert restored("EvictionRequest", other, REQUEST) == other
+
+
+def test_same_requesters_are_trimmed_to_the_same_list_again():
+    def written(old):
+        new = crowded(*["Withdrawn"] * 2, *["Eviction"] * 99)
+        result = revise(request("Eviction", new, old, subresource="status"), new)
+        return apply_patch(new, render(result.steps))
+
+    stored = written(EVICTION)
+    assert len(stored["status"]["requesters"]) == 100
+    assert written(stored) == stored
