@@ -2,9 +2,11 @@
 
 from typing import Final
 
+from rules._pod_admission import describe_pod_admission
 from rules.api import ApiType
 from rules.decode import read
 from rules.delete_options import DeleteOptions
+from rules.evaluate import Policy
 from webhook.endpoints import PendingReview
 from webhook.gate.answer import encode
 from webhook.gate.decision import Answer, Decision, GateMode
@@ -24,7 +26,8 @@ def is_probe(review: Review) -> bool:
     return review.dry_run or bool(read(_Eviction, review.raw).delete_options.dry_run)
 
 
-def answer_probe(review: Review, mode: GateMode, secret: str) -> PendingReview:
-    """Admit the dry run, with a warning that reports the mode and the state of the secret."""
+def answer_probe(review: Review, mode: GateMode, secret: str, policy: Policy) -> PendingReview:
+    """Admit the dry run, with a warning that reports the gate's state and the settings for pods."""
     text = f"Usher's gate answered: no such pod (mode={mode} secret={secret})"
+    text += f". {describe_pod_admission(policy)}"
     return PendingReview({}, lambda _: encode(review, Decision(Answer.WARN, "probe"), text))

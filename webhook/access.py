@@ -11,6 +11,7 @@ from typing import Final
 
 import structlog
 
+from rules.evaluate import Policy
 from webhook._admitted import label_if_admitted
 from webhook._probe import answer_probe, is_probe
 from webhook.endpoints import PendingReview
@@ -30,9 +31,14 @@ class GateAuthenticator:
     """Wraps the gate to exempt excluded namespaces and authenticate callers by a URL secret."""
 
     def __init__(
-        self, gate: Gate | DisabledGate, settings: WebhookSettings, metrics: WebhookMetrics
+        self,
+        gate: Gate | DisabledGate,
+        settings: WebhookSettings,
+        metrics: WebhookMetrics,
+        policy: Policy = Policy(),
     ) -> None:
         self._gate = gate
+        self._policy = policy
         self._disabled_gate = DisabledGate(metrics)
         self._excluded = frozenset(settings.gate_excluded_namespaces)
         self._mode = settings.gate
@@ -83,7 +89,7 @@ class GateAuthenticator:
     def _route(self, review: Review, began: float, secret: str) -> PendingReview:
         if is_probe(review):
             mode = GateMode.OFF if review.namespace in self._excluded else self._mode
-            return answer_probe(review, mode, self._describe_secret(secret, began))
+            return answer_probe(review, mode, self._describe_secret(secret, began), self._policy)
         if review.namespace in self._excluded:
             return self._disabled_gate.start_review(review, began)
         if self._is_authentic(secret, began):

@@ -63,7 +63,7 @@ class ReviewHandlers:
     ) -> None:
         self._timeout = settings.timeout
         self._max_body = settings.max_body
-        access = GateAuthenticator(gate, settings, metrics)
+        access = GateAuthenticator(gate, settings, metrics, policy)
         self._endpoints: dict[str, Endpoint] = {
             PATH: ValidatingEndpoint(policy, metrics),
             MUTATE_PATH: MutatingEndpoint(

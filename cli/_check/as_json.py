@@ -31,6 +31,7 @@ def _verdict_json(verdict: Verdict) -> dict[str, Any]:
         "hangs": list(verdict.hangs),
         "mayHang": list(verdict.may_hang),
         "goesDown": list(verdict.goes_down),
+        "staysDown": list(verdict.stays_down),
         "mayGoDown": list(verdict.may_go_down),
         "operatorMoves": list(verdict.operator_moves),
         "runsTwice": list(verdict.runs_twice),

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
+from cli._check.denials import with_spent_pdbs
 from cli._check.platforms import Platform, find_skips, platforms_of
 from cli._check.pods import PodForecast, forecast_pod, has_finding
 from cli._check.replicas import node_bound_workloads, replicas_by_workload
@@ -18,6 +19,7 @@ from cli._check.unready import Recoveries
 from cli._check.warnings import SubjectWarning, find_warnings
 from cli._check.webhooks import Deadlock, EvictionWebhook, eviction_webhooks, find_deadlocks
 from cli.preflight._closed_pdbs import with_all_pods
+from cli.preflight._denials import with_denied_surges
 from cli.preflight._index import pdb_index
 from cli.preflight._order import with_last_places
 from cli.preflight.check import AcceptedRisks, PreflightContext
@@ -66,9 +68,8 @@ def forecast_drain(
     state: ClusterState, nodes: Collection[str], limit: timedelta | None
 ) -> Forecast:
     selection = frozenset(nodes)
-    state = replace(
-        state, context=with_all_pods(state.context, state.pods, state.pods, state.workload_objects)
-    )
+    completed = with_all_pods(state.context, state.pods, state.pods, state.workload_objects)
+    state = replace(state, context=with_denied_surges(completed, state.pods))
     pods = _selected_pods(state, selection)
     recoveries = Recoveries(state, pods, is_pool=bool(selection))
     strandings = find_strandings(state, selection)
@@ -82,6 +83,7 @@ def forecast_drain(
         if not (declared := check_pod(pod, context)).is_skipped
     ]
     evictions = [_with_obstacle(each, obstacles.get(each.pod.workload_key)) for each in evictions]
+    evictions = with_spent_pdbs(evictions, state.context)
     switchovers = find_stuck_switchovers(state, selection, evictions, strandings)
     evictions = [_with_switchover(each, switchovers.get(each.pod.key)) for each in evictions]
     platforms = {node.metadata.name: platforms_of(node) for node in state.nodes}

@@ -51,6 +51,9 @@ def _remedy(pods: Sequence[PodForecast], forecast: Forecast) -> OutageRemedy | N
     """Return what would keep the workload of ``pods`` up, or None if something already does."""
     state, first = forecast.state, pods[0]
     pod, settings = first.pod, state.context.settings
+    denials = [state.context.denied_replacements.get(each.pod.key) for each in pods]
+    if all(each and each.is_certain for each in denials):
+        return OutageRemedy.ADMISSION
     strandings = [forecast.strandings.get(each.pod.key) for each in pods]
     if all(each and each.fits_no_node for each in strandings):
         return OutageRemedy.NODE

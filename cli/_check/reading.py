@@ -1,4 +1,4 @@
-"""Read a cluster for ``usher check``, with a fixed number of lists and one dry run."""
+"""Read a cluster for ``usher check``, with a fixed number of lists and dry runs."""
 
 from collections.abc import Awaitable, Iterable, Sequence
 from contextlib import suppress
@@ -34,6 +34,7 @@ from cli._preflight_inputs import (
     list_volumes,
     list_workloads,
 )
+from cli._replacement_inputs import with_denied_replacements
 from cli._upstream import why_upstream_is_unknown
 from cli.exits import InputError
 from cli.pausing import find_lease
@@ -157,12 +158,23 @@ class CheckClient(Cluster):
         state = await self._with_workloads(state, denials)
         state = await self._with_services(state, denials)
         state = await self._with_releases(state, denials)
+        state = await self._with_replacements(state, denials)
         if any(map(deadline_failure_time, evictions)):
             read = self._list(EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
         state = await self._with_hold_storage(state)
-        state = replace(state, unchecked=[denied.permission for denied in denials])
+        lacking = dict.fromkeys(denied.permission for denied in denials)
+        reported = state.missing_permissions
+        state = replace(state, unchecked=[each for each in lacking if each not in reported])
         return await self._with_hold_schema(state)
+
+    async def _with_replacements(
+        self, state: ClusterState, denials: list[Forbidden]
+    ) -> ClusterState:
+        """Add the replacements that Usher's own pod webhook would deny."""
+        own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
+        context = await with_denied_replacements(self, state.context, own, denials)
+        return replace(state, context=context)
 
     async def _with_releases(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add what tells the active pods of a blue-green release from its previews."""

@@ -75,6 +75,8 @@ class OutageRemedy(StrEnum):
     """A quota or a node that admits a second pod, for surge or as a second replica."""
     NONE = "none"
     """It cannot run twice, because of its volume, its strategy or its label."""
+    ADMISSION = "admission"
+    """A pod template that Usher admits."""
 
 
 class Outage(NamedTuple):
@@ -106,6 +108,8 @@ class Verdict(NamedTuple):
     """Whether ``operator_moves`` relies on an operator whose behavior is unknown."""
     runs_twice: tuple[str, ...] = ()
     """The single replicas that surge replaces, although they have not asked for it."""
+    stays_down: tuple[str, ...] = ()
+    """The part of ``goes_down`` that no uncordon brings back, because Usher denies the new pods."""
 
 
 class Report(NamedTuple):

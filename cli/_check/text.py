@@ -34,7 +34,7 @@ _OUTAGE_REMEDIES: Final = {
     OutageRemedy.ROOM: "a quota or the nodes leave no room for a second pod of",
     OutageRemedy.NONE: "a second pod cannot run beside that of",
 }
-"""The verdict has a line of its own for the pods that fit no node."""
+"""The verdict has separate lines for the pods that fit no node, and for denied replacements."""
 _MAX_OUTAGE_NAMES: Final = 2
 _MAX_NAMES: Final = 5
 """The most names in one finding. Wide output has none of these limits."""
@@ -158,10 +158,12 @@ def _nodes(report: Report, layout: _Layout) -> Iterator[Text]:
 def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
     is_pool = verdict.together is not None
     until = "" if is_pool else " during their node's drain"
+    goes_down = tuple(sorted(set(verdict.goes_down) - set(verdict.stays_down)))
     for label, subjects, style in (
         ("Will hang the drain:", verdict.hangs, "bold red"),
         ("May hang it:", verdict.may_hang, "bold yellow"),
-        (f"Pods go down{until}:", verdict.goes_down, "bold red"),
+        ("Pods go down and stay down:", verdict.stays_down, "bold red"),
+        (f"Pods go down{until}:", goes_down, "bold red"),
         (f"Pods may go down{until}:", verdict.may_go_down, "bold yellow"),
         ("An operator must move:", verdict.operator_moves, "bold"),
     ):

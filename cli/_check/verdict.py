@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from datetime import timedelta
 
+from cli._check.denials import denied_workloads
 from cli._check.forecast import Forecast
 from cli._check.nodes import longest_drain, pods_by_node
 from cli._check.outages import find_outages, find_possible_outages
@@ -29,6 +30,9 @@ def build_verdict(forecast: Forecast) -> Verdict:
     may_go_down = {subject_of(each.pods[0]) for each in shortages if each.most}
     may_go_down.update(workload for each in forecast.deadlocks for workload in each.workloads)
     may_go_down.update(find_possible_outages(forecast))
+    stays_down, may_stay_down = denied_workloads(evictions, forecast.state.context)
+    down |= stays_down
+    may_go_down |= may_stay_down
     webhooks = [each.webhook for each in forecast.deadlocks]
     webhooks += [each.subject for each in forecast.webhooks if not each.is_general]
     nodes = [longest_drain(pods) for _, pods in pods_by_node(evictions, ())]
@@ -49,6 +53,7 @@ def build_verdict(forecast: Forecast) -> Verdict:
         runs_twice=tuple(
             sorted(_subjects(e for e in evictions if _runs_twice(e, forecast)) - down)
         ),
+        stays_down=tuple(sorted(stays_down)),
     )
 
 

@@ -48,7 +48,9 @@ class SharedDrainOptions(LeaseOptions):
     delete_emptydir_data: Annotated[
         bool, Option("Also evict pods with emptyDir volumes, whose data is lost.")
     ] = False
-    force: Annotated[bool, Option("Also evict pods that have no controller.")] = False
+    force: Annotated[
+        bool, Option("Also evict pods that have no controller, or whose replacement Usher denies.")
+    ] = False
     ignore_daemonsets: Annotated[bool, Option("Skip DaemonSet pods.")] = False
     grace_period: Annotated[
         int,

@@ -9,6 +9,7 @@ from typing import Final
 import click
 
 from cli._preflight_inputs import complete_context, if_permitted
+from cli._replacement_inputs import with_denied_replacements
 from cli._upstream import find_ungated_namespaces
 from cli.drain._volumes import DetachWait
 from cli.drain.drain import Drain
@@ -20,6 +21,7 @@ from cli.drain.spec import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli.preflight._denials import with_denied_surges
 from cli.preflight._settings import ControllerSettings
 from cli.preflight._upstream import TURN_OFF
 from cli.preflight.check import DrainEffect, PreflightContext
@@ -151,13 +153,28 @@ class DrainRun:
         denials: list[Forbidden] = []
         pods = observer.pods().values()
         context = await complete_context(cluster, context, pods, self.namespace, denials)
+        drained = [pod for pod in pods if spec.includes_pod(pod)]
+        context = await self._with_replacements(cluster, context, drained)
         if context.settings.is_standing_down:
-            namespaces = {pod.metadata.namespace for pod in pods if spec.includes_pod(pod)}
+            namespaces = {pod.metadata.namespace for pod in drained}
             ungated = await if_permitted(find_ungated_namespaces(cluster, namespaces), denials)
             context = replace(context, ungated=ungated or frozenset())
         for denied in denials if self._settings.dry_run is not DryRun.NONE else ():
             click.echo(f"Unknown: the waits of policies: {denied.explanation}", err=True)
         return context
+
+    async def _with_replacements(
+        self, cluster: Cluster, context: PreflightContext, pods: list[DrainedPod]
+    ) -> PreflightContext:
+        """Add the replacements that Usher would deny. A dry run says what it could not check."""
+        denials: list[Forbidden] = []
+        context = await with_denied_replacements(cluster, context, pods, denials)
+        causes = [denied.explanation for denied in denials]
+        if context.unchecked_replacements and not causes:
+            causes = ["the gate is off, unavailable or too old to report its settings"]
+        for cause in causes if self._settings.dry_run is not DryRun.NONE else ():
+            click.echo(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
+        return with_denied_surges(context, pods)
 
 
 def _whole_nodes(spec: DrainSpec) -> tuple[str, ...]:

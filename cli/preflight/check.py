@@ -41,6 +41,13 @@ class AcceptedRisks:
     force: bool = False
 
 
+class _DeniedReplacement(NamedTuple):
+    problem: str
+    """Worded to follow the pod's name."""
+    remedy: str
+    is_certain: bool
+
+
 @dataclass(frozen=True, slots=True)
 class PreflightContext:
     """The flags and cluster state that the checks read."""
@@ -92,6 +99,10 @@ class PreflightContext:
     """Of each Deployment with a ready pod, by workload, if its pods have been listed."""
     owners: Mapping[Key, str] = field(default_factory=dict)
     """The ``Kind/name`` that may revert changes to a workload, by workload, if known."""
+    denied_replacements: Mapping[Key, _DeniedReplacement] = field(default_factory=dict)
+    """Why Usher's pod webhook would deny a pod's replacement, by pod."""
+    unchecked_replacements: frozenset[Key] = frozenset()
+    """The pods for which that depends on settings of the webhook that are unknown."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

@@ -156,5 +156,9 @@ def test_dry_run_for_the_probe_pod_reports_the_gate_state(tmp_path, settings, ta
         for call in (_probe(dryRun=True), _probe(body={"deleteOptions": {"dryRun": ["All"]}})):
             response = site.call(call, target=target).response
             assert response["allowed"]
-            assert response["warnings"] == [f"Usher's gate answered: no such pod ({state})"]
+            (warning,) = response["warnings"]
+            assert warning == (
+                f"Usher's gate answered: no such pod ({state}). Usher validates pods "
+                "(audit-only=False deny= response-budget=5 pod-policies=True)"
+            )
         assert "warnings" not in site.call(_probe(), target=target).response

@@ -33,6 +33,14 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
             f"assumes that Kubernetes' own eviction controller is off ({state.upstream_doubt})",
             "check the flags of kube-controller-manager (docs/controller.md#kubernetes-138)",
         )
+    for each in forecast.evictions:
+        if state.webhooks is not None and each.pod.key in state.context.unchecked_replacements:
+            yield Occurrence(
+                each.subject,
+                "has responders that a guard may deny in its replacements. The gate reports the "
+                "guards' settings, unless it is off, unavailable or too old",
+                "check its responders if the guard response-budget or managing-priority denies",
+            )
     for pod in forecast.pods:
         if not (has_default_scheduler(pod) or pod.has_ended or stays_on_node(pod)):
             message = f"uses the scheduler {pod.spec.scheduler_name}, whose rules are unknown"

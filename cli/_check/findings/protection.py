@@ -69,6 +69,8 @@ def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
             else:
                 message += ", which it adds only when a pod is created"
                 remedy = "recreate the pods, for example with 'kubectl rollout restart'"
+            if pod.key in forecast.state.context.denied_replacements:
+                remedy = f"fix replacement-denied first, and only then {remedy}"
             yield Occurrence(each.subject, message, remedy)
 
 

@@ -20,7 +20,8 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return CheckFinding(
         DrainEffect.REFUSE,
         f"has an invalid responder list ({problem})",
-        "recreate it with a valid list, or exclude it from 'usher drain' with --pod-selector",
+        "correct its pod template or manifest and then recreate it with a valid list, or exclude "
+        "it from 'usher drain' with --pod-selector",
     )
 
 

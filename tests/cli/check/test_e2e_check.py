@@ -10,11 +10,12 @@ from typing import NamedTuple
 
 import pytest
 
+from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER
 from tests.chart.rendering import render
 from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving, without_usher
 from tests.controller.program import reasons
-from tests.controller.rights import STRANGER
+from tests.controller.rights import ONCALL, STRANGER
 from tests.e2e import rbac
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND
@@ -334,7 +335,10 @@ def test_silent_gate_of_an_older_release_is_not_called_broken(bed, check):
         _wait_for_report(check, workload, ["gate-not-answering"], "evicted")
         report = check("-n", workload.namespace, "--lease", f"{workload.namespace}/old")
     assert (problems(report), report["workloads"][0]["outcome"]) == ([], "held")
-    assert [each["name"] for each in report["notes"]] == ["not-checked"]
+    assert [(each["name"], each["subjects"]) for each in report["notes"]] == [
+        ("not-checked", ["The gate"]),
+        ("not-checked", [f"{workload.namespace}/Deployment/web"]),
+    ]
 
 
 @contextmanager
@@ -353,6 +357,54 @@ def _wait_for_report(check, workload, names, outcome):
         return (problems(report), report["workloads"][0]["outcome"]) == (names, outcome)
 
     eventually(is_reported, f"the problems are {names}, and the outcome is {outcome}")
+
+
+def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, tmp_path):
+    """The pods are older than the budget of one responder. Only one template has been corrected."""
+    own, added, corrected = (Workload(bed.cluster) for _ in range(3))
+    own.deploy(FIRST, SECOND)
+    added.deploy(FIRST).policy(responders=ranked(SECOND))
+    corrected.deploy(FIRST, SECOND)
+    corrected.patch(corrected.path("deployments", "web"), {"spec": {"paused": True}})
+    replica_sets = f"/apis/apps/v1/namespaces/{corrected.namespace}/replicasets"
+    (replica_set,) = corrected.call("GET", replica_sets).body["items"]
+    template = {"metadata": {"annotations": {RESPONDERS_ANNOTATION: json.dumps(ranked(FIRST))}}}
+    corrected.patch(
+        f"{replica_sets}/{replica_set['metadata']['name']}", {"spec": {"template": template}}
+    )
+    roles = {each["metadata"]["name"]: each for each in render({}).all("ClusterRole")}
+    rbac.grant_everywhere(bed.cluster, ONCALL, *roles["usher-drainer"]["rules"])
+    drainer = ("--dry-run=client", "--kubeconfig", bed.cluster.plane.kubeconfig(ONCALL))
+
+    def stays_down(workload):
+        return bool(check("-n", workload.namespace)["verdict"]["staysDown"])
+
+    def is_denied(workload):
+        (name,) = workload.originals
+        workload.call("DELETE", f"{workload.path('pods', name)}?gracePeriodSeconds=0")
+
+        def has_failed():
+            status = workload.get("deployments", "web")["status"]
+            return "rule response-budget" in str(status["conditions"])
+
+        eventually(lambda: has_failed() or workload.list("pods"), "the controller has tried")
+        return has_failed()
+
+    assert not stays_down(own), "the guard only warns"
+    flags = ("--gate-mutating", "--enforce=response-budget=deny", "--response-budget=1")
+    with serving(bed.cluster, tmp_path, *flags, authority=bed.webhook.authority) as strict:
+        bed.register(lambda _, hook: _called_at(hook, f":{bed.webhook.port}", f":{strict.port}"))
+        try:
+            eventually(lambda: stays_down(own), "the new settings are in effect")
+            for workload, expected in ((own, True), (added, True), (corrected, False)):
+                assert stays_down(workload) is expected
+                result = usher("drain", workload.name, *drainer)
+                assert ("[replacement-denied]" in result.stdout) is expected
+                assert (result.exit_code, result.stderr) == (int(expected), "")
+                assert is_denied(workload) is expected
+        finally:
+            bed.register()
+    eventually(lambda: "gate-not-answering" not in problems(check("-n", "default")), "it is back")
 
 
 def test_pause_and_missing_leader_are_reported(usher, bed, check):

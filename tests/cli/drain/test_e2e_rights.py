@@ -75,7 +75,21 @@ SURGE_RIGHTS: Final = [
     if each.resource in ("deployments", "horizontalpodautoscalers", "persistentvolumes")
 ]
 """Without these, the preflight says only that surge will try; see check/test_e2e_agreement.py."""
-RIGHTS: Final = [each for each in _ALL if each not in (*HOLD_RIGHTS, *VOLUME_RIGHTS, *SURGE_RIGHTS)]
+REPLACEMENT_RIGHTS: Final = [
+    each
+    for each in _ALL
+    if each.resource
+    in (
+        "replicasets",
+        "statefulsets",
+        "jobs",
+        "replicationcontrollers",
+        "validatingwebhookconfigurations",
+    )
+]
+"""Only pods that have a controller need these."""
+_OPTIONAL: Final = (*HOLD_RIGHTS, *VOLUME_RIGHTS, *SURGE_RIGHTS, *REPLACEMENT_RIGHTS)
+RIGHTS: Final = [each for each in _ALL if each not in _OPTIONAL]
 
 
 @pytest.fixture(scope="module")
@@ -180,6 +194,27 @@ def test_missing_right_on_holds_is_named_and_stops_no_drain(bed: Bed) -> None:
     for verb in ("list", "delete"):
         run = own.run("drain", own.node, "--withdraw", kubeconfig=accounts[verb])
         assert (run.returncode, f"to {verb} evictionholds" in run.stderr) == (0, True), run.stderr
+
+
+def test_missing_right_on_webhooks_is_named_and_stops_no_drain(bed: Bed) -> None:
+    own = Bed(bed.cluster)
+    own.create_pod("web-0")
+    owner = {
+        "apiVersion": "acme.io/v1",
+        "kind": "App",
+        "name": "web",
+        "uid": "u",
+        "controller": True,
+    }
+    own.users.patch(own.users.path("pods", "web-0"), {"metadata": {"ownerReferences": [owner]}})
+    (right,) = (each for each in REPLACEMENT_RIGHTS if each.resource.startswith("validating"))
+    account = _account(bed.cluster, "no-webhooks", right.taken_from(RULES))
+    arguments = ("drain", own.node, "--dry-run=client")
+    run = eventually(
+        lambda: (r := own.run(*arguments, kubeconfig=account)).returncode == 0 and r, "it drains"
+    )
+    assert "Unknown: whether Usher admits the replacements" in run.stderr
+    assert _named(right) in run.stderr
 
 
 def test_the_role_is_enough(bed: Bed) -> None:

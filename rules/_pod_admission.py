@@ -1,0 +1,118 @@
+"""Predicts the webhook's decision on a new pod, with the webhook's own mutation and rules.
+
+The gate publishes the settings that decide it, in its answer to the probe of ``usher check``.
+"""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
+from typing import Final, NamedTuple
+
+from msgspec import to_builtins
+
+from rules import catalog
+from rules.api import Pod
+from rules.decode import decode_model
+from rules.evaluate import Policy, Violation, evaluate
+from rules.facts import CLUSTER_POLICIES, Facts, NamespaceLabels, PoliciesLookup
+from rules.mutation import ApiMode, MutationContext
+from rules.mutations import register_responders
+from rules.patch import set_field
+from rules.policies import AnyPolicy
+from rules.request import Operation, Request
+from rules.rule import Enforcement
+
+_GUARDS: Final = tuple(rule for rule in catalog.POD if rule.guard)
+_find_settings: Final = re.compile(
+    r"Usher validates pods \(audit-only=(True|False) deny=(\S*) response-budget=(\d{1,9}) "
+    r"pod-policies=(True|False)"
+).search
+
+
+class PodAdmission(NamedTuple):
+    """The webhook's settings that decide whether it admits a new pod."""
+
+    policy: Policy = Policy()
+    adds_responders: bool = False
+    """Whether policies add their responders to the pod first."""
+
+
+STRICTEST: Final = PodAdmission(
+    Policy({guard.name: Enforcement.DENY for guard in _GUARDS}, response_budget=0),
+    adds_responders=True,
+)
+"""Every installation admits a pod that these settings admit."""
+
+
+def describe_pod_admission(policy: Policy) -> str:
+    """Return the warning that :func:`read_pod_admission` reads. Only append to its format."""
+    denying = (each.name for each in _GUARDS if policy.enforcement_for(each) == Enforcement.DENY)
+    return (
+        f"Usher validates pods (audit-only={policy.audit_only} deny={','.join(denying)} "
+        f"response-budget={policy.response_budget} pod-policies={policy.installation.pod_policies})"
+    )
+
+
+def read_pod_admission(warnings: Iterable[str]) -> PodAdmission | None:
+    """Return None if no warning has the settings, as with an older release."""
+    found = next(filter(None, map(_find_settings, warnings)), None)
+    if found is None:
+        return None
+    audit_only, denying, budget, pod_policies = found.groups()
+    enforcement = {
+        guard.name: Enforcement.DENY if guard.name in denying.split(",") else Enforcement.OFF
+        for guard in _GUARDS
+    }
+    policy = Policy(enforcement, audit_only == "True", int(budget))
+    return PodAdmission(policy, adds_responders=pod_policies == "True")
+
+
+class NewPod(NamedTuple):
+    """A pod that a controller is about to create, and what the webhook would look up for it."""
+
+    pod: Pod
+    policies: Sequence[AnyPolicy] = ()
+    """The valid policies of its namespace and then of the cluster, each sorted by name."""
+    namespace_labels: Mapping[str, str] = {}
+    is_native: bool = False
+
+
+class PodDenial(NamedTuple):
+    violation: Violation
+    """The first one."""
+    additions: str = ""
+    """The responders that policies add, if the pod would be admitted without them."""
+
+
+def predict_denial(new: NewPod, admission: PodAdmission, now: datetime) -> PodDenial | None:
+    """Return why the webhook would deny the pod's creation, or None if it would admit it."""
+
+    def denied(pod: Pod) -> tuple[Violation, ...]:
+        request = Request(Operation.CREATE, now, pod, namespace=pod.metadata.namespace)
+        return evaluate(request, admission.policy).denied
+
+    pod, additions = _with_policy_responders(new) if admission.adds_responders else (new.pod, "")
+    violations = denied(pod)
+    if not violations:
+        return None
+    return PodDenial(violations[0], "" if denied(new.pod) else additions)
+
+
+def _with_policy_responders(new: NewPod) -> tuple[Pod, str]:
+    """Return the pod after ``register-responders``, and that mutation's note."""
+    if not new.policies:
+        return new.pod, ""
+    namespace, document = new.pod.metadata.namespace, to_builtins(new.pod)
+    facts = Facts(
+        {
+            PoliciesLookup(namespace): (),
+            CLUSTER_POLICIES: tuple(new.policies),  # the mutation joins both lists
+            NamespaceLabels(namespace): new.namespace_labels,
+        }
+    )
+    context = MutationContext(namespace, ApiMode.NATIVE if new.is_native else ApiMode.CRD, facts)
+    change = register_responders.MUTATION.amend(new.pod, document, old=None, setting=context)
+    if change is None:
+        return new.pod, ""
+    document, _ = set_field(document, change.way, change.value)
+    return decode_model(Pod, document), change.note.partition(": ")[2]

@@ -1,0 +1,203 @@
+"""``usher check`` and the preflight name the pods whose replacements Usher would deny."""
+
+import asyncio
+import json
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from cli._check.as_json import report_json
+from cli._check.building import build_report
+from cli._replacement_inputs import with_denied_replacements
+from cli.preflight.check import AcceptedRisks
+from cli.preflight.results import check_pod
+from rules._pod_admission import describe_pod_admission
+from rules.api import RESPONDERS_ANNOTATION
+from rules.evaluate import Policy
+from rules.rule import Enforcement
+from tests.cli.check.test_report import printed
+from tools.generate.check_scene import cluster, node, pdb, pod, policy
+
+WEB, DB, JOB = "shop/Deployment/web", "shop/StatefulSet/db", "shop/Job/export"
+TWO = ("a.acme.io/x", "b.acme.io/x")
+DENY = Policy({"response-budget": Enforcement.DENY}, response_budget=1)
+POD_WEBHOOK = {
+    "name": "pods.validate.usher.dev",
+    "matchConditions": [{"name": "declares-responders"}],
+}
+NODES = (node("node-1"), node("node-2"))
+
+
+class FakeCluster:
+    """Serves lists by resource name, and the gate's answer. ``settings`` is None for an old one."""
+
+    def __init__(self, settings, webhooks, **lists):
+        self.warnings = [describe_pod_admission(settings)] if settings else []
+        configuration = {"webhooks": [{"name": "gate.usher.dev"}, *webhooks]}
+        self.lists = lists | {"validatingwebhookconfigurations": [configuration]}
+        self.calls = 0
+
+    async def encoded_pages(self, resource, _namespace):
+        self.calls += 1
+        items = self.lists.get(resource.name, ())
+        yield SimpleNamespace(items=[json.dumps(each).encode() for each in items])
+
+    async def eviction_warnings(self, _namespace):
+        self.calls += 1
+        return self.warnings
+
+
+def owned(workload, number=0, *responders, **more):
+    """A pod whose controller's UID is the workload."""
+    _, kind, name = workload.split("/")
+    owner = {"apiVersion": "apps/v1", "kind": kind, "name": name, "uid": workload}
+    if kind == "Deployment":
+        owner |= {"kind": "ReplicaSet", "name": f"{name}-5f7c"}
+    if kind == "Job":
+        owner |= {"apiVersion": "batch/v1"}
+    return pod(
+        workload, number, *responders, ownerReferences=[owner | {"controller": True}], **more
+    )
+
+
+def owner(workload, *responders, priority=5000, status=None, **spec):
+    listed = [{"name": name, "priority": priority} for name in responders]
+    metadata = {
+        "labels": {"app": workload.rpartition("/")[2]},
+        "annotations": {RESPONDERS_ANNOTATION: json.dumps(listed)},
+    }
+    return {
+        "metadata": {"uid": workload, "ownerReferences": [{"kind": "Deployment", "uid": "d"}]},
+        "spec": {"replicas": 1, "template": {"metadata": metadata}, **spec},
+        "status": status or {},
+    }
+
+
+def read(*objects, settings=DENY, webhooks=(POD_WEBHOOK,), **lists):
+    state = cluster(*NODES, *objects, heard=TWO)
+    fake = FakeCluster(settings, webhooks, **lists)
+    context = asyncio.run(with_denied_replacements(fake, state.context, state.pods, []))
+    assert fake.calls <= 2 + len({each.controller.kind for each in state.pods})
+    return replace(state, context=context)
+
+
+def summary(state):
+    """Return the workloads that stay down, and those that may go down."""
+    report = build_report(state)
+    named = {s for p in report.problems if p.name == "replacement-denied" for s in p.subjects}
+    assert named == {*report.verdict.stays_down, *report.verdict.may_go_down}
+    return report.verdict.stays_down, report.verdict.may_go_down
+
+
+def problem(state, name="replacement-denied"):
+    (found,) = (each for each in build_report(state).problems if each.name == name)
+    return found
+
+
+def test_workload_stays_down_although_surge_would_otherwise_save_it():
+    keep = policy(WEB, wait={"atMost": "10m", "keepAvailable": True})
+    report = build_report(read(owned(WEB), keep, replicasets=[owner(WEB, *TWO)]))
+    document = report_json(report)
+    assert document["verdict"]["staysDown"] == document["verdict"]["goesDown"] == [WEB]
+    assert document["verdict"]["runsTwice"] == []
+    assert [each["remedy"] for each in document["outages"]] == ["admission"]
+    text = printed(report)
+    assert f"Pods go down and stay down: {WEB}" in text
+    assert "during their node's drain" not in text
+
+
+@pytest.mark.parametrize("mode", Enforcement)
+def test_only_a_guard_that_denies_is_a_problem(mode):
+    settings = replace(DENY, enforcement={"response-budget": mode})
+    state = read(owned(WEB, 0, *TWO), settings=settings, replicasets=[owner(WEB, *TWO)])
+    assert summary(state) == ((WEB,) if mode is Enforcement.DENY else (), ())
+
+
+@pytest.mark.parametrize(
+    ("webhooks", "expected"),
+    [
+        ([], ((), ())),
+        ([POD_WEBHOOK | {"namespaceSelector": {"matchLabels": {"a": "b"}}}], ((), ())),
+        ([POD_WEBHOOK | {"objectSelector": {"matchLabels": {"app": "db"}}}], ((), ())),
+        ([POD_WEBHOOK | {"objectSelector": {"matchLabels": {"app": "web"}}}], ((WEB,), ())),
+        ([POD_WEBHOOK | {"matchConditions": [{"name": "custom"}]}], ((), (WEB,))),
+    ],
+)
+def test_registration_decides_which_pods_the_webhook_sees(webhooks, expected):
+    state = read(owned(WEB, 0, *TWO), webhooks=webhooks, replicasets=[owner(WEB, *TWO)])
+    assert summary(state) == expected
+
+
+def test_current_template_decides_and_not_the_running_pod():
+    assert summary(read(owned(DB, 0, *TWO), statefulsets=[owner(DB, TWO[0])])) == ((), ())
+    assert summary(read(owned(DB), statefulsets=[owner(DB, *TWO)])) == ((DB,), ())
+
+
+@pytest.mark.parametrize(
+    ("strategy", "start", "is_kept"),
+    [
+        ({"type": "RollingUpdate", "rollingUpdate": {"partition": 2}}, 0, True),
+        ({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}}, 0, False),
+        ({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}}, 1, True),
+        ({"type": "RollingUpdate"}, 0, True),
+        ({"type": "OnDelete"}, 0, False),
+    ],
+)
+def test_stateful_set_keeps_its_old_template_below_the_partition(strategy, start, is_kept):
+    status = {"currentRevision": "a", "updateRevision": "b", "currentReplicas": 2}
+    fixed = owner(DB, status=status, updateStrategy=strategy, ordinals={"start": start})
+    assert summary(read(owned(DB, 1, *TWO), statefulsets=[fixed])) == ((), (DB,) if is_kept else ())
+
+
+def test_denial_is_uncertain_during_a_rollout_and_for_an_unknown_controller():
+    revisions = [owner(WEB, *TWO), owner("shop/Deployment/new")]
+    assert summary(read(owned(WEB, 0, *TWO), replicasets=revisions)) == ((), (WEB,))
+    assert summary(read(owned("shop/Cluster/pg", 0, *TWO))) == ((), ("shop/Cluster/pg",))
+    assert summary(read(owned("shop/DaemonSet/logs", 0, *TWO))) == ((), ())
+
+
+def test_remedies_name_the_cause_and_remove_no_pod_first():
+    mesh = policy(DB, responders=[{"name": TWO[1], "priority": 2000}])
+    state = read(owned(DB, 0, TWO[0]), mesh, statefulsets=[owner(DB, TWO[0])])
+    assert problem(state).message.endswith(f"Policies add {TWO[1]} (ResponderPolicy db)")
+    assert problem(state).remedy.startswith("change those policies")
+    assert problem(state, "missing-responders").remedy.startswith("fix replacement-denied first")
+    job = read(owned(JOB), jobs=[owner(JOB, TWO[0], priority=1)])
+    assert problem(job).remedy == "let the Job finish, because its pod template cannot be changed"
+
+
+def test_invalid_policy_adds_no_responder():
+    invalid = policy(DB, responders=[{"name": TWO[1], "priority": 1}])
+    assert summary(read(owned(DB), invalid, statefulsets=[owner(DB, TWO[0])])) == ((), ())
+
+
+@pytest.mark.parametrize(("desired", "outcome"), [(2, "blocked"), (0, "evicted")])
+def test_pdb_waits_for_denied_replacements_across_nodes(desired, outcome):
+    pods = (owned(DB, 0), owned(DB, 1, node="node-2"), owned(DB, 2, node="node-2"))
+    state = read(*pods, pdb(DB, healthy=3, desired=desired), statefulsets=[owner(DB, *TWO)])
+    assert [each.outcome for each in build_report(state).workloads] == [outcome]
+    assert summary(state) == ((DB,), ())
+
+
+def test_without_the_settings_rules_are_checked_and_guards_are_reported_as_unchecked():
+    state = read(
+        *(owned(WEB), owned(DB), owned(JOB), policy(JOB, wait={"atMost": "1h"})),
+        settings=None,
+        replicasets=[owner(WEB, *TWO)],
+        statefulsets=[owner(DB, TWO[0], priority=1)],
+        jobs=[owner(JOB)],
+    )
+    assert summary(state) == ((), (DB,))
+    assert [n.subjects for n in build_report(state).notes if n.name == "not-checked"] == [(WEB,)]
+
+
+def test_drain_needs_force_only_for_a_certain_denial():
+    def effects(state, **permits):
+        context = replace(state.context, permits=AcceptedRisks(**permits))
+        return [(each.reason, each.effect) for each in check_pod(state.pods[0], context).remarks]
+
+    certain = read(owned(WEB), replicasets=[owner(WEB, *TWO)])
+    assert effects(certain) == [("replacement-denied", "refuse")]
+    assert effects(certain, force=True) == [("replacement-denied", "warn")]
+    assert effects(read(owned(WEB, 0, *TWO))) == [("replacement-denied", "warn")]

@@ -1,0 +1,74 @@
+"""The prediction for a new pod follows the settings that the webhook publishes."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from rules._pod_admission import (
+    STRICTEST,
+    NewPod,
+    PodAdmission,
+    describe_pod_admission,
+    predict_denial,
+    read_pod_admission,
+)
+from rules.api import Pod
+from rules.decode import decode_model
+from rules.evaluate import Policy, evaluate
+from rules.policies import ResponderPolicy
+from rules.policy._installation import Installation
+from rules.rule import Enforcement
+from tests.cases import load_cases
+from tests.rules.revising import policy, request
+from tests.rules.test_reapplied import ADDED, FIRST, SECOND, annotated, with_field
+
+NOW = datetime(2026, 7, 1, tzinfo=UTC)
+GUARDS = ("response-budget", "managing-priority")
+POLICIES = [
+    Policy(),
+    Policy(dict.fromkeys(GUARDS, Enforcement.DENY), audit_only=True),
+    *(Policy({guard: mode}, response_budget=1) for guard in GUARDS for mode in Enforcement),
+]
+NEW_PODS = [each.object for each in load_cases() if (each.object or {}).get("kind") == "Pod"]
+
+
+def published(settings):
+    return read_pod_admission(["other", f'299 - "{describe_pod_admission(settings)}"'])
+
+
+@pytest.mark.parametrize("settings", POLICIES)
+def test_prediction_equals_the_decision_on_every_pod_case(settings):
+    assert len(NEW_PODS) > 20
+    for document in NEW_PODS:
+        creation = request("Pod", document)
+        new, denied = NewPod(creation.object), evaluate(creation, settings).denied
+        denial = predict_denial(new, published(settings), NOW)
+        assert (denial and denial.violation) == next(iter(denied), None)
+        assert denial is None or predict_denial(new, STRICTEST, NOW)
+
+
+def test_answer_of_an_older_gate_has_no_settings():
+    assert (
+        read_pod_admission(["Usher's gate answered: no such pod (mode=hold secret=valid)"]) is None
+    )
+
+
+@pytest.mark.parametrize("is_registered", [True, False])
+def test_settings_say_whether_policies_add_responders(is_registered):
+    settings = Policy(installation=Installation(pod_policies=is_registered))
+    assert published(settings).adds_responders is is_registered
+
+
+@pytest.mark.parametrize(("build", "is_native"), [(annotated, False), (with_field, True)])
+def test_responders_of_policies_count_toward_the_budget(build, is_native):
+    def predict(*entries, added=ADDED, adds_responders=True):
+        policies = [decode_model(ResponderPolicy, policy("mesh", added))]
+        new = NewPod(decode_model(Pod, build(*entries)), policies, is_native=is_native)
+        settings = Policy({"response-budget": Enforcement.DENY}, response_budget=1)
+        return predict_denial(new, PodAdmission(settings, adds_responders), NOW)
+
+    assert predict() is None
+    assert predict(FIRST).additions == "mesh.acme.io/drain (ResponderPolicy mesh)"
+    assert predict(FIRST, adds_responders=False) is None
+    assert predict(FIRST, added=(FIRST["name"], 5000)) is None
+    assert predict(FIRST, SECOND).additions == ""
