@@ -11,7 +11,6 @@ from cli._check.state import GATE_WEBHOOKS
 from cli._preflight_inputs import if_permitted, list_decoded
 from cli.preflight._denials import (
     POD_WEBHOOK,
-    Registration,
     find_candidates,
     find_denials,
     find_unchecked,
@@ -20,17 +19,14 @@ from cli.preflight._denials import (
 from cli.preflight._templates import PodOwner, Templates, owner_resource
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
+from cluster._registration.webhooks import Webhook, WebhookConfiguration
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.resources import VALIDATING_CONFIGURATIONS
 from rules._pod_admission import PodAdmission, read_pod_admission
-from rules.api import ApiType
+from rules.policies import selector_matches
 
-_ANY_POD: Final = (Registration(POD_WEBHOOK),)
-
-
-class _Configuration(ApiType):
-    webhooks: tuple[Registration, ...] = ()
+_ANY_POD: Final = (Webhook(POD_WEBHOOK),)
 
 
 async def with_denied_replacements(
@@ -43,7 +39,7 @@ async def with_denied_replacements(
     replaced = [pod for pod in pods if gets_replacement(pod)]
     if not replaced:
         return context
-    read = list_decoded(cluster, VALIDATING_CONFIGURATIONS, _Configuration)
+    read = list_decoded(cluster, VALIDATING_CONFIGURATIONS, WebhookConfiguration)
     configurations = await if_permitted(read, denials)
     if configurations is None:
         unknown = find_candidates(replaced, Templates(()), _ANY_POD, context)
@@ -62,8 +58,9 @@ async def with_denied_replacements(
     return replace(context, denied_replacements=denied, unchecked_replacements=unchecked)
 
 
-def _selects(webhooks: Iterable[Registration], namespace: str, context: PreflightContext) -> bool:
-    return any(each.selects_namespace(namespace, context) for each in webhooks)
+def _selects(webhooks: Iterable[Webhook], namespace: str, context: PreflightContext) -> bool:
+    labels = context.labels_of(namespace)
+    return any(selector_matches(each.namespace_selector, labels) for each in webhooks)
 
 
 async def _list_owners(
@@ -80,7 +77,7 @@ async def _list_owners(
 
 async def _ask_gate(
     cluster: Cluster,
-    webhooks: Iterable[Registration],
+    webhooks: Iterable[Webhook],
     namespaces: Sequence[str],
     context: PreflightContext,
     denials: list[Forbidden],

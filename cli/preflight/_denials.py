@@ -7,39 +7,20 @@ from typing import Final, NamedTuple
 from cli.preflight._templates import Replacement, Templates
 from cli.preflight.check import PreflightContext, _DeniedReplacement
 from cli.preflight.pods import DrainedPod
+from cluster._registration.webhooks import Webhook
 from cluster.key import Key
 from rules._pod_admission import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
 from rules._selector_index import SelectorIndex
-from rules.api import MIRROR_ANNOTATION, ApiType
+from rules.api import MIRROR_ANNOTATION
 from rules.catalog import GUARDS
 from rules.mutation import ApiMode
-from rules.policies import LabelSelector, policy_selects_pod, selector_matches
+from rules.policies import policy_selects_pod, selector_matches
 from rules.policy.reading import _is_invalid_policy
 from rules.responders import responders_of
 
 POD_WEBHOOK: Final = "pods.validate.usher.dev"
 _CHART_CONDITION: Final = "declares-responders"
 """It matches every new pod that a rule can deny."""
-
-
-class _MatchCondition(ApiType):
-    name: str = ""
-
-
-class Registration(ApiType):
-    """The requests that an entry of a webhook configuration selects."""
-
-    name: str = ""
-    namespace_selector: LabelSelector | None = None
-    object_selector: LabelSelector | None = None
-    match_conditions: tuple[_MatchCondition, ...] = ()
-
-    def selects_namespace(self, namespace: str, context: PreflightContext) -> bool:
-        return selector_matches(self.namespace_selector, context.labels_of(namespace))
-
-    @property
-    def has_custom_conditions(self) -> bool:
-        return any(each.name != _CHART_CONDITION for each in self.match_conditions)
 
 
 class Candidate(NamedTuple):
@@ -59,7 +40,7 @@ def gets_replacement(pod: DrainedPod) -> bool:
 def find_candidates(
     pods: Iterable[DrainedPod],
     templates: Templates,
-    webhooks: Sequence[Registration],
+    webhooks: Sequence[Webhook],
     context: PreflightContext,
 ) -> Iterator[Candidate]:
     """Yield the replacements that one of the pod ``webhooks`` would see, and might deny."""
@@ -74,7 +55,7 @@ def find_candidates(
         called = [
             each
             for each in webhooks
-            if each.selects_namespace(namespace, context)
+            if selector_matches(each.namespace_selector, context.labels_of(namespace))
             and selector_matches(each.object_selector, labels)
         ]
         new = NewPod(
@@ -87,10 +68,14 @@ def find_candidates(
             yield Candidate(pod, new, _doubt(replacement, called))
 
 
-def _doubt(replacement: Replacement, called: Iterable[Registration]) -> str:
-    if all(each.has_custom_conditions for each in called):
+def _doubt(replacement: Replacement, called: Iterable[Webhook]) -> str:
+    if all(map(_has_custom_conditions, called)):
         return "unless the pod webhook's matchConditions exclude it"
     return replacement.doubt
+
+
+def _has_custom_conditions(webhook: Webhook) -> bool:
+    return any(each.name != _CHART_CONDITION for each in webhook.match_conditions)
 
 
 def find_denials(

@@ -40,6 +40,10 @@ class _ClientConfig(ApiType):
         msgspec.structs.force_setattr(self, "host", urlsplit(self.host).hostname or "")
 
 
+class _MatchCondition(ApiType):
+    name: str = ""
+
+
 class Webhook(ApiType):
     """An entry of a webhook configuration."""
 
@@ -49,7 +53,7 @@ class Webhook(ApiType):
     failure_policy: str = ""
     rules: tuple[WebhookRule, ...] = ()
     client_config: _ClientConfig = _ClientConfig()
-    match_conditions: tuple[ApiType, ...] = ()
+    match_conditions: tuple[_MatchCondition, ...] = ()
 
     @property
     def service(self) -> Key | None:
