@@ -132,7 +132,7 @@ webhooks:
       - kube-node-lease
       - usher-system
   matchConditions:
-  - name: changes-responders
+  - name: service-account-changes-responders
     expression: object.metadata.?annotations[?"usher.dev/eviction-responders"] != oldObject.metadata.?annotations[?"usher.dev/eviction-responders"]
       || (request.?subResource.orValue("") == "" && object.spec.?evictionResponders != oldObject.spec.?evictionResponders)
   rules:

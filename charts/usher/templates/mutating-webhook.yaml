@@ -72,7 +72,8 @@ webhooks:
       {{- include "usher.podNamespaces" (list . $pods.namespaceSelector "Mutating" "-pod-updates") | nindent 6 }}
     matchConditions:
       # The API server discards the spec of a status update.
-      - name: changes-responders
+      # It matches every user. Renaming it would leave the old condition after a change of installer.
+      - name: service-account-changes-responders
         expression: >-
           object.metadata.?annotations[?"usher.dev/eviction-responders"]
           != oldObject.metadata.?annotations[?"usher.dev/eviction-responders"]
