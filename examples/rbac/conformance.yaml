@@ -18,4 +18,4 @@ rules:
     verbs: [get, list]
   - apiGroups: [coordination.k8s.io]
     resources: [leases] # to check that the controller is paused
-    verbs: [get]
+    verbs: [get, list]

@@ -1,4 +1,4 @@
-# The permissions of `usher nodes`. The Role and the PDB rule are optional.
+# The permissions of `usher nodes`. The rules for Leases and PDBs are optional.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -12,6 +12,9 @@ rules:
     verbs: [list]
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionrequests]
+    verbs: [list]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
     verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -26,6 +26,5 @@ rules:
   - {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: [list]}
   - {apiGroups: [""], resources: [persistentvolumes], verbs: [list]}
   - apiGroups: [coordination.k8s.io]
-    resources: [leases]
-    resourceNames: [usher-controller]
-    verbs: [get]
+    resources: [leases] # without list, pass --lease unless the Lease has a default location
+    verbs: [get, list]

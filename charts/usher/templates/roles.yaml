@@ -77,6 +77,10 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}-controller]
     verbs: [get]
+  # To find the controller in any namespace, and to tell its Lease from a leftover one.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -113,6 +117,10 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}-controller]
     verbs: [get]
+  # To find the controller in any namespace, and to tell its Lease from a leftover one.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     verbs: [list]
@@ -130,6 +138,10 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}-controller]
     verbs: [get, patch]
+  # To find the controller in any namespace, and to tell its Lease from a leftover one.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list]
 {{- range $suffix, $names := merge (dict "" list) $roles.responder.names }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
