@@ -33,14 +33,13 @@ class LeaseOptions(Options):
     lease: Annotated[
         Key | None,
         Option(
-            "The controller's Lease.  "
-            "[default: usher-controller in usher-system, else in kube-system]",
+            "The controller's Lease.  [default: that of the controller that runs]",
             type=KEY,
         ),
     ] = None
 
     def leases(self) -> tuple[Key, ...]:
-        """Return the possible namespaced names of the controller's Lease, most likely first."""
+        """Return the one Lease that was named, or else the several default ones."""
         if self.lease is not None:
             return (self.lease,)
         namespaces = dict.fromkeys((own_namespace(), _CHART_NAMESPACE, _DEFAULT_NAMESPACE))

@@ -1,25 +1,22 @@
-"""Pause and resume the controller by annotating its Lease."""
+"""Find, pause and resume the controller.
 
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+One key in ``keys`` names the controller's Lease. Several keys are only places to look first.
+"""
 
-from cli.exits import InputError
-from cli.status.leadership import Leadership, read_leader_status
+from collections.abc import Sequence
+
+from cli._lease.pause import pause_controllers, resume_controllers
+from cli._lease.search import search_leases
+from cli.status.leadership import Leadership
 from cluster.client import Cluster, Document
-from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
-from cluster.failures import NotFound
 from cluster.key import Key
-from cluster.resources import LEASES
-from rules.times import format_time
 
 
 async def find_lease(cluster: Cluster, keys: Sequence[Key]) -> tuple[Key, Document]:
-    """Fetch the first Lease among ``keys`` that exists. Raises InputError or ClusterFailure."""
-    for key in keys:
-        with suppress(NotFound):
-            return key, await cluster.get(LEASES, key)
-    names = " or ".join("/".join(key) for key in keys)
-    raise InputError(f"there is no Lease {names}; name the controller's with --lease")
+    """Fetch the Lease of the controller that runs. Raises InputError or ClusterFailure."""
+    found = await search_leases(cluster, keys)
+    key = found.choose().lease
+    return key, found.documents[key]
 
 
 async def pause(
@@ -29,26 +26,11 @@ async def pause(
 
     A ``reason`` of None keeps the stored reason.
     """
-    key, lease = await find_lease(cluster, keys)
-    now = cluster.time.now()
-    before = read_leader_status(key, lease, now)
-    stored = before.pause or Pause("", now)
-    changes = {
-        PAUSED: stored.reason if reason is None else reason,
-        PAUSED_TIME: format_time(stored.since or now),
-    }
-    return before, await _annotate_lease(cluster, key, changes)
+    changes = await pause_controllers(cluster, await search_leases(cluster, keys), reason)
+    return changes[0]
 
 
 async def resume(cluster: Cluster, keys: Sequence[Key]) -> tuple[Leadership, Leadership]:
     """Resume the controller and return its state before and after."""
-    key, lease = await find_lease(cluster, keys)
-    before = read_leader_status(key, lease, cluster.time.now())
-    return before, await _annotate_lease(cluster, key, {PAUSED: None, PAUSED_TIME: None})
-
-
-async def _annotate_lease(
-    cluster: Cluster, key: Key, annotations: Mapping[str, str | None]
-) -> Leadership:
-    lease = await cluster.merge(LEASES, key, {"metadata": {"annotations": annotations}})
-    return read_leader_status(key, lease, cluster.time.now())
+    changes = await resume_controllers(cluster, await search_leases(cluster, keys))
+    return changes[0]

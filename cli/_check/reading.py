@@ -5,6 +5,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final, TypeVar
 
+import click
 from msgspec import to_builtins
 
 from cli._check.blue_green import ROLLOUTS, Rollout, active_revisions, has_release_in_progress
@@ -25,6 +26,7 @@ from cli._check.state import (
     read_gate_answer,
 )
 from cli._check.webhooks import covers_namespace, required_pod_webhooks
+from cli._lease.search import search_leases
 from cli._preflight_inputs import (
     if_permitted,
     list_decoded,
@@ -36,7 +38,6 @@ from cli._preflight_inputs import (
 )
 from cli._upstream import why_upstream_is_unknown
 from cli.exits import InputError
-from cli.pausing import find_lease
 from cli.preflight._availability import keeps_available
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._settings import ControllerSettings
@@ -44,7 +45,7 @@ from cli.preflight._workloads import owner_of
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
-from cli.status.leadership import Leadership, read_leader_status
+from cli.status.leadership import Leadership
 from cluster._hold.store import HOLDS
 from cluster.client import PROBE, Cluster
 from cluster.failures import (
@@ -285,11 +286,15 @@ class CheckClient(Cluster):
         ]
 
     async def _read_leadership(self, leases: Sequence[Key]) -> Leadership:
+        found = await search_leases(self, leases)
         try:
-            key, lease = await find_lease(self, leases)
+            leadership = found.choose()
         except InputError:
-            return Leadership(leases[0])
-        return read_leader_status(key, lease, self.time.now())
+            registered = (key for key in found.registered if key.namespace)
+            return Leadership(found.named or next(registered, leases[0]))
+        for doubt in found.doubts():
+            click.echo(f"Unknown: {doubt}", err=True)
+        return leadership
 
     async def _probe_gate(self, namespace: str) -> GateAnswer:
         """Dry-run the eviction of a pod that does not exist, which the gate answers with a warning.

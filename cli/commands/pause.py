@@ -4,12 +4,16 @@ from typing import Annotated, Final
 
 import click
 
+from cli._lease.choice import FoundLeases, lease_name
+from cli._lease.pause import LeaseChange, pause_controllers, wait_for_renewal
+from cli._lease.search import search_leases
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.clients import ClusterOptions, connect, run
+from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseOptions
-from cli.pausing import pause
 from cli.settings.model import Option, typed_command
 from cli.status.leadership import Leadership
+from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 
 _EPILOG: Final = """\b
@@ -20,7 +24,8 @@ Examples:
 Active responders finish their work. Tools such as kubectl drain wait for pods with responders, but
 can still evict other pods. 'usher status' shows the pause.
 
-Exit codes: 0 paused, 2 usage error or no such Lease, 3 the API server is unavailable.
+Exit codes: 0 the pause is stored, 1 a controller is still not paused, 2 usage error or wrong Lease,
+3 the API server is unavailable.
 """
 _UPSTREAM_LIMITS: Final = (
     "That controller starts responders despite the pause. Its evictions wait only in the "
@@ -33,28 +38,72 @@ class PauseOptions(LeaseOptions, ClusterOptions):
 
 
 @typed_command("pause", PauseOptions, epilog=_EPILOG)
-def command(options: PauseOptions) -> None:
+def command(options: PauseOptions) -> int:
     """Pause all evictions that Usher handles.
 
     The controller starts no responder and evicts no pod until 'usher resume'. The pause is stored
     in its Lease and survives a leader change. Run the command again to change the reason.
     """
     options.configure_logs(quiet=True)
-    before, after, doubt = run(_pause(options), page="docs/draining.md")
-    state = "is already paused" if before.pause else "is paused"
-    click.echo(f"controller {'/'.join(after.lease)} {state}; undo with 'usher resume'")
-    if not after.leader:
-        click.echo("there is no leader now; the pause applies to the next one", err=True)
-    if after.stood_down:
+    return run(_pause(options), page="docs/draining.md")
+
+
+async def _pause(options: PauseOptions) -> int:
+    async with connect(options.load_kubeconfig(), "usher-pause") as cluster:
+        found = await search_leases(cluster, options.leases())
+        changes = await pause_controllers(cluster, found, options.reason)
+        for change in changes:
+            click.echo(_describe(change, await wait_for_renewal(cluster, change.after)))
+        await _warn_of_upstream(cluster, changes[0].after)
+        return await _report_other_controllers(cluster, found, changes)
+
+
+def _describe(change: LeaseChange, renewed: Leadership | None) -> str:
+    name = lease_name(change.after.lease)
+    if renewed is None:
+        result = (
+            f"controller {name} has not confirmed the pause, which takes effect when it renews "
+            "its Lease"
+        )
+    elif not renewed.leader:
+        result = (
+            f"no controller runs with the Lease {name}: the pause is stored, and takes effect "
+            "when one starts with that Lease"
+        )
+    elif renewed.pause is None:
+        return f"controller {name} was paused, but another client has resumed it"
+    elif change.before.pause:
+        result = f"controller {name} is already paused"
+    else:
+        result = f"controller {name} is paused"
+    return f"{result}; undo with 'usher resume'"
+
+
+async def _warn_of_upstream(cluster: Cluster, leadership: Leadership) -> None:
+    if leadership.stood_down:
         click.echo(f"Kubernetes' own controller handles Evictions. {_UPSTREAM_LIMITS}", err=True)
-    elif doubt:
+        return
+    try:
+        doubt = await why_upstream_is_unknown(cluster, leadership)
+    except ClusterFailure as failure:  # the pause is stored, so the command has succeeded
+        doubt = str(failure)
+    if doubt:
         click.echo(f"Unknown: {QUESTION}: {doubt}. {_UPSTREAM_LIMITS}", err=True)
 
 
-async def _pause(options: PauseOptions) -> tuple[Leadership, Leadership, str]:
-    async with connect(options.load_kubeconfig(), "usher-pause") as cluster:
-        before, after = await pause(cluster, options.leases(), options.reason)
-        try:
-            return before, after, await why_upstream_is_unknown(cluster, after)
-        except ClusterFailure as failure:  # the pause is stored, so the command has succeeded
-            return before, after, str(failure)
+async def _report_other_controllers(
+    cluster: Cluster, earlier: FoundLeases, changes: list[LeaseChange]
+) -> int:
+    """Search again, because a controller may have started meanwhile. Return the exit code."""
+    try:
+        found = await search_leases(cluster, earlier.expected)
+        leaders = found.leaders
+    except ClusterFailure:  # the pause is stored, so go by the earlier search
+        found, paused = earlier, {change.after.lease for change in changes}
+        leaders = [leader for leader in earlier.leaders if leader.lease not in paused]
+    for doubt in found.search_doubts():
+        click.echo(f"Unknown: {doubt}. Such a controller is not paused.", err=True)
+    names = [lease_name(leader.lease) for leader in leaders if leader.pause is None]
+    for name in names:
+        click.echo(f"controller {name} is not paused; run 'usher pause --lease {name}'", err=True)
+    return VIOLATIONS if names else CLEAN

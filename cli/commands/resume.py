@@ -4,19 +4,21 @@ from typing import Final
 
 import click
 
+from cli._lease.choice import FoundLeases, lease_name
+from cli._lease.pause import LeaseChange, resume_controllers
+from cli._lease.search import search_leases
 from cli.clients import ClusterOptions, connect, run
+from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseOptions
-from cli.pausing import resume
 from cli.settings.model import typed_command
-from cli.status.leadership import Leadership
 
 _EPILOG: Final = """\b
 Examples:
   usher resume
   usher resume --lease platform/usher-controller --context production
 
-Exit codes: 0 resumed or not paused, 2 usage error or no such Lease, 3 the API server is
-unavailable.
+Exit codes: 0 resumed or not paused, 1 another controller is still paused, 2 usage error or no such
+Lease, 3 the API server is unavailable.
 """
 
 
@@ -25,14 +27,27 @@ class ResumeOptions(LeaseOptions, ClusterOptions):
 
 
 @typed_command("resume", ResumeOptions, epilog=_EPILOG)
-def command(options: ResumeOptions) -> None:
+def command(options: ResumeOptions) -> int:
     """Resume evictions after 'usher pause'."""
     options.configure_logs(quiet=True)
-    before, after = run(_resume(options), page="docs/draining.md")
-    state = "resumed" if before.pause else "was not paused"
-    click.echo(f"controller {'/'.join(after.lease)} {state}")
+    found, changes = run(_resume(options), page="docs/draining.md")
+    for before, after in changes:
+        name = lease_name(after.lease)
+        click.echo(f"controller {name} {'resumed' if before.pause else 'was not paused'}")
+        if not after.leader:
+            click.echo(f"no controller runs with the Lease {name}", err=True)
+    for doubt in found.search_doubts():
+        click.echo(f"Unknown: {doubt}", err=True)
+    resumed = {change.after.lease for change in changes}
+    still_paused = [each for each in found.states if each.pause and each.lease not in resumed]
+    for state in still_paused:
+        name = lease_name(state.lease)
+        subject = "controller" if state.leader else "the unused Lease"
+        click.echo(f"{subject} {name} is still paused; run 'usher resume --lease {name}'", err=True)
+    return VIOLATIONS if any(state.leader for state in still_paused) else CLEAN
 
 
-async def _resume(options: ResumeOptions) -> tuple[Leadership, Leadership]:
+async def _resume(options: ResumeOptions) -> tuple[FoundLeases, list[LeaseChange]]:
     async with connect(options.load_kubeconfig(), "usher-resume") as cluster:
-        return await resume(cluster, options.leases())
+        found = await search_leases(cluster, options.leases())
+        return found, await resume_controllers(cluster, found)

@@ -7,10 +7,10 @@ from typing import Any, Final
 
 import click
 
+from cli._lease.search import search_leases
 from cli.clients import connect, explain_failure, run
 from cli.exits import ClusterError, InputError
 from cli.nodes.reading import ClusterState, ClusterStateBuilder
-from cli.pausing import find_lease
 from cli.progress import progress_counter
 from cluster.client import Cluster
 from cluster.controller_lease import RATE_LIMITS_ANNOTATION
@@ -87,14 +87,17 @@ async def _for_each_object(
 async def _read_rate_limit_state(cluster: Cluster, leases: Sequence[Key]) -> StoredBuckets | None:
     """Return the zones' rate limit state from the controller's Lease, or None if unknown."""
     try:
-        key, lease = await find_lease(cluster, leases)
+        found = await search_leases(cluster, leases)
+        key = found.choose().lease
     except InputError as error:
         _warn(f"rate limit state is unknown: {error.message}, if one runs")
         return None
     except Forbidden as denied:
         _warn(f"rate limit state is unknown: {explain_failure(denied, page=_DOCS_PAGE)}")
         return None
-    name = "/".join(key)
+    for doubt in found.doubts():
+        _warn(f"Unknown: {doubt}")
+    name, lease = "/".join(key), found.documents[key]
     stored = (lease["metadata"].get("annotations") or {}).get(RATE_LIMITS_ANNOTATION)
     if stored is None:
         _warn(f"the Lease {name} has no rate limit state: is --node-health enabled?")

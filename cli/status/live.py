@@ -4,16 +4,15 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
-from typing import Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from prometheus_client import Counter
 
+from cli._lease.search import refresh_leases, search_leases
 from cli._missing_api import MISSING_API
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
-from cli.pausing import find_lease
 from cli.status._summary import UnlistedHolds
-from cli.status.leadership import Leadership, read_leader_status
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
 from cluster.client import Cluster
@@ -26,6 +25,10 @@ from rules._hold.decoding import decode_hold
 from rules._hold.record import EvictionHold
 from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded, decode
+
+if TYPE_CHECKING:
+    from cli._lease.choice import FoundLeases
+    from cli.status.leadership import Leadership
 
 ValueT = TypeVar("ValueT")
 PodT = TypeVar("PodT")
@@ -59,7 +62,8 @@ class StatusCache(Generic[PodT]):
         self._leases = leases
         self._summarize = place_of
         self._leadership: Leadership | None = None
-        self._lease_error = ""
+        self._found_leases: FoundLeases | None = None
+        self._lease_doubts: list[str] = []
         self._namespace = namespace
         self._upstream_doubt = ""
         self._changed = asyncio.Event()
@@ -155,18 +159,22 @@ class StatusCache(Generic[PodT]):
 
     async def _poll(self) -> None:
         """Read the state that is not watched."""
-        leadership, problem = None, ""
+        leadership = None
         try:
-            key, lease = await find_lease(self._cluster, self._leases)
+            if self._found_leases is None:
+                self._found_leases = await search_leases(self._cluster, self._leases)
+            else:
+                self._found_leases = await refresh_leases(self._cluster, self._found_leases)
+            leadership = self._found_leases.choose()
         except Unauthenticated:
             raise  # every other call would fail too
         except Forbidden as denied:
-            problem = f"controller state: {denied.explanation}"
+            doubts = [f"controller state: {denied.explanation}"]
         except InputError as error:
-            problem = f"controller state: {error.message}"
+            doubts = [f"controller state: {error.message}"]
         else:
-            leadership = read_leader_status(key, lease, self._cluster.time.now())
-        self._leadership, self._lease_error = leadership, problem
+            doubts = list(self._found_leases.doubts())
+        self._leadership, self._lease_doubts = leadership, doubts
         cause = await why_upstream_is_unknown(self._cluster, leadership, self._namespace)
         self._upstream_doubt = f"{QUESTION}: {cause}" if cause else ""
 
@@ -187,7 +195,7 @@ class StatusCache(Generic[PodT]):
             pods = {key: self._summarize(pod) for key, pod in self.pods().items()}
         now = self._cluster.time.now()
         found = pod_evictions(pods, self.evictions(), self.requests().values(), self.holds(), now)
-        errors: list[str | None] = [self._lease_error, self._upstream_doubt]
+        errors: list[str | None] = [*self._lease_doubts, self._upstream_doubt]
         errors += [informer.not_ready_reason for informer in self._informers]
         if isinstance(self._evictions.failure, NotFound):
             errors.append(f"the cluster {MISSING_API}")

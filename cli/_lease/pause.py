@@ -1,0 +1,93 @@
+"""Store and remove the pause, which is an annotation of the controller's Lease."""
+
+import asyncio
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from cli._lease.choice import FoundLeases, lease_name
+from cli.exits import InputError
+from cli.status.leadership import Leadership, read_leader_status
+from cluster.client import Cluster
+from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.resources import LEASES
+from rules.times import format_time
+
+_CONFIRMATION_SECONDS: Final = 20.0
+"""By default, a leader renews its Lease every 2 s, and the Lease expires after 15 s."""
+_POLL_SECONDS: Final = 0.25
+
+
+class LeaseChange(NamedTuple):
+    before: Leadership
+    after: Leadership
+
+
+def leases_to_change(found: FoundLeases) -> list[Leadership]:
+    """Return the named Lease, else every leader's, else the stopped controller's.
+
+    Raises InputError.
+    """
+    chosen = found.choose()
+    if found.named:
+        return [state for state in found.states if state.lease == found.named]
+    return found.leaders or [chosen]
+
+
+async def pause_controllers(
+    cluster: Cluster, found: FoundLeases, reason: str | None
+) -> list[LeaseChange]:
+    """Store the pause. A ``reason`` of None keeps the stored reason.
+
+    Raises ClusterFailure, and InputError for a named Lease that is left over.
+    """
+    changes = []
+    for before in leases_to_change(found):
+        if found.leaders and not before.leader:
+            running = lease_name(found.leaders[0].lease)
+            raise InputError(
+                f"nothing was paused: no controller holds the Lease {lease_name(before.lease)}, "
+                f"but one holds {running}; pause it with --lease {running}"
+            )
+        now = cluster.time.now()
+        stored = before.pause or Pause("", now)
+        annotations = {
+            PAUSED: stored.reason if reason is None else reason,
+            PAUSED_TIME: format_time(stored.since or now),
+        }
+        changes.append(LeaseChange(before, await _annotate(cluster, before.lease, annotations)))
+    return changes
+
+
+async def resume_controllers(cluster: Cluster, found: FoundLeases) -> list[LeaseChange]:
+    """Remove the pause. Raises ClusterFailure or InputError."""
+    annotations = {PAUSED: None, PAUSED_TIME: None}
+    return [
+        LeaseChange(before, await _annotate(cluster, before.lease, annotations))
+        for before in leases_to_change(found)
+    ]
+
+
+async def wait_for_renewal(cluster: Cluster, stored: Leadership) -> Leadership | None:
+    """Return the Lease's state once it is renewed or has no leader; None if neither happens.
+
+    A renewal after the write of ``stored`` proves that the leader is alive and has read the write.
+    """
+    state = stored
+    with suppress(TimeoutError, ClusterFailure):
+        async with asyncio.timeout(_CONFIRMATION_SECONDS):
+            while state.leader and state.heard == stored.heard:
+                await asyncio.sleep(_POLL_SECONDS)
+                lease = await cluster.get(LEASES, stored.lease)
+                state = read_leader_status(stored.lease, lease, cluster.time.now())
+            return state
+    return None
+
+
+async def _annotate(
+    cluster: Cluster, key: Key, annotations: Mapping[str, str | None]
+) -> Leadership:
+    lease = await cluster.merge(LEASES, key, {"metadata": {"annotations": annotations}})
+    return read_leader_status(key, lease, cluster.time.now())

@@ -1,0 +1,127 @@
+"""Which Lease the commands choose, and what the search costs."""
+
+import json
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from cli._lease.choice import FoundLeases, is_controller_lease, registered_lease
+from cli._lease.search import refresh_leases, search_leases
+from cluster.client import Page
+from cluster.controller_lease import PAUSED
+from cluster.failures import NotFound, ServerFailure
+from cluster.key import Key
+
+NOW = datetime(2026, 7, 1, tzinfo=UTC)
+DEFAULTS = (Key("usher-system", "usher-controller"), Key("kube-system", "usher-controller"))
+OLD, NEW = DEFAULTS[0], Key("platform", "usher-controller")
+SIBLING = Key("platform", "prod-controller")
+
+
+def lease(age, annotations=None):
+    renewed = (NOW - timedelta(seconds=age)).isoformat()
+    spec = {"holderIdentity": "a", "leaseDurationSeconds": 15, "renewTime": renewed}
+    return {"metadata": {"annotations": annotations or {}}, "spec": spec}
+
+
+STANDING_DOWN = {"usher.dev/upstream-controller": "active"}
+CHOICES = {
+    "leader before the registered one": ({OLD: lease(60), NEW: lease(1)}, [OLD], NEW),
+    "leader that stands down": ({OLD: lease(60), NEW: lease(1, STANDING_DOWN)}, [], NEW),
+    "leader that is not paused": ({OLD: lease(1, {PAUSED: ""}), NEW: lease(2)}, [OLD], NEW),
+    "registered leader": ({OLD: lease(1), NEW: lease(2)}, [NEW], NEW),
+    "stopped last": ({OLD: lease(90), NEW: lease(60)}, [], NEW),
+    "Service with a prefix": (
+        {OLD: lease(60), NEW: lease(90)},
+        [Key("platform", "x-usher-controller")],
+        NEW,
+    ),
+    "same namespace": ({NEW: lease(60), SIBLING: lease(90)}, [SIBLING], SIBLING),
+    "webhook URL": ({OLD: lease(60), SIBLING: lease(90)}, [Key("", SIBLING.name)], SIBLING),
+}
+
+
+@pytest.mark.parametrize(("documents", "registered", "chosen"), CHOICES.values(), ids=CHOICES)
+def test_choice(documents, registered, chosen):
+    assert FoundLeases(DEFAULTS, documents, NOW, registered).choose().lease == chosen
+
+
+def test_named_lease_is_used_if_no_controller_runs():
+    found = FoundLeases([OLD], {OLD: lease(90), NEW: lease(60)}, NOW, [NEW])
+    assert found.choose().lease == OLD
+
+
+@pytest.mark.parametrize(
+    ("name", "annotation", "expected"),
+    [
+        ("usher-controller", "other", True),
+        ("prod-controller", "usher.dev/wait-limit", True),
+        ("prod-controller", PAUSED, False),
+        ("pusher-controller", "other", False),
+    ],
+)
+def test_leases_of_other_programs_are_ignored(name, annotation, expected):
+    assert is_controller_lease({"name": name, "annotations": {annotation: ""}}) is expected
+
+
+@pytest.mark.parametrize(
+    ("webhook", "annotations", "expected"),
+    [
+        ("validate.usher.dev", {"meta.helm.sh/release-namespace": "platform"}, SIBLING),
+        ("validate.usher.dev", {}, Key("", SIBLING.name)),
+        ("validate.example.com", {}, None),
+    ],
+)
+def test_webhook_with_a_url_implies_a_lease(webhook, annotations, expected):
+    configuration = {
+        "metadata": {"name": "prod", "annotations": annotations},
+        "webhooks": [{"name": webhook, "clientConfig": {"url": "https://localhost"}}],
+    }
+    assert registered_lease(configuration) == expected
+
+
+class ApiServer:
+    """Serves Leases, and records the requests."""
+
+    time = SimpleNamespace(now=lambda: NOW)
+
+    def __init__(self, leases, list_failure=None):
+        self.leases, self.list_failure, self.requests = leases, list_failure, []
+
+    async def get(self, _, key):
+        self.requests.append(key)
+        if key not in self.leases:
+            raise NotFound("not found")
+        return self.leases[key]
+
+    async def encoded_pages(self, _, **options):
+        self.requests.append(options)
+        if self.list_failure:
+            raise self.list_failure
+        items = (each | {"metadata": key._asdict()} for key, each in self.leases.items())
+        yield Page([json.dumps(item).encode() for item in items], "1")
+
+    async def pages(self, resource):
+        self.requests.append(resource)
+        yield Page([], "1")
+
+
+async def test_polling_takes_one_request_until_the_leader_changes():
+    server = ApiServer({OLD: lease(1)})
+    found = await search_leases(server, DEFAULTS)
+    cheap_list = {"fields": "metadata.namespace!=kube-node-lease", "is_cache_enough": True}
+    assert server.requests == [*DEFAULTS, cheap_list]
+    server.requests.clear()
+    found = await refresh_leases(server, found)
+    assert server.requests == [OLD]
+    server.leases = {OLD: lease(60), NEW: lease(1)}
+    assert (await refresh_leases(server, found)).choose().lease == NEW
+
+
+async def test_failed_list_is_reported_and_the_default_lease_is_used():
+    found = await search_leases(ApiServer({OLD: lease(60)}, ServerFailure("timeout")), DEFAULTS)
+    assert found.choose().lease == OLD
+    assert list(found.doubts()) == [
+        "whether a controller runs with another Lease: cannot list Leases: timeout"
+    ]
