@@ -5,8 +5,8 @@ from datetime import datetime
 
 import structlog
 
-from cluster.client import Cluster
-from cluster.controller_lease import read_pause_state
+from cluster.client import Cluster, Document
+from cluster.controller_lease import parse_lease_time, read_pause_state
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.lookups import LookupClient
@@ -54,20 +54,26 @@ class UncachedReader:
 
     async def pause_reason(self) -> str | None:
         """Return the reason given to ``usher pause``, which may be "", or None if not paused."""
-        denials = []
+        denials, found = [], []
         with CallReads() as reads:
             leases = [reads.once(key, self._cluster.get, LEASES, key) for key in self._leases]
             for lease in leases:
                 try:
-                    pause = read_pause_state(await lease)
+                    found.append(await lease)
                 except NotFound:
                     continue
                 except Forbidden as denial:
                     denials.append(denial.explanation)
-                    continue
-                return pause.reason if pause is not None else None
+        if found:
+            # An earlier installation may have left its Lease, which nobody renews.
+            pause = read_pause_state(max(found, key=_renew_time))
+            return pause.reason if pause is not None else None
         # A role written for an earlier release lacks this permission, and drains must still end.
         if denials and not self._has_warned:
             _log.warning("the gate cannot see whether Usher is paused", error=denials[0])
             self._has_warned = True
         return None
+
+
+def _renew_time(lease: Document) -> datetime:
+    return parse_lease_time((lease.get("spec") or {}).get("renewTime")) or ZERO

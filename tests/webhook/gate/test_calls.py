@@ -576,6 +576,20 @@ def test_pause_holds_a_pod_whose_responders_have_finished(world: World, tmp_path
         assert not told(call(site))
 
 
+@pytest.mark.parametrize("paused", ["leftover", "own"])
+def test_pause_is_read_from_the_lease_that_was_renewed_last(world, tmp_path, paused) -> None:
+    renewals = {"leftover": "2025-01-01T00:00:00.000000Z", "own": "2026-01-01T00:00:00.000000Z"}
+    with gated(tmp_path, world, leases=tuple(Key(each, "x") for each in renewals)) as site:
+        begin(world, site)
+        world.put(EVICTIONS, under_way(EVICTOR))
+        eventually(lambda: not told(call(site)))
+        for namespace, time in renewals.items():
+            annotations = {"usher.dev/paused": ""} if namespace == paused else {}
+            metadata = {"namespace": namespace, "name": "x", "annotations": annotations}
+            world.put(LEASES, {"metadata": metadata, "spec": {"renewTime": time}})
+        assert call(site).response["allowed"] == (paused == "leftover")
+
+
 @pytest.mark.parametrize("dry_run", [False, True])
 def test_overload_holds_the_pod(world: World, tmp_path: Path, dry_run) -> None:
     world.put_pod(FAILOVER)
