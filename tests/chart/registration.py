@@ -37,9 +37,9 @@ def grant(cluster: Cluster, values: Values) -> None:
 
 
 @contextmanager
-def registered(cluster: Cluster, usher: Usher, kind: str = _KIND) -> Iterator[None]:
-    """Register ``usher`` as the chart does it by default; withdrawn at the end."""
-    values = {"webhook": {"url": f"https://localhost:{usher.port}"}, **_ACCOUNT}
+def registered(cluster: Cluster, usher: Usher, kind: str = _KIND, **more: object) -> Iterator[None]:
+    """Register ``usher`` as the chart does it with the values ``more``; withdrawn at the end."""
+    values = {"webhook": {"url": f"https://localhost:{usher.port}"}, **_ACCOUNT, **more}
     assert CONTROLLER.startswith(f"system:serviceaccount:{NAMESPACE}:")
     configurations = render(values).all(kind)
     path = f"/apis/admissionregistration.k8s.io/v1/{kind.lower()}s"

@@ -1,4 +1,4 @@
-"""``keepAvailable`` beside a PDB and an HPA, its status, and the manual's steps for older CRDs.
+"""``keepAvailable`` beside a PDB and an HPA, its status, and the manual's restore and CRD steps.
 
 tests/outage drains whole pools.
 """
@@ -10,15 +10,18 @@ import tarfile
 import pytest
 import yaml
 
+from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import POLICY_API_VERSION
+from tests.chart.registration import registered
 from tests.chart.released import SIXTH
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
-from tests.gate.scene import controlled, gated
+from tests.gate.scene import FIRST, controlled, gated
 from tests.gate.tools import KubectlDrain, UsherDrain
-from tests.surge.bed import Scheduler, Shop
-from tests.wait.scene import apply, policy_for
+from tests.surge.bed import VALUES, Scheduler, Shop
+from tests.wait import velero
+from tests.wait.scene import BUSY, apply, hold_path, policy_for
 from tools import ROOT
 
 pytestmark = pytest.mark.e2e
@@ -32,12 +35,17 @@ TEMPLATE = {
 
 
 @pytest.fixture(scope="module")
-def cluster():
+def bed():
     with (
-        gated(Mode.CRD_1_30, {"surge": {"enabled": True}}, workloads=True) as (cluster, _),
+        gated(Mode.CRD_1_30, VALUES, workloads=True) as (cluster, webhook),
         Scheduler(cluster).running(),
     ):
-        yield cluster
+        yield cluster, webhook
+
+
+@pytest.fixture(scope="module")
+def cluster(bed):
+    return bed[0]
 
 
 def protect(shop):
@@ -82,6 +90,94 @@ def test_without_surge_the_status_says_so_and_a_single_replica_goes(cluster, tmp
         KubectlDrain(shop, tmp_path).wait()
         shop.wait_until_settled(1)
     assert shop.course(version).least_ready == 0
+
+
+def app_policy(shop, app, **spec):
+    selector = {"podSelector": {"matchLabels": {"app": app}}}
+    metadata = {"name": app, "namespace": shop.namespace}
+    return policy_for(shop, None) | {"metadata": metadata, "spec": selector | spec}
+
+
+def back_up_after_drains(shop, folder):
+    """Save the namespace after one drain, and during a second one, which is then canceled."""
+    shop.deploy(template=TEMPLATE)
+    apply(
+        shop,
+        app_policy(shop, "db", responders=[{"name": FIRST, "priority": 9000}]),
+        app_policy(shop, "runner", wait=BUSY),
+        app_policy(shop, "web", wait=KEEP),
+    )
+    name = shop.pods()[0]["metadata"]["name"]
+    eventually(lambda: "keep its" in shop.evict(name, "?dryRun=All").message, "policies apply")
+    shop.open()
+    KubectlDrain(shop, folder).wait()
+    shop.wait_until_settled(1)
+
+    database = shop.create_pod("db", node=shop.other, labels={"app": "db"})
+    runner = shop.create_pod("runner", node=shop.other, labels={"app": "runner", "busy": "true"})
+    assert FIRST in database["metadata"]["annotations"][RESPONDERS_ANNOTATION]
+    shop.request(database, "nodes")
+    shop.wait_for_turn("db")
+    wait_until_runner_is_held(shop, query="")
+    hold = hold_path(shop, runner)
+    shop.patch(hold, {"metadata": {"annotations": {"usher.dev/release": "true"}}})
+    backup = velero.back_up(shop.cluster, shop.namespace)
+    shop.delete("evictionrequests", "nodes")
+    shop.call("DELETE", hold)
+    wait_until_runner_is_held(shop)
+    return backup
+
+
+def wait_until_runner_is_held(shop, query="?dryRun=All"):
+    shop.wait_for("pods", "runner", lambda pod: pod["status"]["phase"] == "Running")
+    eventually(lambda: shop.evict("runner", "?dryRun=All").code == 429, "the policy holds the pod")
+    assert shop.evict("runner", query).code == 429
+
+
+def requested_pods(shop):
+    return {each["spec"]["target"]["pod"]["name"] for each in shop.list("evictionrequests")}
+
+
+def test_namespace_saved_after_a_drain_is_restored_as_the_manual_says(bed, tmp_path):
+    cluster, webhook = bed
+    shop, excluded = Shop(cluster), velero.resources_excluded_by_the_manual()
+    with (
+        registered(cluster, webhook.usher, "MutatingWebhookConfiguration", **VALUES),
+        controlled(cluster, tmp_path, "--surge"),
+    ):
+        backup = back_up_after_drains(shop, tmp_path)
+        assert all(backup[resource][1] for resource in excluded)
+        responders = shop.get("pods", "db")["metadata"]["annotations"][RESPONDERS_ANNOTATION]
+
+        # Over the existing namespace, while a third drain waits for the runner.
+        hold = hold_path(shop, shop.get("pods", "runner"))
+        eventually(lambda: shop.evict("runner").code == 429 and cluster.api("GET", hold).ok, "held")
+        assert velero.restore(cluster, backup, excluded, update=True) == {}
+        assert "db" not in requested_pods(shop)
+        assert "annotations" not in shop.call("GET", hold).body["metadata"]
+        wait_until_runner_is_held(shop)
+
+        # Control: without the manual's list, the canceled drain comes back.
+        velero.restore(cluster, backup, (), update=True)
+        assert "db" in requested_pods(shop)
+        eventually(lambda: shop.evict("runner", "?dryRun=All").ok, "the old release applies")
+
+        # Into a new namespace of the same name.
+        path = f"/api/v1/namespaces/{shop.namespace}"
+        labels = shop.call("DELETE", path).body["metadata"]["labels"]
+        eventually(lambda: cluster.api("GET", path).code == 404, "the namespace is deleted")
+        namespace = {"metadata": {"name": shop.namespace, "labels": labels}}
+        shop.call("POST", "/api/v1/namespaces", namespace)
+        assert velero.restore(cluster, backup, excluded) == {}
+        shop.wait_until_settled(1)
+        wait_until_runner_is_held(shop)
+        annotations = shop.get("pods", "db")["metadata"]["annotations"]
+        assert annotations[RESPONDERS_ANNOTATION] == responders
+        assert shop.list("evictionrequests") == shop.list("evictions") == []
+
+        # Control: without the manual's list, the restore fails.
+        errors = velero.restore(cluster, backup, ())
+        assert errors.keys() == {"evictions.lifecycle.k8s.io", "evictionrequests.lifecycle.k8s.io"}
 
 
 def run_step(cluster, words):
