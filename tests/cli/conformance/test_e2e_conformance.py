@@ -177,6 +177,8 @@ def test_a_controller_at_work(database: Database, tmp_path: Path) -> None:
     with running(database.cluster, tmp_path, "--lease-name", "conformance") as controller:
         controller.wait_for_lead()
         run = tried(database, "--lease", "kube-system/conformance")
+        controller.terminate()  # release the Lease, or later tests would find a leader
+        eventually(controller.has_ended, "the controller ends")
     assert run.exit_code == 2
     assert "is active and would evict the pods: run 'usher pause'" in run.stderr
 
