@@ -38,7 +38,7 @@ def grant(cluster: Cluster, values: Values) -> None:
 
 @contextmanager
 def registered(
-    cluster: Cluster, usher: Usher, kind: str = _KIND, **changes: Values
+    cluster: Cluster, usher: Usher, kind: str = _KIND, **changes: object
 ) -> Iterator[None]:
     """Register ``usher`` as the chart does, with ``changes`` to its values, until the end."""
     values = {"webhook": {"url": f"https://localhost:{usher.port}"}, **_ACCOUNT, **changes}

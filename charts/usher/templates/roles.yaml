@@ -90,6 +90,10 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}-controller]
     verbs: [get]
+  # To find the controller in any namespace, and to tell its Lease from a leftover one.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -129,6 +133,10 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}-controller]
     verbs: [get]
+  # To find the controller in any namespace, and to tell its Lease from a leftover one.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     verbs: [list]
@@ -149,6 +157,10 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}-controller]
     verbs: [get, patch]
+  # To find the controller in any namespace, and to tell its Lease from a leftover one.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list]
 {{- range $suffix, $names := merge (dict "" list) $roles.responder.names }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
