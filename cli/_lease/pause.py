@@ -1,7 +1,7 @@
 """Store and remove the pause, which is an annotation of the controller's Lease."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -10,8 +10,7 @@ from cli.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
 from cluster.client import Cluster
 from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
-from cluster.failures import ClusterFailure
-from cluster.key import Key
+from cluster.failures import ClusterFailure, Forbidden
 from cluster.resources import LEASES
 from rules.times import format_time
 
@@ -43,7 +42,7 @@ async def pause_controllers(
 
     Raises ClusterFailure, and InputError for a named Lease that is left over.
     """
-    changes = []
+    writes = []
     for before in leases_to_change(found):
         if found.leaders and not before.leader:
             running = lease_name(found.leaders[0].lease)
@@ -57,17 +56,14 @@ async def pause_controllers(
             PAUSED: stored.reason if reason is None else reason,
             PAUSED_TIME: format_time(stored.since or now),
         }
-        changes.append(LeaseChange(before, await _annotate(cluster, before.lease, annotations)))
-    return changes
+        writes.append((before, annotations))
+    return await _annotate(cluster, writes)
 
 
 async def resume_controllers(cluster: Cluster, found: FoundLeases) -> list[LeaseChange]:
     """Remove the pause. Raises ClusterFailure or InputError."""
     annotations = {PAUSED: None, PAUSED_TIME: None}
-    return [
-        LeaseChange(before, await _annotate(cluster, before.lease, annotations))
-        for before in leases_to_change(found)
-    ]
+    return await _annotate(cluster, [(before, annotations) for before in leases_to_change(found)])
 
 
 async def wait_for_renewal(cluster: Cluster, stored: Leadership) -> Leadership | None:
@@ -87,7 +83,18 @@ async def wait_for_renewal(cluster: Cluster, stored: Leadership) -> Leadership |
 
 
 async def _annotate(
-    cluster: Cluster, key: Key, annotations: Mapping[str, str | None]
-) -> Leadership:
-    lease = await cluster.merge(LEASES, key, {"metadata": {"annotations": annotations}})
-    return read_leader_status(key, lease, cluster.time.now())
+    cluster: Cluster, writes: Sequence[tuple[Leadership, Mapping[str, str | None]]]
+) -> list[LeaseChange]:
+    """Change each Lease that the user may change. Raises Forbidden if there is none."""
+    changes, denials = [], []
+    for before, annotations in writes:
+        key = before.lease
+        try:
+            lease = await cluster.merge(LEASES, key, {"metadata": {"annotations": annotations}})
+        except Forbidden as denied:
+            denials.append(denied)
+        else:
+            changes.append(LeaseChange(before, read_leader_status(key, lease, cluster.time.now())))
+    if not changes:
+        raise denials[0]
+    return changes

@@ -142,6 +142,17 @@ def test_two_running_controllers_are_both_paused(cluster, command, tmp_path):
         eventually(lambda: one.line("resumed") and two.line("resumed"), "both resume")
 
 
+def test_lease_that_the_user_may_not_change_does_not_prevent_the_pause(cluster, command, tmp_path):
+    rbac.grant_everywhere(cluster, "responder-a", *pauser_rules("prod"))
+    with controller(cluster, tmp_path, OWN) as program:
+        wait_for_settings(cluster, OWN)
+        create_lease(cluster, LEFTOVER, age=-60)  # it ranks first
+        run = command("pause", identity="responder-a")
+        assert run.exit_code == 1
+        assert f"controller {LEFTOVER} is not paused" in run.stderr
+        eventually(lambda: program.line("paused"), "the user's controller pauses")
+
+
 def test_unexpired_lease_of_a_killed_controller_is_not_reported_as_paused(cluster, command):
     create_lease(cluster, LEFTOVER, age=0, duration=2)
     run = command("pause")
