@@ -151,7 +151,7 @@ def test_a_bug_of_ours_is_3_and_never_a_verdict(
     def fail(*_: Any, **__: Any) -> None:
         raise RuntimeError("a bug")
 
-    monkeypatch.setattr(validate, "validate_file", fail)
+    monkeypatch.setattr(validate.RepositoryRun, "add_to", fail)
     Path("a.yaml").write_text("kind: Job", encoding="utf-8")
     run = usher("validate", "a.yaml")
     assert run.exit_code == 3

@@ -315,6 +315,12 @@ def test_every_flag_that_the_page_names_exists() -> None:
     )
     context = click.Context(group)
     known = {"--raw", "--feature-gates", "--runtime-config", "--force-conflicts"}  # of others
+    known |= {  # of Velero
+        "--from-backup",
+        "--exclude-namespaces",
+        "--exclude-resources",
+        "--existing-resource-policy",
+    }
     for name in ("export", "restore", "serve"):
         command = group.get_command(context, name)
         assert command is not None

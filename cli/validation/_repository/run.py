@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from cli.manifests.objects import Manifest
-from cli.manifests.sources import STANDARD_INPUT, Source, search
+from cli.manifests.sources import STANDARD_INPUT, Source, find_sources, search
 from cli.progress import with_progress_bar
 from cli.settings.validate import ValidateOptions
 from cli.validation._repository import files, verdicts
@@ -73,7 +73,10 @@ class RepositoryRun:
         left_out: defaultdict[str, list[str]] = defaultdict(list)
         for path, source in [*self._sources, *((path, self._source(path)) for path in unselected)]:
             documents = (*self._final_documents(path), *self._built.get(path, ()))
-            if reason := self._reason_to_leave_out(path, documents):
+            if self._is_unparsable_rbac(path):
+                as_written = tuple(each.report for each in self._check_file(path))
+                report.files.append(FileReport(source.name, as_written))
+            elif reason := self._reason_to_leave_out(path, documents):
                 left_out[reason].append(source.name)
             else:
                 report.files.append(FileReport(source.name, documents))
@@ -106,6 +109,16 @@ class RepositoryRun:
         roots = set(map(files.repository_root, folders))
         texts = (files.read_text(file) or "" for root in roots for file in files.files_below(root))
         return any("postBuild" in text and "toolkit.fluxcd.io" in text for text in texts)
+
+    @cached_property
+    def _rbac_files(self) -> set[Path]:
+        return set(map(source_path, find_sources(self._options.rbac)))
+
+    def _is_unparsable_rbac(self, path: Path) -> bool:
+        """Such a file turns the identity guards off, so its error is never excused."""
+        manifests = (each.manifest for each in self._check_file(path))
+        is_unparsable = any(each is None or each.value is None for each in manifests)
+        return is_unparsable and path in self._selected and path in self._rbac_files
 
     def _source(self, path: Path) -> Source:
         return self._selected.get(path) or Source(os.path.relpath(path))
