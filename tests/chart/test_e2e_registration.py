@@ -539,7 +539,10 @@ def test_unchanged_manifests_can_be_written_again(meshed: Users) -> None:
         name = f"web-{number}"
         _write_twice(meshed, write, _manifest(f"plain-{number}", []), "pods")
         _write_twice(meshed, write, _manifest(name, _OWN), "pods")
-        assert "field is immutable" in _kubectl(meshed, write, _manifest(name, _OWN[:1]))
+        # A replacement also empties the native field, which the API server rejects first.
+        empties_field = write == ("replace",) and meshed.cluster.plane.mode is Mode.NATIVE
+        denial = "pod updates may not change" if empties_field else "field is immutable"
+        assert denial in _kubectl(meshed, write, _manifest(name, _OWN[:1]))
         request = request_for(name, name)
         del request["spec"]["target"]["pod"]["uid"]
         _write_twice(meshed, write, request, "evictionrequests")

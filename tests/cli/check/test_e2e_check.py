@@ -404,6 +404,7 @@ def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, t
                 assert is_denied(workload) is expected
         finally:
             bed.register()
+    eventually(lambda: own.list("pods") and added.list("pods"), "a guard that warns admits them")
     eventually(lambda: "gate-not-answering" not in problems(check("-n", "default")), "it is back")
 
 
