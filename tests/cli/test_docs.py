@@ -208,7 +208,7 @@ def test_every_flag_that_the_page_names_exists() -> None:
         command = group.get_command(click.Context(group), name)
         assert command is not None
         known |= {option for parameter in command.params for option in parameter.opts}
-    ours = re.sub(r"^(git|kubectl) .*?(\||$)", "", PAGE, flags=re.MULTILINE)
+    ours = re.sub(r"^(git|kubectl|\$ kustomize) .*?(\||$)", "", PAGE, flags=re.MULTILINE)
     assert set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) <= known
 
 

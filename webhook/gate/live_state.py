@@ -65,7 +65,7 @@ class UncachedReader:
                 except Forbidden as denial:
                     denials.append(denial.explanation)
         if found:
-            # An earlier installation may have left its Lease, which nobody renews.
+            # An earlier installation may have left its Lease, which is no longer renewed.
             pause = read_pause_state(max(found, key=_renew_time))
             return pause.reason if pause is not None else None
         # A role written for an earlier release lacks this permission, and drains must still end.

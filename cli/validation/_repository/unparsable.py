@@ -1,4 +1,4 @@
-"""Recognize unparsable files that nobody would apply, such as templates and JSON with comments."""
+"""Recognize unparsable files that are never applied, such as templates and JSON with comments."""
 
 import re
 from pathlib import Path
