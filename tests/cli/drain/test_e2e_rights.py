@@ -88,7 +88,9 @@ REPLACEMENT_RIGHTS: Final = [
     )
 ]
 """Only pods that have a controller need these."""
-_OPTIONAL: Final = (*HOLD_RIGHTS, *VOLUME_RIGHTS, *SURGE_RIGHTS, *REPLACEMENT_RIGHTS)
+LEASE_RIGHTS: Final = [each for each in _ALL if each.resource == "leases"]
+"""Either of these finds a Lease that has its default location."""
+_OPTIONAL: Final = (*HOLD_RIGHTS, *VOLUME_RIGHTS, *SURGE_RIGHTS, *REPLACEMENT_RIGHTS, *LEASE_RIGHTS)
 RIGHTS: Final = [each for each in _ALL if each not in _OPTIONAL]
 
 
@@ -215,6 +217,25 @@ def test_missing_right_on_webhooks_is_named_and_stops_no_drain(bed: Bed) -> None
     )
     assert "Unknown: whether Usher admits the replacements" in run.stderr
     assert _named(right) in run.stderr
+
+
+def test_either_right_on_leases_finds_the_controller(bed: Bed) -> None:
+    get, _ = LEASE_RIGHTS
+    without_leases = [rule for rule in RULES if rule["resources"] != ["leases"]]
+    neither = _account(bed.cluster, "no-leases", without_leases)
+    accounts = [
+        _account(bed.cluster, f"leases-{right.verb}", right.taken_from(RULES))
+        for right in LEASE_RIGHTS
+    ]
+
+    def leader(account: Path) -> str | None:
+        run = bed.run("status", bed.node, "-o", "json", kubeconfig=account)
+        return json.loads(run.stdout)["controller"]["leader"] if run.returncode == 0 else None
+
+    for account in accounts:
+        eventually(lambda account=account: leader(account), "the leader is found")
+    said = _says(bed, neither, "drain", bed.node, "--force", "--dry-run=server")
+    assert _named(get) in said
 
 
 def test_the_role_is_enough(bed: Bed) -> None:
