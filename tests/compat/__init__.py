@@ -9,6 +9,15 @@ from pathlib import Path
 import pytest
 
 RELEASED = Path(__file__).parent / "released"
-RELEASES = ("364830d", "8649b1b", "72d18a9", "05c503a4", "472f305a", "760a0b45", "a20ca2d8")
+RELEASES = (
+    "364830d",
+    "8649b1b",
+    "72d18a9",
+    "05c503a4",
+    "472f305a",
+    "760a0b45",
+    "a20ca2d8",
+    "773fa55d",
+)
 
 every_release = pytest.mark.parametrize("release", RELEASES)

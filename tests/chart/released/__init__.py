@@ -17,4 +17,5 @@ FOURTH: Final = Path(__file__).parent / "05c503a4.tgz"
 FIFTH: Final = Path(__file__).parent / "472f305a.tgz"
 SIXTH: Final = Path(__file__).parent / "760a0b45.tgz"
 SEVENTH: Final = Path(__file__).parent / "a20ca2d8.tgz"
-RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH)
+EIGHTH: Final = Path(__file__).parent / "773fa55d.tgz"
+RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH)
