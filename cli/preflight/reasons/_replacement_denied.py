@@ -1,12 +1,12 @@
-"""A pod whose replacement Usher would deny needs ``--force``.
+"""Usher would deny a pod's replacement.
 
 Such a pod is older than a rule or guard that its pod template breaks, or than a policy whose
-responders make it break a guard. If the denial is not certain, the drain only warns.
+responders make it break a guard. The drain warns and evicts it. ``usher check`` fails.
 
 Why: its workload would stay down after the eviction.
 Source: Usher's own; docs/check.md.
 Admitted: a pod with three responders, under a response-budget of 2 with warn
-Refused: the same with deny, without --force
+Refused: the same with deny
 """
 
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
@@ -17,12 +17,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     denial = context.denied_replacements.get(pod.key)
     if denial is None:
         return None
-    if denial.is_certain and not context.permits.force:
-        remedy = f"{denial.remedy}. --force accepts the outage"
-        return CheckFinding(DrainEffect.REFUSE, denial.problem, remedy)
     return CheckFinding(DrainEffect.WARN, denial.problem, denial.remedy)
 
 
-REASON = PreflightCheck(
-    "replacement-denied", __doc__, (DrainEffect.REFUSE, DrainEffect.WARN), _check
-)
+REASON = PreflightCheck("replacement-denied", __doc__, (DrainEffect.WARN,), _check)

@@ -10,7 +10,6 @@ import pytest
 from cli._check.as_json import report_json
 from cli._check.building import build_report
 from cli._replacement_inputs import with_denied_replacements
-from cli.preflight.check import AcceptedRisks
 from cli.preflight.results import check_pod
 from rules._pod_admission import describe_pod_admission
 from rules.api import RESPONDERS_ANNOTATION
@@ -192,12 +191,9 @@ def test_without_the_settings_rules_are_checked_and_guards_are_reported_as_unche
     assert [n.subjects for n in build_report(state).notes if n.name == "not-checked"] == [(WEB,)]
 
 
-def test_drain_needs_force_only_for_a_certain_denial():
-    def effects(state, **permits):
-        context = replace(state.context, permits=AcceptedRisks(**permits))
-        return [(each.reason, each.effect) for each in check_pod(state.pods[0], context).remarks]
-
-    certain = read(owned(WEB), replicasets=[owner(WEB, *TWO)])
-    assert effects(certain) == [("replacement-denied", "refuse")]
-    assert effects(certain, force=True) == [("replacement-denied", "warn")]
-    assert effects(read(owned(WEB, 0, *TWO))) == [("replacement-denied", "warn")]
+@pytest.mark.parametrize("replica_sets", [[owner(WEB, *TWO)], []], ids=["certain", "uncertain"])
+def test_drain_warns_about_a_denied_replacement_and_check_fails(replica_sets):
+    state = read(owned(WEB, 0, *TWO), replicasets=replica_sets)
+    (remark,) = check_pod(state.pods[0], state.context).remarks
+    assert (remark.reason, remark.effect) == ("replacement-denied", "warn")
+    assert problem(state).subjects == (WEB,)

@@ -398,9 +398,11 @@ def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, t
             eventually(lambda: stays_down(own), "the new settings are in effect")
             for workload, expected in ((own, True), (added, True), (corrected, False)):
                 assert stays_down(workload) is expected
-                result = usher("drain", workload.name, *drainer)
-                assert ("[replacement-denied]" in result.stdout) is expected
-                assert (result.exit_code, result.stderr) == (int(expected), "")
+                evict = ("evict", *workload.originals, "-n", workload.namespace)
+                for command in (("drain", workload.name), evict):
+                    result = usher(*command, *drainer)
+                    assert ("[replacement-denied]" in result.stdout) is expected
+                    assert (result.exit_code, result.stderr) == (0, "")
                 assert is_denied(workload) is expected
         finally:
             bed.register()
