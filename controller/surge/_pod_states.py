@@ -8,6 +8,7 @@ from cachetools import LRUCache
 
 from cluster.failures import ClusterFailure
 from cluster.key import Key
+from cluster.resources import EVICTION_REQUESTS
 from controller.add_on import AddOnContext
 from controller.eviction.planning.events import object_reference
 from controller.gate.queue_inputs import to_eviction_candidate
@@ -16,11 +17,13 @@ from rules.api import EvictionRequest
 from rules.policies import SURGE_RESPONDER
 from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
+    CALL_TIME_ANNOTATION,
     DRAIN_REQUESTER,
     GATE_REQUESTER,
     last_eviction_call_time,
     wants_eviction,
 )
+from rules.times import format_time
 
 _MAX_HELD_PODS: Final = 4096
 
@@ -87,6 +90,17 @@ class PodStates:
             case [request] if AUTOSCALER_ANNOTATION in request.metadata.annotations:
                 return last_eviction_call_time(request)
         return None
+
+    def gate_request(self, namespace: str, uid: str) -> EvictionRequest | None:
+        """Return the active request that stands for the pod's eviction calls."""
+        requests = self._active_requests(namespace, uid)
+        return next((each for each in requests if each.spec.requester == GATE_REQUESTER), None)
+
+    async def record_call(self, request: EvictionRequest, time: datetime) -> None:
+        """Record a call that its caller has left out. Raises ClusterFailure and NotLeadingError."""
+        key = Key(request.metadata.namespace, request.metadata.name)
+        patch = {"metadata": {"annotations": {CALL_TIME_ANNOTATION: format_time(time)}}}
+        await self._core.writer.merge(EVICTION_REQUESTS.name, key, patch)
 
     def _active_requests(self, namespace: str, uid: str) -> list[EvictionRequest]:
         requests = (each.value for each in self._core.view.requests_of(namespace, uid))

@@ -23,6 +23,7 @@ from rules.api import (
     EvictionResponder,
     ObjectMeta,
     PodSpec,
+    Time,
 )
 from rules.api import OwnerReference as Owner
 from rules.api import Pod as DeclaringPod
@@ -100,6 +101,7 @@ class ReplicaPodStatus(StatusWithConditions):
     container_statuses: tuple[ReplicaContainerStatus, ...] = ()
     message: str = ""
     """Why the kubelet rejected or evicted the pod."""
+    start_time: Time | None = None
 
 
 class SpreadConstraint(ApiType):

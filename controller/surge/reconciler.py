@@ -29,6 +29,7 @@ from controller.surge import model
 from controller.surge._autoscaler_owner import AutoscalerOwner, read_autoscaler_owner
 from controller.surge._field_owners import field_owners
 from controller.surge._interference import Interference
+from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._keda import SetMinReplicaCount, minimum_not_restored_event
 from controller.surge._pdbs import PdbMargin, without_surge
 from controller.surge._pod_states import PodStates
@@ -163,6 +164,7 @@ class SurgeReconciler:
         self._store = SurgeStore(cluster, settings.memory)
         self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers)
         self._writer = SurgeWriter(cluster)
+        self._karpenter = KarpenterMarker(cluster, lead, states, add)
         self._registration = SurgePolicyManager(cluster, settings.memory.name, settings.pods)
         self._waiters: dict[str, _WaitingTurn] = {}
         """By the UID of the pod."""
@@ -325,6 +327,7 @@ class SurgeReconciler:
             namespace, autoscaler = item.key.namespace, observed.autoscaler
             owner = await read_autoscaler_owner(self._cluster, namespace, autoscaler, surge)
         write = await self._plan(item, surge, observed, owner)
+        await self._karpenter.prepare(item, write, surge, observed.pods, self._waiters.keys())
         if write is None:
             return False
         if not self._leader.leads():

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from controller.wait.planning import next_responder_status
-from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, with_karpenter_mark
 from rules._hold.conditions import WaitingPod
 from rules._hold.limits import decide_wait, longest_wait
 from rules._hold.record import Clocks
@@ -35,6 +35,8 @@ def decide(held, now=START):
         ({DO_NOT_DISRUPT: "30m"}, 20),
         ({DO_NOT_DISRUPT: "1.5h"}, 80),
         ({DO_NOT_DISRUPT: "2000000h"}, 240),
+        (with_karpenter_mark("30m", 40 * MINUTE), 20),
+        (with_karpenter_mark(None, 40 * MINUTE) | {DO_NOT_DISRUPT: "true"}, 240),
         ({SAFE_TO_EVICT: "false"}, 240),
         ({SAFE_TO_EVICT: "on-completion"}, 240),
         ({SAFE_TO_EVICT: "true", DO_NOT_DISRUPT: "true"}, 240),
@@ -46,6 +48,11 @@ def test_annotation_holds_the_pod_only_by_opt_in(annotations, minutes):
     assert decide(held).until == until
     assert not decide(held, until).holds
     assert not decide(pod({"minAge": "1m"}, annotations=annotations)).holds
+
+
+@pytest.mark.parametrize("own", [None, "", "false", "5m"])
+def test_surges_mark_for_karpenter_does_not_hold_the_pod(own):
+    assert not decide(pod(ANNOTATED, annotations=with_karpenter_mark(own, 40 * MINUTE))).holds
 
 
 @pytest.mark.parametrize("annotation", [DO_NOT_DISRUPT, SAFE_TO_EVICT])

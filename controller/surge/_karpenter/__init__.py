@@ -1,0 +1,1 @@
+"""Keeps Karpenter from launching a node for a pod that has a replacement."""

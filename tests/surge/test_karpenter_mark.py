@@ -1,0 +1,192 @@
+"""The mark that tells Karpenter to plan no room for a pod that has a replacement."""
+
+import asyncio
+from copy import deepcopy
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from cluster.failures import Conflict, Rejected
+from cluster.key import Key
+from cluster.leader_election import Alone
+from cluster.resources import NODES, PODS
+from controller.surge._karpenter.marker import KarpenterMarker
+from controller.surge._karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
+from rules._hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
+from rules.api import EvictionRequest, ObjectMeta
+from rules.request_metadata import CALL_TIME_ANNOTATION
+from rules.times import format_time
+from tests.surge.test_reconciler import start_turn
+from tests.surge.world import NAMESPACE, CrashError, Leader, World
+
+START = datetime(2026, 7, 1, 11, tzinfo=UTC)
+NOW = START + timedelta(hours=1)
+MINUTE = timedelta(minutes=1)
+POD = Key(NAMESPACE, "web-rs-1")
+NODE = Key("", "node-1")
+
+
+def own_annotations(value):
+    return {} if value is None else {DO_NOT_DISRUPT: value}
+
+
+def end_of(annotations):
+    """Return when Karpenter, which knows nothing of Usher, stops honoring the annotation."""
+    return START + timedelta(seconds=int(annotations[DO_NOT_DISRUPT].removesuffix("s")))
+
+
+def test_mark_counts_from_the_start_of_the_pod():
+    assert end_of(plan_mark({}, START, Need.RENEWED, NOW)) == NOW + LIFETIME
+
+
+def test_mark_is_renewed_only_when_it_is_about_to_end():
+    mark = plan_mark({}, START, Need.RENEWED, NOW)
+    assert plan_mark(mark, START, Need.RENEWED, NOW + 2 * MINUTE) is None
+    later = NOW + 3 * MINUTE
+    assert end_of(plan_mark(mark, START, Need.RENEWED, later)) == later + LIFETIME
+
+
+def test_pod_without_a_start_time_is_not_marked():
+    assert plan_mark({}, None, Need.RENEWED, NOW) is None
+
+
+@pytest.mark.parametrize("own", ["true", "2h"])
+def test_pod_that_karpenter_already_leaves_out_is_not_marked(own):
+    assert plan_mark(own_annotations(own), START, Need.RENEWED, NOW) is None
+
+
+@pytest.mark.parametrize("own", [None, "", "false", "30m", "61m", "not a duration"])
+def test_pod_that_stays_gets_its_own_value_back(own):
+    mark = plan_mark(own_annotations(own), START, Need.RENEWED, NOW)
+    renewed = plan_mark(mark, START, Need.RENEWED, NOW + 4 * MINUTE)
+    assert plan_mark(renewed, START, Need.NONE, NOW) == own_annotations(own)
+
+
+@pytest.mark.parametrize("value", ["true", "3h"])
+def test_value_that_a_user_sets_over_the_mark_stays(value):
+    changed = plan_mark({}, START, Need.RENEWED, NOW) | {DO_NOT_DISRUPT: value}
+    assert plan_mark(changed, START, Need.NONE, NOW) == {DO_NOT_DISRUPT: value}
+
+
+def test_mark_ends_soon_after_a_handover_and_is_not_renewed():
+    ending = plan_mark(plan_mark({}, START, Need.RENEWED, NOW), START, Need.ENDING, NOW)
+    assert end_of(ending) == NOW + HANDOVER_TIME
+    assert plan_mark(ending, START, Need.ENDING, NOW + MINUTE) is None
+
+
+def test_handover_does_not_shorten_the_pods_own_duration():
+    mark = plan_mark(own_annotations("61m"), START, Need.RENEWED, NOW)
+    assert end_of(plan_mark(mark, START, Need.ENDING, NOW)) == NOW + MINUTE
+
+
+class KarpenterWorld(World):
+    """One pod on a node, and server-side apply with a set of annotations for each manager."""
+
+    def __init__(self, labels=None):
+        super().__init__(web=1)
+        labels = {"karpenter.sh/nodepool": "default"} if labels is None else labels
+        self._store(NODES, NODE, {"metadata": {"labels": labels}})
+        pod = self.stored[PODS, POD]
+        pod["spec"] = {"nodeName": NODE.name}
+        pod["status"]["startTime"] = format_time(START)
+        self.applied, self.marks_at_scaling, self.mark_failure = {}, [], None
+
+    @property
+    def annotations(self):
+        return self.stored[PODS, POD]["metadata"]["annotations"]
+
+    async def replace(self, resource, key, document, *, subresource=""):
+        if subresource == "scale":
+            self.marks_at_scaling.append(KARPENTER_MARK in self.annotations)
+        return await super().replace(resource, key, document, subresource=subresource)
+
+    async def apply(self, resource, key, document, *, manager, **options):
+        if resource is not PODS:
+            return await super().apply(resource, key, document, **options)
+        stored, wanted = self.stored[PODS, key]["metadata"], document["metadata"]
+        if wanted.get("resourceVersion", stored["resourceVersion"]) != stored["resourceVersion"]:
+            raise Conflict("it has changed")
+        if KARPENTER_MARK in wanted["annotations"] and self.mark_failure:
+            raise self.mark_failure
+        owned = self.applied.get((key, manager), ())
+        kept = {name: value for name, value in stored["annotations"].items() if name not in owned}
+        merged = {"metadata": {"annotations": kept | wanted["annotations"]}}
+        self.applied[key, manager] = {*owned, *wanted["annotations"]}
+        return await super().apply(resource, key, merged)
+
+
+async def test_pod_is_marked_before_its_replacement_exists():
+    world = KarpenterWorld()
+    await Leader(world).lead([POD.name])
+    assert world.marks_at_scaling == [True, True]
+    assert (world.least["web"], world.left()) == (1, [])
+
+
+async def test_pod_on_another_kind_of_node_is_not_marked():
+    world = KarpenterWorld(labels={})
+    await Leader(world).lead([POD.name])
+    assert world.marks_at_scaling == [False, False]
+
+
+async def test_rejected_mark_does_not_stop_the_surge():
+    world = KarpenterWorld()
+    world.mark_failure = Rejected("a policy forbids this annotation")
+    await Leader(world).lead([POD.name])
+    assert (PODS, POD) not in world.stored
+    assert world.least["web"] == 1
+
+
+@pytest.mark.parametrize("is_made", [False, True])
+@pytest.mark.parametrize("crash_at", range(1, 5))
+async def test_next_leader_restores_a_pod_whose_eviction_was_withdrawn(crash_at, is_made):
+    world = KarpenterWorld()
+    world.annotations[DO_NOT_DISRUPT] = "30m"
+    before = deepcopy(world.annotations)
+    world.is_ready, world.crash_at = False, (crash_at, is_made)
+    with pytest.raises(CrashError):
+        await Leader(world).lead([POD.name])
+    await Leader(world).lead([])
+    assert world.annotations == before
+
+
+class GateRequest:
+    """Stands for the controller's cache of the pod's request."""
+
+    def __init__(self, called):
+        self.called = called
+
+    def gate_request(self, _namespace, _uid):
+        annotations = {CALL_TIME_ANNOTATION: format_time(self.called)}
+        return EvictionRequest(metadata=ObjectMeta(annotations=annotations))
+
+    async def record_call(self, _request, time):
+        self.called = time
+
+
+async def wait_without_calls(world, minutes):
+    """Let a surge wait for its replacement. Return the longest silence on the pod's request."""
+    leader, request = Leader(world, patience=timedelta(hours=1)), GateRequest(world.now)
+    leader.reconciler._karpenter = KarpenterMarker(world, Alone(), request, lambda *_: None)
+    world.is_ready = False
+    turn, longest, writes = await start_turn(leader), timedelta(), world.writes
+    for _ in range(minutes * 12):
+        world.tick()
+        longest = max(longest, world.now - request.called)
+        await leader.work()
+        assert end_of(world.annotations) > world.now + MINUTE
+    turn.cancel()
+    await asyncio.gather(turn, return_exceptions=True)
+    return SimpleNamespace(silence=longest, pod_writes=world.writes - writes)
+
+
+async def test_silence_that_the_mark_causes_does_not_end_the_drain():
+    world = KarpenterWorld()
+    world.stored[NODES, NODE]["metadata"]["deletionTimestamp"] = format_time(world.now)
+    waited = await wait_without_calls(world, minutes=10)
+    assert waited.silence < MINUTE
+    assert waited.pod_writes == 3
+
+
+async def test_silence_counts_if_karpenter_is_not_removing_the_node():
+    assert (await wait_without_calls(KarpenterWorld(), minutes=10)).silence == 10 * MINUTE
