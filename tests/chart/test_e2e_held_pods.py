@@ -18,7 +18,7 @@ from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
-from tests.chart.released import FIFTH, FOURTH, SEVENTH, SIXTH, THIRD
+from tests.chart.released import EIGHTH, FIFTH, FOURTH, SEVENTH, SIXTH, THIRD
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
 from tests.chart.small import SMALL
@@ -211,6 +211,12 @@ def released_source(chart):
         yield folder
 
 
+def _from_last_release_and(*older):
+    """Run a test with each of these charts. The default run takes only the last release."""
+    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), EIGHTH]
+    return pytest.mark.parametrize("chart", charts, ids=lambda chart: chart.stem)
+
+
 def _install_released(release, chart, source, values):
     old_code = {"extraEnv": [{"name": "PYTHONPATH", "value": source}]}
     old_values = flags({**values, **SMALL, **_PATIENT, **old_code})
@@ -311,11 +317,7 @@ class _BusyRunner(Pods):
             raise AssertionError(f"{error}\n{eviction}\n{self._drain.tail()}") from None
 
 
-@pytest.mark.parametrize(
-    "chart",
-    [*(pytest.param(old, marks=pytest.mark.exhaustive) for old in (FOURTH, FIFTH, SIXTH)), SEVENTH],
-    ids=lambda chart: chart.stem,
-)
+@_from_last_release_and(FOURTH, FIFTH, SIXTH, SEVENTH)
 def test_upgrade_keeps_each_limit_and_rollback_shortens_none(
     cluster, release, values, chart, released_source
 ):
@@ -438,7 +440,7 @@ class _Replicas(Pods):
         }
 
 
-@pytest.mark.parametrize("chart", [SEVENTH], ids=lambda chart: chart.stem)
+@_from_last_release_and(SEVENTH)
 def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
     cluster, release, values, chart, released_source
 ):
