@@ -486,6 +486,10 @@ roles:
   pauser:
     # Labels of this ClusterRole.
     labels: {}
+  # Permissions to manage ResponderPolicies. A RoleBinding lets a team manage those of its namespace.
+  policyEditor:
+    # Labels, for instance `rbac.authorization.k8s.io/aggregate-to-admin: "true"`.
+    labels: {}
   # Permissions for responders.
   responder:
     # Labels of these ClusterRoles.

@@ -299,6 +299,7 @@ MATRIX: Final[dict[str, Values]] = {
             "drainer": {"labels": {"acme.io/for": "operators"}},
             "checker": {"labels": {"acme.io/for": "operators"}},
             "pauser": {"labels": {"acme.io/for": "operators"}},
+            "policyEditor": {"labels": {"rbac.authorization.k8s.io/aggregate-to-admin": "true"}},
             "responder": {
                 "labels": {"acme.io/for": "operators"},
                 "names": {"failover": ["db.acme.io/failover", "mesh.acme.io/*"]},

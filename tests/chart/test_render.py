@@ -799,7 +799,8 @@ def test_the_rbac_page_lists_every_permission() -> None:
 
 def test_rights_for_others_are_bound_to_nobody_and_aggregated_nowhere() -> None:
     found = rendered("defaults")
-    offered = {f"{RELEASE}-{suffix}" for suffix in ("viewer", "responder", "requester")}
+    suffixes = ("viewer", "drainer", "checker", "pauser", "policy-editor", "responder", "requester")
+    offered = {f"{RELEASE}-{suffix}" for suffix in suffixes}
     roles = [each for each in found.all("ClusterRole") if each["metadata"]["name"] in offered]
     assert len(roles) == len(offered)
     bound = {each["roleRef"]["name"] for each in (*found.all("ClusterRoleBinding"),)}

@@ -161,6 +161,14 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+{{ include "usher.metadata" (dict "root" . "suffix" "-policy-editor" "labels" $roles.policyEditor.labels "clusterWide" true) }}
+rules:
+  - apiGroups: [usher.dev]
+    resources: [responderpolicies]
+    verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 {{- range $suffix, $names := merge (dict "" list) $roles.responder.names }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
