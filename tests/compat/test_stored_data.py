@@ -10,7 +10,7 @@ Eviction. That of 472f305a is described in test_stored_holds.py, the later ones 
 test_stored_drains.py, and workloads.jsonl in test_stored_workloads.py. The generated gate secrets
 are replaced by a value of the same format.
 
-760a0b45 and a20ca2d8 ran beside the imitation of KEDA in tests/surge, and with the upstream
+760a0b45 and later releases ran beside the imitation of KEDA in tests/surge, and with the upstream
 controller's ClusterRole but without that controller, so their probes are unanswered.
 """
 
@@ -56,15 +56,11 @@ from rules.policies import ClusterResponderPolicy, ResponderPolicy, selector_mat
 from rules.request_metadata import AUTOSCALER_ANNOTATION
 from rules.states import condition_of
 from rules.times import parse_time
-from tests import compat
 from tests.chart.rendering import render
-from tests.compat import RELEASED
+from tests.compat import RELEASED, RELEASES, every_release
 from tests.surge.test_keda import KedaWorld
 from tests.surge.world import MEMORY, NAMESPACE, Leader
 from webhook.gate.progress import read_gate_request
-
-RELEASES = [each for each in compat.RELEASES if (RELEASED / each / "objects.jsonl").exists()]
-every_release = pytest.mark.parametrize("release", RELEASES)
 
 
 def lines(release, file):
@@ -309,7 +305,8 @@ async def test_agent_keeps_the_generated_gate_secret(release):
 
 
 @pytest.mark.parametrize(
-    ("release", "count"), [("05c503a4", 9), ("472f305a", 23), ("760a0b45", 26), ("a20ca2d8", 47)]
+    ("release", "count"),
+    [("05c503a4", 9), ("472f305a", 23), ("760a0b45", 26), ("a20ca2d8", 47), ("773fa55d", 61)],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):
     crds = {crd["spec"]["names"]["kind"]: crd["spec"]["versions"] for crd in definitions()}

@@ -1,4 +1,4 @@
-"""Today's gate and controller take over the drains of 760a0b45 and a20ca2d8 (formats 6 and 7).
+"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 8).
 
 Each release's webhook and controller wrote holds.jsonl on a real API server, with
 ``annotateHeldNodes`` on. The file also has the pods, nodes, policies and requests. Each pod has a
@@ -72,6 +72,10 @@ class Snapshot(NamedTuple):
     namespace: str
     time: datetime
 
+    @property
+    def release(self):
+        return self.file.partition("/")[0]
+
     def documents(self):
         """Return the recorded objects, moved to the simulated cluster's only namespace."""
         text = (RELEASED / self.file).read_text().replace(self.namespace, NAMESPACE)
@@ -81,10 +85,9 @@ class Snapshot(NamedTuple):
 SNAPSHOTS = (
     Snapshot("760a0b45/holds.jsonl", "crd-1-30-2", parse_time("2026-12-26T23:19:29Z")),
     Snapshot("a20ca2d8/holds.jsonl", "crd-1-30-3", parse_time("2026-12-28T04:10:02Z")),
+    Snapshot("773fa55d/holds.jsonl", "crd-1-30-3", parse_time("2026-12-29T01:31:06Z")),
 )
-pytestmark = pytest.mark.parametrize(
-    "snapshot", SNAPSHOTS, ids=lambda each: each.file.partition("/")[0]
-)
+pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 
 
 def pod_of(document):
@@ -158,6 +161,7 @@ async def taken_over(snapshot, pod, probe_problem="it answered 503"):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(_http_probe, "probe_session", nullcontext)
         patch.setattr(_http_probe, "ask", ask)
+        patch.setattr(_http_probe, "_pod_address", lambda _: "pod")  # 773fa55d's is the loopback
         patch.setattr(test_add_on, "Replica", partial(Replica, wait_probes=True))
         async with usher(takeover.world, wait=WaitSettings(probes=True)) as takeover.gate:
             yield takeover

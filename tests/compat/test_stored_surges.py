@@ -1,0 +1,115 @@
+"""A new leader takes over the surges that test_stored_workloads.py describes."""
+
+import json
+
+import pytest
+
+from cluster.key import Key
+from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
+from controller.surge._field_owners import FieldOwner, field_owners
+from tests.compat import RELEASES
+from tests.compat.test_stored_data import stored
+from tests.compat.test_stored_workloads import FORMAT_8
+from tests.surge.test_keda import ManagedWorld
+from tests.surge.world import MEMORY, NAMESPACE, Leader, World
+
+COST = "controller.kubernetes.io/pod-deletion-cost"
+DELAY = "cluster-autoscaler.kubernetes.io/pod-scale-up-delay"
+
+
+def stored_entry(release, deployment):
+    """Return a Deployment's entry in surge's ConfigMap, moved to the simulated namespace."""
+    (config_map,) = stored(release, "ConfigMap")
+    entries = map(json.loads, config_map["data"].values())
+    (entry,) = (each for each in entries if each["name"] == deployment)
+    return json.dumps(entry | {"namespace": NAMESPACE})
+
+
+async def undo_surge(release, world, deployment):
+    """Have a new leader undo the stored surge of a Deployment."""
+    entry = stored_entry(release, deployment)
+    world._store(CONFIG_MAPS, MEMORY, {"metadata": {}, "data": {deployment: entry}})
+    await Leader(world).lead([])
+    assert (world.replicas(deployment), world.left()) == (1, [])
+
+
+@pytest.mark.parametrize("release", RELEASES[6:])
+async def test_minimum_of_a_scaled_object_returns_to_its_stored_field_owner(release):
+    (scaled,) = stored(release, "ScaledObject")
+    assert (scaled["spec"]["minReplicaCount"], field_owners(scaled, "minReplicaCount")) == (2, ())
+    world = ManagedWorld(**scaled["spec"])
+    await undo_surge(release, world, "web")
+    assert world.scaled["spec"]["minReplicaCount"] == 1
+    assert field_owners(world.scaled, "minReplicaCount") == (FieldOwner("gitops", "Apply"),)
+
+
+@pytest.mark.parametrize("release", RELEASES[6:])
+async def test_minimum_of_an_hpa_returns_to_its_stored_field_owner(release):
+    (hpa,) = stored(release, "HorizontalPodAutoscaler", "autoscaled")
+    assert (hpa["spec"]["minReplicas"], field_owners(hpa, "minReplicas")) == (2, ())
+    world, key = World(autoscaled=2), Key(NAMESPACE, "autoscaled")
+    hpa["metadata"]["namespace"] = NAMESPACE
+    world._store(AUTOSCALERS, key, hpa)
+    await undo_surge(release, world, "autoscaled")
+    restored = world.stored[AUTOSCALERS, key]
+    assert restored["spec"]["minReplicas"] == 1
+    assert field_owners(restored, "minReplicas") == (FieldOwner("helm", "Apply"),)
+
+
+class RecordedSurge(World):
+    """A surge of format 8, whose old pod has its recorded marks and whose new pod is not ready."""
+
+    def __init__(self, deployment):
+        super().__init__(**{deployment: 2})
+        self.now, self.is_ready = FORMAT_8.time, False
+        self.least[deployment] = 1
+        entry = stored_entry(FORMAT_8.release, deployment)
+        (replaced,) = json.loads(entry)["surge"]["replacements"]
+        pods = [each["metadata"] for each in FORMAT_8.documents() if each["kind"] == "Pod"]
+        (old,) = (each for each in pods if each["uid"] == replaced["pod"])
+        (new,) = (e for e in pods if e["labels"].get("app") == deployment and e is not old)
+        (fields,) = old["managedFields"]
+        self._manager = fields["manager"]
+
+        self.old, self.new = (each["metadata"]["name"] for each in self.pods(deployment))
+        for name, recorded in ((self.old, old), (self.new, new)):
+            self.pod(name)["metadata"]["creationTimestamp"] = recorded["creationTimestamp"]
+        self.pod(self.old)["metadata"]["annotations"] = {
+            key: old["annotations"][key] for key in (COST, DELAY)
+        }
+        self.pod(self.new)["status"]["conditions"] = []
+        entry = entry.replace(old["uid"], self.old).replace(old["name"], self.old)
+        self._store(CONFIG_MAPS, MEMORY, {"metadata": {}, "data": {deployment: entry}})
+
+    def pod(self, name):
+        return self.stored[PODS, Key(NAMESPACE, name)]
+
+    def pod_names(self, deployment):
+        return [each["metadata"]["name"] for each in self.pods(deployment)]
+
+    async def apply(self, resource, key, document, **options):
+        if resource is PODS:
+            assert options["manager"] == self._manager, "only its owner can remove an annotation"
+        return await super().apply(resource, key, document, **options)
+
+
+@pytest.mark.parametrize(
+    ("deployment", "own"),
+    [("surged", {}), ("starting", {}), ("delayed", {COST: "7", DELAY: "9s"})],
+)
+async def test_pod_that_stays_gets_its_own_deletion_cost_and_scale_up_delay_back(deployment, own):
+    world = RecordedSurge(deployment)
+    assert world.pod(world.old)["metadata"]["annotations"][DELAY].startswith("876543h")
+    await Leader(world).lead([])
+    assert (world.replicas(deployment), world.pod_names(deployment)) == (1, [world.old])
+    assert world.pod(world.old)["metadata"]["annotations"] == own
+    assert not world.stored[CONFIG_MAPS, MEMORY]["data"]
+
+
+@pytest.mark.parametrize("deployment", ["surged", "delayed", "starting"])
+async def test_surge_finishes_with_the_replacement_that_the_release_started(deployment):
+    world = RecordedSurge(deployment)
+    world.is_ready = True
+    await Leader(world).lead([world.old])
+    assert (world.replicas(deployment), world.pod_names(deployment)) == (1, [world.new])
+    assert (world.least[deployment], world.made, world.left()) == (1, 2, [])
