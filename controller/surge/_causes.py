@@ -100,15 +100,24 @@ def find_obstacles(
             cause = stuck_rollout or deployment.obstacle or full
             cause = cause or (None if _must_try(turn, now) else doubt)
         elif phases[turn.pod] is ReplacementPhase.ADDING:
-            cause = stuck_rollout or (None if is_starting else full)
-            # Outside a rollout, a paused Deployment still scales, and so does any strategy.
-            cause = cause or (deployment.obstacle if deployment.is_rolling_out else None)
+            cause = _rollout_problem(surge, deployment, stuck_rollout)
+            cause = cause or (None if is_starting else full)
             cause = cause or (None if turn.refusing_pdb or new_pods_start else doubt)
         else:
             continue
         if cause:
             obstacles[turn.pod] = cause
     return obstacles
+
+
+def _rollout_problem(
+    surge: Surge, deployment: Deployment, stuck_rollout: ReplacementProblem | None
+) -> ReplacementProblem | None:
+    """Return why a rollout ends the replacements that have started."""
+    # Outside a rollout, a paused Deployment still scales, and so does any strategy.
+    problem = (deployment.obstacle or stuck_rollout) if deployment.is_rolling_out else None
+    is_stuck = problem is not None and problem.reason is FailureReason.ROLLOUT
+    return None if is_stuck and surge.has_available_replacements(deployment) else problem
 
 
 def _must_try(turn: PodToReplace, now: datetime) -> bool:

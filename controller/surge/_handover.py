@@ -23,6 +23,12 @@ from controller.surge.model import (
 
 STARTING: Final = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")
 """The state of an unready pod for which neither the scheduler nor the kubelet reports an error."""
+_HARMLESS_REASONS: Final = (
+    FailureReason.NOT_READY,
+    FailureReason.ROLLOUT,
+    FailureReason.UNSUPPORTED,
+)
+"""Any other reason means that the new pod or its replica cannot stay."""
 
 
 def has_error(pod: Replica) -> bool:
@@ -47,15 +53,12 @@ def keep_starting_replacements(
     causes: Mapping[str, ReplacementProblem],
     now: datetime,
 ) -> Surge:
-    """Suspend the replacements of ``pods`` that ``after`` ends, as far as new pods are starting.
-
-    Any cause but ``NOT_READY`` means that the new pod or its replica cannot stay.
-    """
+    """Suspend the replacements of ``pods`` that ``after`` ends, as far as new pods are starting."""
     running = after.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
     spare = _extra_pods(after, deployment) - len(running)
-    if spare <= 0 or deployment.is_rolling_out:
+    if spare <= 0:
         return after
-    failed = {uid for uid, cause in causes.items() if cause.reason is not FailureReason.NOT_READY}
+    failed = {uid for uid, cause in causes.items() if cause.reason not in _HARMLESS_REASONS}
     ended = {pod.uid for pod in deployment.pods if pod.uid in pods} - running - failed
     adding = before.replacements_in_phases(ReplacementPhase.ADDING)
     replacements = {each.pod: each for each in after.replacements}

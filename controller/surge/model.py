@@ -163,6 +163,17 @@ class Surge(ApiType):
         marked = self.marked_pods
         return [pod for pod in deployment.pods if pod.uid not in marked]
 
+    def has_available_replacements(self, deployment: "Deployment") -> bool:
+        """Whether the Deployment can do without the pods that surge is going to remove.
+
+        A ReplicaSet deletes its unready pods first, so all other pods must be available. But a
+        rollout's pods are in another ReplicaSet, and may never start.
+        """
+        staying = self.pods_to_keep(deployment)
+        available = sum(pod.is_available for pod in staying)
+        is_complete = deployment.is_rolling_out or available == len(staying)
+        return is_complete and available >= self.replicas.users
+
 
 class Autoscaler(NamedTuple):
     minimum: int

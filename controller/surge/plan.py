@@ -53,7 +53,9 @@ _LAST_TO_GO: Final = "2147483647"
 _MIN_RETRY_DELAY: Final = timedelta(minutes=1)
 _MAX_RETRY_DELAY: Final = timedelta(minutes=10)
 _SCALE_DOWN_TIMEOUT: Final = timedelta(minutes=1)
-"""How long a handover waits for the deletion of surplus pods, which a rollout may prevent."""
+"""How long a handover waits for the deletion of surplus pods."""
+_DELETION_TIME: Final = timedelta(seconds=10)
+"""How long a scale-down may take to reach the ReplicaSet that is to delete a pod."""
 
 
 def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fields
@@ -176,8 +178,11 @@ def _drop_obsolete_replacements(
         and (each.pod in requested or each.phase is ReplacementPhase.SURPLUS)
     )
     surge = replace(surge, replacements=kept)
-    # A pod that survived the scale-down needs another round: an unready pod was deleted instead.
-    if len(existing) <= deployment.replicas == surge.replicas.wanted:
+    # A pod that survived the scale-down needs another round: another pod was deleted instead.
+    has_survived = len(existing) <= deployment.replicas or (
+        deployment.is_rolling_out and not surge.has_available_replacements(deployment)
+    )
+    if has_survived and deployment.replicas == surge.replicas.wanted:
         return _change_replacement_phase(surge, ReplacementPhase.LEAVING, ReplacementPhase.ADDING)
     return surge
 
@@ -276,6 +281,7 @@ def _mark_surplus_pods(
     excess = len(pods) - after.replicas.users - len(replacing)
     # A rollout also has excess pods. Count only those that this surge is responsible for.
     abandoned = before.marked_pods & {pod.uid for pod in pods}
+    abandoned -= _surplus_kept_by_rollout(before, deployment, now)
     added = deployment.replicas - after.replicas.users - len(replacing)
     count = max(min(excess, max(len(abandoned - replacing), added)), 0)
     candidates = sorted(
@@ -294,6 +300,14 @@ def _mark_surplus_pods(
     kept = [each for each in after.replacements if each.phase is not ReplacementPhase.SURPLUS]
     kept = [each for each in kept if each.pod not in surplus]
     return replace(after, replacements=(*kept, *surplus.values()))
+
+
+def _surplus_kept_by_rollout(surge: Surge, deployment: Deployment, now: datetime) -> set[str]:
+    """Return the surplus pods that stay, because the scale-down has shrunk another ReplicaSet."""
+    if not deployment.is_rolling_out:
+        return set()
+    surplus = surge.replacements_in_phases(ReplacementPhase.SURPLUS)
+    return {each.pod for each in surplus if now - each.since >= _DELETION_TIME}
 
 
 def _keep_needed_surplus(
@@ -330,8 +344,7 @@ def _mark_replaced_pods_for_removal(
     # A scale-down that has been written cannot be taken back.
     is_written = deployment.replicas <= surge.replicas.wanted
     written = surge.pod_uids(leaving) if is_written else set()
-    staying = surge.pods_to_keep(deployment)
-    if len(staying) >= surge.replicas.users and all(pod.is_available for pod in staying):
+    if surge.has_available_replacements(deployment):
         surge = _change_replacement_phase(surge, adding, leaving)
     if not (pdb := violated_pdb(margins, surge.departing_pods)):
         return surge, {}
