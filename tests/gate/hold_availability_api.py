@@ -15,6 +15,7 @@ from tests.webhook.gate.world import FAILOVER
 
 RESPONDER_SECONDS = 20
 _DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
+_DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 _OLD, _NEW = "old", "new"
 """The hashes of a Deployment's pod templates."""
 
@@ -37,7 +38,7 @@ class ClusterApi(HoldWorld):
     def _publish(self):
         now = self.seconds
         for node in self.cluster.nodes.values():
-            if self._has_changed(node, node.cordons.is_open, node.is_removed):
+            if self._has_changed(node, node.cordons.is_open, node.is_deleted, node.is_removed):
                 self._publish_node(node)
         for pod in self.cluster.pods:
             phase = (pod.node, pod.started, pod.deleted, pod.ready.is_open, now < pod.busy_until)
@@ -54,8 +55,14 @@ class ClusterApi(HoldWorld):
     def _publish_node(self, node):
         if not self.has_node(node.name):
             self.add_node(node.name)
+            if self.cluster.scene.autoscaler:
+                labels = {"karpenter.sh/nodepool": "default"}
+                self.patch_node(node.name, {"metadata": {"labels": labels}})
         elif node.is_removed:
             self.remove_node(node.name)
+        elif node.is_deleted:
+            deletion = {"deletionTimestamp": _timestamp(self.seconds)}
+            self.patch_node(node.name, {"metadata": deletion})
         else:
             self.cordon(node.name, is_cordoned=node.cordons.is_open)
 
@@ -66,7 +73,11 @@ class ClusterApi(HoldWorld):
                 del store.pods[pod.name]
                 return
             document = store.pods[pod.name] = _pod_document(pod, self.seconds)
-            document["metadata"] |= {"uid": uid, "annotations": self._annotations.get(uid, {})}
+            document["metadata"] |= {"uid": uid, "annotations": self._annotations_of(uid)}
+
+    def _annotations_of(self, uid):
+        by_manager = self._annotations.get(uid, {})
+        return {name: value for each in by_manager.values() for name, value in each.items()}
 
     def _publish_workload(self, workload):
         name = workload.spec.name
@@ -92,13 +103,19 @@ class ClusterApi(HoldWorld):
         self.cluster.scale(self.cluster.workloads[name], document["spec"]["replicas"])
         return document
 
-    def annotate_pod(self, metadata):
-        name, uid = metadata["name"], metadata["uid"]
-        if self.find(PODS.name, name)["metadata"]["uid"] != uid:
-            raise Conflict("the pod has another UID")
-        self._annotations[uid] = metadata["annotations"]
-        self._pods[uid].deletion_cost = int(metadata["annotations"].get(_DELETION_COST, 0))
-        self._publish_pod(self._pods[uid], uid)
+    def annotate_pod(self, metadata, manager):
+        name = metadata["name"]
+        stored = self.find(PODS.name, name)["metadata"]
+        if any(metadata.get(key, stored[key]) != stored[key] for key in ("uid", "resourceVersion")):
+            raise Conflict("the object has been modified")
+        uid = stored["uid"]
+        self._annotations.setdefault(uid, {})[manager] = metadata["annotations"]
+        pod, annotations = self._pods[uid], self._annotations_of(uid)
+        pod.deletion_cost = int(annotations.get(_DELETION_COST, 0))
+        pod.do_not_disrupt_until = -NEVER
+        if duration := annotations.get(_DO_NOT_DISRUPT):
+            pod.do_not_disrupt_until = int(pod.scheduled) + int(duration.removesuffix("s"))
+        self._publish_pod(pod, uid)
         return self.find(PODS.name, name)
 
     def write_config_map(self, document):
@@ -156,7 +173,8 @@ class SurgeLink(NodeLink):
 
     async def apply(self, resource, key, document, **options):
         if resource == PODS:
-            return await self._call(lambda: self._world.annotate_pod(document["metadata"]))
+            metadata, manager = document["metadata"], options["manager"]
+            return await self._call(lambda: self._world.annotate_pod(metadata, manager))
         if "surge" in options["manager"]:
             options["manager"] = "usher-wait"  # the world takes its writes as a responder's reports
         return await super().apply(resource, key, document, **options)
@@ -219,14 +237,17 @@ def _pod_status(pod):
         "status": str(pod.ready.is_open),
         "lastTransitionTime": _timestamp(since),
     }
-    return {"phase": "Running" if pod.started < NEVER else "Pending", "conditions": [condition]}
+    phase = "Running" if pod.started < NEVER else "Pending"
+    return {"phase": phase, "conditions": [condition], "startTime": _timestamp(pod.scheduled)}
 
 
 def _deployment_parts(workload):
     spec, pods = workload.spec, workload.active_pods
     status = {"replicas": len(pods), "updatedReplicas": len(pods)}
+    if any(pod.is_extra for pod in workload.pods):
+        status["updatedReplicas"] = sum(pod.is_extra for pod in pods)
     if spec.stuck_nodes:
         stalled = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}
-        status |= {"updatedReplicas": sum(pod.is_extra for pod in pods), "conditions": [stalled]}
+        status["conditions"] = [stalled]
     wanted = {"replicas": workload.replicas, "strategy": {"type": spec.strategy}}
     return {"spec": wanted | _selector(spec.name), "status": status}

@@ -20,6 +20,7 @@ class Cluster:
         self.nodes = {each.node: Node(each.node, 0, awaits_drain=True) for each in scene.drains}
         self.nodes[SPARE] = Node(SPARE, scene.spare_room)
         self.workloads, self.pods, self.timeline = {}, [], []
+        self.nodes_launched = 0
         self.on_change = lambda: None
         self._loop = asyncio.get_running_loop()
         for spec in scene.workloads:
@@ -107,6 +108,7 @@ class Cluster:
     def _deploy(self, spec):
         workload = Workload(spec, spec.size, self.workloads.get(spec.needs))
         self.workloads[spec.name] = workload
+        self._at(BEGIN + spec.rollout_after, self._replace, workload, spec.size)
         for place, node in enumerate((*spec.nodes, *spec.stuck_nodes)):
             pod = self._create(workload, place, LONG_AGO if place < spec.size else 0)
             pod.node, pod.scheduled, pod.started = self.nodes[node], pod.created, pod.created
@@ -151,10 +153,7 @@ class Cluster:
             return False
         if pod.spec.is_tied:
             return node.name == pod.home
-        return (
-            sum(each.gone > self.seconds and not each.spec.is_tied for each in node.pods)
-            < node.room
-        )
+        return node.free_room(self.seconds) > 0
 
     def _run(self, pod):
         now, spec, needed = self.seconds, pod.spec, pod.workload.needs

@@ -62,6 +62,8 @@ class Node:
     room: float
     """How many pods fit, besides those that are tied to it."""
     awaits_drain: bool = False
+    is_deleted: bool = False
+    """Whether an autoscaler has begun to remove it."""
     is_removed: bool = False
     cordons: Spans = field(default_factory=Spans)
     attempts: Spans = field(default_factory=Spans)
@@ -73,6 +75,9 @@ class Node:
 
     def pods_at(self, time):
         return [pod for pod in self.pods if pod.scheduled <= time < pod.deleted]
+
+    def free_room(self, time):
+        return self.room - sum(pod.gone > time and not pod.spec.is_tied for pod in self.pods)
 
 
 @dataclass(eq=False)
@@ -93,6 +98,7 @@ class Pod:
     gone: float = NEVER
     is_evicted: bool = False
     deletion_cost: int = 0
+    do_not_disrupt_until: float = -NEVER
     ready: Spans = field(default_factory=Spans)
     prepared: Spans = field(default_factory=Spans)
     """When its responder had taken it out of service."""

@@ -2,7 +2,7 @@
 
 To replay a seed and see both timelines, run:
 
-    PYTHONHASHSEED=0 python -m tests.gate.hold_availability_model SEED
+    PYTHONHASHSEED=0 python -m tests.gate.hold_availability_model SEED [THEME]
 """
 
 import asyncio
@@ -15,6 +15,7 @@ from structlog.testing import capture_logs
 from tests.controller import virtual_time
 from tests.gate.hold_availability_api import ClusterApi, SurgeLink
 from tests.gate.hold_availability_cluster import Cluster
+from tests.gate.hold_availability_costs import CostJudge
 from tests.gate.hold_availability_downtime import DowntimeJudge
 from tests.gate.hold_availability_judges import TURN, PodJudge, delay_of
 from tests.gate.hold_availability_schedules import NEVER, PER_CLUSTER, draw
@@ -105,11 +106,12 @@ class Result(NamedTuple):
     exceptions: list[str]
     cluster: Cluster
     plain: Cluster
+    theme: str = ""
 
     def report(self):
         sections = {
             f"Seed {self.seed}": self.violations or ["no violations"],
-            "Replay": [f"PYTHONHASHSEED=0 python -m {__spec__.name} {self.seed}"],
+            "Replay": [f"PYTHONHASHSEED=0 python -m {__spec__.name} {self.seed} {self.theme}"],
             "Exceptions": self.exceptions or ["none"],
             "Scene": self.cluster.scene.describe(),
             "With Usher": self.cluster.timeline[:400],
@@ -118,13 +120,13 @@ class Result(NamedTuple):
         return "\n".join("\n  ".join([f"{title}:", *lines]) for title, lines in sections.items())
 
 
-def run(seed, scene=None):
+def run(seed, scene=None, theme=""):
     """Play and judge the seed's scene, or ``scene`` with the seed's latencies."""
-    scene = scene or draw(seed)
+    scene = scene or draw(seed, theme)
     plain = virtual_time.run(PlainPlay(scene).play())
     with capture_logs():
         protected = play(seed, UsherPlay(scene, seed))
-    return _judge(seed, protected, plain)
+    return _judge(seed, protected, plain)._replace(theme=theme)
 
 
 def _judge(seed, protected, plain):
@@ -133,9 +135,12 @@ def _judge(seed, protected, plain):
     for name in cluster.workloads:
         downtime.compare(name)
     of_pods = filter(None, (PodJudge(scene, pod).first_violation() for pod in cluster.pods))
-    violations = [*plain.violations, *protected.violations, *downtime.violations, *of_pods]
+    costs = CostJudge(cluster, plain.cluster)
+    costs.compare()
+    judges = (plain, protected, downtime, costs)
+    violations = [*(each for judge in judges for each in judge.violations), *of_pods]
     return Result(seed, violations, downtime.exceptions, cluster, plain.cluster)
 
 
 if __name__ == "__main__":
-    print(run(int(sys.argv[1])).report())
+    print(run(int(sys.argv[1]), theme="".join(sys.argv[2:])).report())

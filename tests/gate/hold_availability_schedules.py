@@ -54,6 +54,8 @@ class WorkloadSpec:
     faults: tuple[Fault, ...] = ()
     stuck_nodes: tuple[str, ...] = ()
     """The nodes of the extra pods of a stuck rollout, which never become ready."""
+    rollout_after: float = NEVER
+    """When a single replica begins a rollout that gets stuck, in seconds after the first drain."""
     budget: int = 0
     """The ``maxUnavailable`` of its PDB, or 0 without a PDB."""
     has_responder: bool = False
@@ -108,6 +110,12 @@ class DrainSpec:
     pause: float = 0
 
 
+class AutoscalerSpec(NamedTuple):
+    launches_first: bool
+    """Whether a drain waits for the new node, as after a drift. After an expiry, it does not."""
+    boot_seconds: float = 30
+
+
 @dataclass(frozen=True)
 class Scene:
     workloads: tuple[WorkloadSpec, ...]
@@ -120,6 +128,8 @@ class Scene:
     order: int = 0
     """The seed of the order in which the tools call for the pods."""
     has_surge: bool = True
+    autoscaler: AutoscalerSpec | None = None
+    """If set, the autoscaler is also the drain tool."""
     restarts: bool = False
     read_seconds: float | None = None
 
@@ -149,8 +159,10 @@ class _Chance(random.Random):
         return self.random() < probability
 
 
-def draw(seed):
-    """The themes take turns, so that even a short run has the rare combinations."""
+def draw(seed, theme=""):
+    """Without one of ``SURGE_THEMES``, themes take turns, so that a short run has rare scenes."""
+    if theme:
+        return SURGE_THEMES[theme](_Chance(seed))
     themes = (_anything, _healthy, _tied_beside_held, _resumed, _anything, _degraded)
     return themes[seed % len(themes)](_Chance(seed))
 
@@ -220,6 +232,49 @@ def _degraded(chance):
     stuck = WorkloadSpec("stuck", "Deployment", nodes[1:], at_most=180, stuck_nodes=nodes[:1])
     scene = replace(_anything(chance, broken, stuck), spare_room=math.inf)
     return _with_first_drain(scene, DrainSpec("node-0"))
+
+
+def _autoscaled(chance):
+    """An autoscaler replaces a full node whose replacements all start."""
+    workloads = [
+        WorkloadSpec(
+            f"app{number}",
+            chance.pick("Deployment", "Deployment", "Deployment", "StatefulSet"),
+            ("node-0",) * size,
+            at_most=LONG_LIMIT,
+            startup=chance.pick(3, 20, 60, 60, 400 if size == 1 else 20),
+            grace=chance.pick(0, 2, 30),
+        )
+        for number, size in enumerate(_sizes(chance, PER_CLUSTER))
+    ]
+    return Scene(
+        tuple(workloads),
+        (DrainSpec("node-0", ending=Ending.REMOVE),),
+        period=10,
+        spare_room=chance.pick(0, 0, 2, PER_CLUSTER),
+        order=chance.randrange(1000),
+        autoscaler=AutoscalerSpec(chance.happens(0.5), chance.pick(5, 30, 90)),
+    )
+
+
+def _bad_rollouts(chance):
+    """Rollouts of single replicas begin before, during or after their surges."""
+    singles = [
+        WorkloadSpec(
+            f"single{number}",
+            "Deployment",
+            ("node-0",),
+            at_most=chance.pick(40, 130),
+            startup=chance.pick(8, 25, 25, 60),
+            grace=chance.pick(0, 2, 30),
+            rollout_after=chance.uniform(0, 45),
+        )
+        for number in range(3)
+    ]
+    return replace(_anything(chance, *singles), spare_room=math.inf, has_surge=True)
+
+
+SURGE_THEMES = {"autoscaler": _autoscaled, "rollouts": _bad_rollouts}
 
 
 def _with_first_drain(scene, drain):

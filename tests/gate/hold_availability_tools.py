@@ -3,6 +3,7 @@
 import asyncio
 import random
 
+from tests.gate.hold_availability_autoscaler import PERIOD, Autoscaler
 from tests.gate.hold_availability_history import Call
 from tests.gate.hold_availability_schedules import IN_GROUPS, NEVER, Ending, OnTimeout
 from tests.gate.hold_callers import Tool
@@ -18,11 +19,23 @@ class Upgrade:
         self._cluster, self._scene, self._ask_gate = cluster, cluster.scene, ask_gate
 
     async def run(self):
-        if self._scene.is_parallel:
+        if self._scene.autoscaler:
+            await self._autoscale()
+        elif self._scene.is_parallel:
             await asyncio.gather(*map(self._upgrade_node, self._scene.drains))
         else:
             for drain in self._scene.drains:
                 await self._upgrade_node(drain)
+
+    async def _autoscale(self):
+        autoscaler = Autoscaler(self._cluster)
+        async with asyncio.TaskGroup() as group:
+            planning = group.create_task(autoscaler.run())
+            for drain in self._scene.drains:
+                await autoscaler.prepare_removal(self._cluster.nodes[drain.node])
+                await self._upgrade_node(drain)
+            await asyncio.sleep(self._scene.autoscaler.boot_seconds + PERIOD)
+            planning.cancel()
 
     async def _upgrade_node(self, drain):
         cluster, node = self._cluster, self._cluster.nodes[drain.node]
@@ -91,6 +104,8 @@ class Upgrade:
         cluster, began = self._cluster, self._cluster.seconds
         if pod.deleted < NEVER:
             return True
+        if began < pod.do_not_disrupt_until:  # only the autoscaler's nodes have such pods
+            return False
         denial = "the tool stopped before the answer"
         try:
             denial = await self._ask_gate(pod)

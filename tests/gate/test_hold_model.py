@@ -1,7 +1,7 @@
 """The real gate and controller in virtual time, judged from outside by three models.
 
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
-The availability model runs the whole number again.
+The availability model runs the whole number again, and a sixth for each theme about surge.
 """
 
 import math
@@ -10,11 +10,15 @@ from datetime import timedelta
 
 import pytest
 
+from controller.surge import plan as surge_plan
+from controller.surge._karpenter import marker
+from controller.surge.model import Deployment
 from controller.wait import _availability, _availability_plan
 from rules._hold import availability as product_availability
 from rules._hold import clock as product_clock
 from rules._hold.conditions import PolicyWait
 from tests.gate import (
+    hold_availability_costs,
     hold_availability_downtime,
     hold_availability_judges,
     hold_availability_model,
@@ -31,10 +35,11 @@ SCHEDULES = int(os.environ.get("USHER_HOLD_SCHEDULES", "300"))
 CLOCK_SEEDS = range(math.ceil(SCHEDULES / 3 / hold_clock_schedules.PER_CLUSTER))
 NODE_SEEDS = range(math.ceil(SCHEDULES * 2 / 3 / hold_node_schedules.PER_CLUSTER))
 AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / hold_availability_schedules.PER_CLUSTER))
+SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / hold_availability_schedules.PER_CLUSTER))
 
 
-def availability_model_reports(message):
-    results = map(hold_availability_model.run, AVAILABILITY_SEEDS)
+def availability_model_reports(message, theme=""):
+    results = (hold_availability_model.run(seed, theme=theme) for seed in AVAILABILITY_SEEDS)
     return any(message in each for result in results for each in result.violations)
 
 
@@ -53,6 +58,24 @@ def test_every_wait_on_a_node_ends(seed):
 def test_workloads_stay_available_and_every_wait_ends(seed):
     result = hold_availability_model.run(seed)
     assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("theme", hold_availability_schedules.SURGE_THEMES)
+@pytest.mark.parametrize("seed", SURGE_SEEDS)
+def test_surge_wastes_no_node_or_pod_and_leaves_no_trace(seed, theme):
+    result = hold_availability_model.run(seed, theme=theme)
+    assert not result.violations, result.report()
+
+
+def test_model_notices_if_the_autoscaler_is_not_told_of_replacements(monkeypatch):
+    monkeypatch.setattr(marker, "plan_mark", lambda *_: None)
+    assert availability_model_reports(hold_availability_costs.MORE_NODES, "autoscaler")
+
+
+def test_model_notices_if_surge_gives_up_a_ready_replacement(monkeypatch):
+    monkeypatch.setattr(Deployment, "is_rolling_out", False)
+    monkeypatch.setattr(surge_plan, "keep_starting_replacements", lambda _, after, *__: after)
+    assert availability_model_reports(hold_availability_costs.LOST_REPLACEMENT, "rollouts")
 
 
 def test_model_notices_if_one_pod_too_many_gets_a_turn(monkeypatch):

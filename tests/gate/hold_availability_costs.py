@@ -1,0 +1,47 @@
+"""Checks that a protected drain wastes no node and no replacement, and leaves no trace."""
+
+from tests.gate.hold_availability_history import INSTANT
+from tests.gate.hold_availability_schedules import NEVER
+from tests.gate.hold_judge import Judge
+
+MORE_NODES = "more nodes were launched than without Usher"
+MORE_PODS = "more pods were created than without Usher"
+LOST_REPLACEMENT = "lost a ready replacement that it needed"
+TRACE = "is left behind"
+
+
+class CostJudge(Judge):
+    def __init__(self, cluster, plain):
+        super().__init__()
+        self._cluster, self._plain, self._end = cluster, plain, cluster.seconds
+
+    def compare(self):
+        cluster, plain = self._cluster, self._plain
+        if cluster.scene.autoscaler:  # in other scenes, a surge may fail or be withdrawn
+            self._check_count(MORE_NODES, cluster.nodes_launched, plain.nodes_launched)
+            self._check_count(MORE_PODS, len(cluster.pods), len(plain.pods))
+        for workload in cluster.workloads.values():
+            if workload.spec.rollout_after < NEVER:
+                self._check_replacements(workload)
+            if workload.spec.rollout_after < NEVER or cluster.scene.autoscaler:
+                self._check_traces(workload)
+
+    def _check_count(self, message, count, plain):
+        self.check(count <= plain, self._end, f"{message}: {count} against {plain}")
+
+    def _check_replacements(self, workload):
+        """No scale-down may delete a ready pod, and leave only pods that the drain then evicts."""
+        for pod in workload.pods:
+            if pod.is_evicted or pod.deleted == NEVER or pod.node.cordons.at(pod.deleted):
+                continue
+            if pod.ready.at(pod.deleted - INSTANT):
+                others = workload.ready_pods(pod.deleted)
+                is_spare = not all(each.node.attempts.at(pod.deleted) for each in others)
+                self.check(is_spare, pod.deleted, f"{workload.spec.name} {LOST_REPLACEMENT}")
+
+    def _check_traces(self, workload):
+        spec, end = workload.spec, self._end
+        self.check(workload.replicas == spec.size, end, f"an extra replica of {spec.name} {TRACE}")
+        for pod in workload.active_pods:
+            is_marked = pod.deletion_cost or pod.do_not_disrupt_until > -NEVER
+            self.check(not is_marked, end, f"an annotation of {pod.name} {TRACE}")
