@@ -139,7 +139,8 @@ test-autoscalers: binaries ## The real Karpenter and VPA updater; Linux only, no
 	$(BIN)/python -m tools.controlplane build vpa-updater karpenter
 	@mkdir -p build
 	unshare --map-root-user --net sh -c 'ip link set lo up && "$$@"' - \
-		$(BIN)/pytest --basetemp build/autoscalers tests/gate/optional_autoscalers.py
+		$(BIN)/pytest --basetemp build/autoscalers tests/gate/optional_autoscalers.py \
+		tests/gate/optional_karpenter.py
 
 test-kubernetes-1-38: binaries ## Kubernetes 1.38 with and without its eviction controllers; not part of CI
 	$(BIN)/python -m tools.controlplane build kube-apiserver-1.38 kube-controller-manager-1.38

@@ -3,33 +3,13 @@
 Karpenter has no flag for its listen addresses, so that target uses a network namespace.
 """
 
-import os
-from collections.abc import Iterator
-from contextlib import contextmanager
-
-from tests.controlplane import binary_path
-from tests.controlplane.process import ChildProcess
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.gate.karpenter import running
 from tests.gate.replicas import WITH_RESPONDER, Replicas
 from tests.gate.test_e2e_descheduler import cluster
 
 __all__ = ["cluster"]
-
-
-@contextmanager
-def running(cluster: Cluster, name: str, *flags: str) -> Iterator[None]:
-    """Install the CRDs that are cached beside the binary, and run it."""
-    plane, program = cluster.plane, binary_path(name)
-    plane.kubectl("create", "-f", str(program.parent), check=True)
-    plane.kubectl("wait", "--for=condition=Established", "crd", "--all", check=True)
-    process = ChildProcess(name, plane.folder / f"{name}.log")
-    process.start([str(program), *flags], os.environ | {"KUBECONFIG": str(plane.kubeconfig())})
-    try:
-        yield
-    finally:
-        process.stop(patience=0)
-        print(process.tail())
 
 
 def recommend_more_cpu(replicas: Replicas) -> None:

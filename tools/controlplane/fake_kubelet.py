@@ -62,7 +62,7 @@ class _Kubelet:
                     "status": {
                         "conditions": [ready],
                         "capacity": capacity,
-                        "allocatable": capacity,
+                        "allocatable": capacity | status.get("allocatable", {}),
                     },
                 }
                 await self._write("PATCH", f"nodes/{name}/status", patch)

@@ -1,0 +1,100 @@
+"""``keepAvailable`` under the real Karpenter. Only ``make test-autoscalers`` collects this file."""
+
+from contextlib import contextmanager
+
+import pytest
+
+from rules._hold.annotations import KARPENTER_MARK
+from tests.controlplane import Mode
+from tests.e2e.waiting import eventually, eventually_reach
+from tests.gate.karpenter import (
+    ALL_SIZES,
+    DATABASE,
+    DEPLOYMENTS,
+    POD_COUNT,
+    SINGLE_REPLICAS,
+    Pool,
+    running,
+    stays_true,
+)
+from tests.gate.scene import controlled, gated
+from tests.wait.scene import apply, policy_for
+
+QUIET_SECONDS = 60
+"""Karpenter looks for a consolidation every 10 seconds, and checks it again after 15."""
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with gated(Mode.CRD_1_34, {"surge": {"enabled": True}}, workloads=True) as (cluster, _):
+        cluster.plane.start_scheduler()
+        with running(cluster, "karpenter", "--disable-leader-election"):
+            yield cluster
+
+
+@pytest.fixture
+def controller(cluster, tmp_path):
+    with controlled(cluster, tmp_path, "--surge") as program:
+        yield program
+
+
+@contextmanager
+def started(*pools):
+    """Run the pools' pods. Yield the names of the NodeClaims that they start on."""
+    try:
+        for pool in pools:
+            pool.open()
+        for pool in pools:
+            eventually(pool.is_at_rest, "the pods run")
+        claims = {name for pool in pools for name in pool.claim_names()}
+        assert len(claims) == len(pools)
+        yield claims
+    finally:
+        for pool in pools:
+            pool.close()
+
+
+def protected_pool(cluster, at_most, sizes=ALL_SIZES):
+    pool = Pool(cluster, sizes)
+    apply(pool, policy_for(pool, {"atMost": at_most, "keepAvailable": True}))
+    return pool
+
+
+def wait_until_replaced(pool, old_claims):
+    eventually_reach(POD_COUNT, lambda: pool.outcome().pods_created, "pods are replaced")
+    eventually(lambda: not old_claims & pool.claim_names(), "the old node is gone")
+    eventually(pool.is_at_rest, "the pool is at rest")
+
+
+@pytest.mark.usefixtures("controller")
+@pytest.mark.parametrize(
+    ("disrupt", "sizes"),
+    [(Pool.drift, ALL_SIZES), (Pool.consolidate, (16,)), (Pool.expire, ALL_SIZES)],
+    ids=["drift", "consolidation", "expiry"],
+)
+def test_deployments_stay_up_without_extra_nodes_or_pods(cluster, disrupt, sizes):
+    plain, protected = Pool(cluster, sizes), protected_pool(cluster, "10m", sizes)
+    with started(plain, protected) as old_claims, plain.observed(), protected.observed():
+        disrupt(plain)
+        disrupt(protected)
+        wait_until_replaced(plain, old_claims)
+        wait_until_replaced(protected, old_claims)
+        is_quiet = stays_true(lambda: plain.is_at_rest() and protected.is_at_rest(), QUIET_SECONDS)
+        without, with_policy = plain.outcome(), protected.outcome()
+    print(f"without a policy: {without}\nwith keepAvailable: {with_policy}")
+    assert without.outages.keys() == {*DEPLOYMENTS, DATABASE}
+    assert with_policy == without._replace(outages={DATABASE: 1})
+    assert is_quiet
+
+
+def test_node_goes_at_the_limit_if_the_controller_dies(cluster, controller):
+    def marked_pods():
+        return sum(KARPENTER_MARK in pod["metadata"]["annotations"] for pod in pool.list("pods"))
+
+    pool = protected_pool(cluster, "90s")
+    with started(pool) as old_claims:
+        pool.expire()
+        eventually_reach(len(SINGLE_REPLICAS), marked_pods, "pods are marked")
+        controller.kill()
+        assert old_claims <= pool.claim_names()
+        eventually(lambda: not old_claims & pool.claim_names(), "the old node is gone")
