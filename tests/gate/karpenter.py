@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from contextlib import contextmanager
 from typing import NamedTuple
 
+from rules._hold.annotations import KARPENTER_MARK
 from tests.controller.program import Users
 from tests.controlplane import binary_path
 from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
@@ -27,14 +28,22 @@ _BOOT_SECONDS = 15
 
 @contextmanager
 def running(cluster, name, *flags):
-    """Install the CRDs that are cached beside the binary, and run it."""
+    """Install the CRDs that are cached beside the binary, and run it. Yield how to restart it."""
     plane, program = cluster.plane, binary_path(name)
     plane.kubectl("create", "-f", str(program.parent), check=True)
     plane.kubectl("wait", "--for=condition=Established", "crd", "--all", check=True)
     process = ChildProcess(name, plane.folder / f"{name}.log")
-    process.start([str(program), *flags], os.environ | {"KUBECONFIG": str(plane.kubeconfig())})
+
+    def start():
+        process.start([str(program), *flags], os.environ | {"KUBECONFIG": str(plane.kubeconfig())})
+
+    def restart():
+        process.stop(patience=0)
+        start()
+
+    start()
     try:
-        yield
+        yield restart
     finally:
         process.stop(patience=0)
         print(process.tail())
@@ -50,7 +59,8 @@ class Outcome(NamedTuple):
 class Pool(Users):
     """A namespace whose pods fill one node of a NodePool with the default disruption settings."""
 
-    def __init__(self, cluster, sizes=ALL_SIZES):
+    def __init__(self, cluster, sizes=ALL_SIZES, single_seconds=_POD_SECONDS):
+        """The single replicas take ``single_seconds`` to start."""
         super().__init__(cluster)
         name = self.namespace
         self._pool = f"/apis/karpenter.sh/v1/nodepools/{name}"
@@ -58,11 +68,12 @@ class Pool(Users):
         self._claims = f"/apis/karpenter.sh/v1/nodeclaims?labelSelector={POOL_LABEL}={name}"
         self._sizes, self._watches = sizes, {}
         for app, replicas in DEPLOYMENTS.items():
-            self._deploy("deployments", app, replicas)
-        self._deploy("statefulsets", DATABASE, 1)
+            seconds = single_seconds if replicas == 1 else _POD_SECONDS
+            self._deploy("deployments", app, replicas, seconds)
+        self._deploy("statefulsets", DATABASE, 1, _POD_SECONDS)
 
-    def _deploy(self, resource, app, replicas):
-        annotations = {START_SECONDS: str(_POD_SECONDS), STOP_SECONDS: "2"}
+    def _deploy(self, resource, app, replicas, seconds):
+        annotations = {START_SECONDS: str(seconds), STOP_SECONDS: "2"}
         requests = {"cpu": "700m" if replicas == 1 else "400m"}
         template = {
             "metadata": {"labels": {"app": app}, "annotations": annotations},
@@ -101,6 +112,10 @@ class Pool(Users):
 
     def ready_pods(self):
         return sum(map(_is_ready, self.list("pods")))
+
+    def marked_pods(self):
+        annotations = (pod["metadata"]["annotations"] for pod in self.list("pods"))
+        return sum(KARPENTER_MARK in each for each in annotations)
 
     def is_at_rest(self):
         return (

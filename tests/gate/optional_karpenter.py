@@ -4,7 +4,6 @@ from contextlib import contextmanager
 
 import pytest
 
-from rules._hold.annotations import KARPENTER_MARK
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually, eventually_reach
 from tests.gate.karpenter import (
@@ -28,8 +27,13 @@ QUIET_SECONDS = 60
 def cluster():
     with gated(Mode.CRD_1_34, {"surge": {"enabled": True}}, workloads=True) as (cluster, _):
         cluster.plane.start_scheduler()
-        with running(cluster, "karpenter", "--disable-leader-election"):
-            yield cluster
+        yield cluster
+
+
+@pytest.fixture(scope="module", autouse=True)
+def restart_karpenter(cluster):
+    with running(cluster, "karpenter", "--disable-leader-election") as restart:
+        yield restart
 
 
 @pytest.fixture
@@ -45,7 +49,7 @@ def started(*pools):
         for pool in pools:
             pool.open()
         for pool in pools:
-            eventually(pool.is_at_rest, "the pods run")
+            eventually_reach(POD_COUNT, pool.ready_pods, "pods are ready")
         claims = {name for pool in pools for name in pool.claim_names()}
         assert len(claims) == len(pools)
         yield claims
@@ -54,8 +58,8 @@ def started(*pools):
             pool.close()
 
 
-def protected_pool(cluster, at_most, sizes=ALL_SIZES):
-    pool = Pool(cluster, sizes)
+def protected_pool(cluster, at_most, **options):
+    pool = Pool(cluster, **options)
     apply(pool, policy_for(pool, {"atMost": at_most, "keepAvailable": True}))
     return pool
 
@@ -73,7 +77,7 @@ def wait_until_replaced(pool, old_claims):
     ids=["drift", "consolidation", "expiry"],
 )
 def test_deployments_stay_up_without_extra_nodes_or_pods(cluster, disrupt, sizes):
-    plain, protected = Pool(cluster, sizes), protected_pool(cluster, "10m", sizes)
+    plain, protected = Pool(cluster, sizes), protected_pool(cluster, "10m", sizes=sizes)
     with started(plain, protected) as old_claims, plain.observed(), protected.observed():
         disrupt(plain)
         disrupt(protected)
@@ -87,14 +91,31 @@ def test_deployments_stay_up_without_extra_nodes_or_pods(cluster, disrupt, sizes
     assert is_quiet
 
 
-def test_node_goes_at_the_limit_if_the_controller_dies(cluster, controller):
-    def marked_pods():
-        return sum(KARPENTER_MARK in pod["metadata"]["annotations"] for pod in pool.list("pods"))
+def test_surge_outlasts_the_silence_of_a_restarted_karpenter(cluster, restart_karpenter, tmp_path):
+    """A restart empties Karpenter's eviction queue, and it adds no marked pod to that."""
+    pool = protected_pool(cluster, "10m", single_seconds=100)
+    with (
+        controlled(cluster, tmp_path, "--surge", "--gate-patience=70s"),
+        started(pool) as old_claims,
+        pool.observed(),
+    ):
+        pool.expire()
+        eventually_reach(len(SINGLE_REPLICAS), pool.marked_pods, "pods are marked")
+        eventually(lambda: all("nodeName" in each["spec"] for each in pool.list("pods")), "placed")
+        restart_karpenter()
+        earlier_calls = pool.evictions_called(429)
+        wait_until_replaced(pool, old_claims)
+        calls = pool.evictions_called(429) - earlier_calls
+        # One call may have been in flight at the restart.
+        assert not [pod for pod in calls if pod.startswith(SINGLE_REPLICAS) and calls[pod] > 1]
+        assert pool.outcome() == (1, POD_COUNT, {DATABASE: 1})
 
+
+def test_node_goes_at_the_limit_if_the_controller_dies(cluster, controller):
     pool = protected_pool(cluster, "90s")
     with started(pool) as old_claims:
         pool.expire()
-        eventually_reach(len(SINGLE_REPLICAS), marked_pods, "pods are marked")
+        eventually_reach(len(SINGLE_REPLICAS), pool.marked_pods, "pods are marked")
         controller.kill()
         assert old_claims <= pool.claim_names()
         eventually(lambda: not old_claims & pool.claim_names(), "the old node is gone")

@@ -27,9 +27,8 @@ from rules.times import ZERO
 
 _MANAGER: Final = "usher-karpenter-mark"
 _NODE_POOL_LABEL: Final = "karpenter.sh/nodepool"
-_CALL_INTERVAL: Final = timedelta(seconds=55)
-"""The gate records a Karpenter that keeps calling at least this often. ``gatePatience`` is
-longer."""
+_CALL_INTERVAL: Final = timedelta(seconds=50)
+"""Longer than the gate's interval for recording retries, and shorter than any ``gatePatience``."""
 _CACHE_SIZE: Final = 4096
 _CACHE_SECONDS: Final = 600.0
 
