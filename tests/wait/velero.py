@@ -2,6 +2,7 @@
 
 import copy
 import shlex
+from itertools import pairwise
 
 from tests.e2e.api import MERGE_PATCH
 from tests.examples.shell import blocks, page
@@ -19,10 +20,29 @@ _DROPPED_METADATA = (
 )
 
 
+def commands_of_the_manual():
+    """Return the flags of each restore, with their comma-separated values."""
+    commands = (b for b in blocks(page("migration-and-backup.md"), "sh") if "velero restore" in b)
+    return [
+        {flag: set(value.split(",")) for flag, value in pairwise(words) if flag.startswith("--")}
+        for words in map(shlex.split, commands)
+    ]
+
+
 def resources_excluded_by_the_manual():
-    (command,) = (b for b in blocks(page("migration-and-backup.md"), "sh") if "velero restore" in b)
-    words = shlex.split(command)
-    return set(words[words.index("--exclude-resources") + 1].split(","))
+    return commands_of_the_manual()[0]["--exclude-resources"]
+
+
+def selects(flags, resource, namespace=""):
+    """Whether a restore takes an object. Source: ``getOrderedResourceCollection`` of 1.18.1."""
+
+    def passes(kind, name):
+        is_excluded = name in flags.get(f"--exclude-{kind}", ())
+        return name in flags.get(f"--include-{kind}", {name}) and not is_excluded
+
+    has_filter = flags.keys() & {"--include-namespaces", "--exclude-namespaces"}
+    is_in_scope = passes("namespaces", namespace) if namespace else not has_filter
+    return is_in_scope and passes("resources", resource)
 
 
 def back_up(cluster, namespace):

@@ -1,0 +1,22 @@
+"""What the manual's Velero commands select. test_e2e_keep_available.py restores a namespace."""
+
+import pytest
+
+from tests.wait import velero
+
+
+@pytest.mark.parametrize(
+    ("resource", "namespace", "is_restored"),
+    [
+        ("pods", "shop", True),
+        ("responderpolicies.usher.dev", "shop", True),
+        ("clusterresponderpolicies.usher.dev", "", True),
+        ("evictionholds.usher.dev", "shop", False),
+        ("pods", "bank", False),
+        ("leases.coordination.k8s.io", "usher-system", False),
+        ("mutatingwebhookconfigurations.admissionregistration.k8s.io", "", False),
+    ],
+)
+def test_manual_restores_one_namespace_and_both_kinds_of_policy(resource, namespace, is_restored):
+    commands = velero.commands_of_the_manual()
+    assert any(velero.selects(each, resource, namespace) for each in commands) == is_restored
