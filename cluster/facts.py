@@ -62,7 +62,7 @@ DENIED_SECONDS: Final = 10.0
 POD_SECONDS: Final = 5.0
 """Cache TTL of a pod, for lookups that can only cause a warning."""
 POLICY_SECONDS: Final = 5.0
-"""Cache TTL of policies and namespace labels, short so that a new policy applies soon."""
+"""Cache TTL of policies and namespace labels. The gate's watches, if it is on, end it early."""
 EVICTEE_SECONDS: Final = 2.0
 """Cache TTL of a pod being evicted and of its node's cordon. kubectl retries every 5 seconds, and
 other tools that drain the same node call in between.
@@ -214,6 +214,13 @@ class CachingStateFinder:
                 )
         return Facts(results)
 
+    def forget_policies(self) -> None:
+        """Drop cached policies and namespace labels, and their reads that began before now."""
+        for key in (*self._cache, *self._in_flight):
+            if isinstance(key, PoliciesLookup | NamespaceLabels):
+                self._cache.pop(key, None)
+                self._in_flight.pop(key, None)
+
     def _cached_result(self, user: User, lookup: Lookup, *, required: bool) -> Any:
         """Return a lookup's cached result, or :data:`_UNKNOWN` on a cache miss."""
         match lookup:
@@ -356,11 +363,12 @@ class CachingStateFinder:
         raise AssertionError("backoff_delays() never ends")
 
     def _cache_result(self, key: _Key, task: asyncio.Task[LookupResult]) -> None:
-        if self._in_flight.get(key) is task:
+        is_latest = self._in_flight.get(key) is task
+        if is_latest:
             del self._in_flight[key]
         failed = task.cancelled() or task.exception() is not None
         self._metrics.asked(failed=failed)
-        if not failed and not isinstance(key, _PodListKey):
+        if is_latest and not failed and not isinstance(key, _PodListKey):
             self._cache[key] = task.result()
 
     async def _find_pod_to_evict(self, lookup: PodToEvictLookup) -> PodToEvict | None:

@@ -503,6 +503,25 @@ def meshed(users: Users, webhook: Webhook) -> Iterator[Users]:
         yield users
 
 
+def test_new_pod_gets_responders_right_after_its_namespace_is_labeled(meshed: Users) -> None:
+    """A pod that was created just before leaves the namespace's old labels in the cache."""
+    selector = {"matchLabels": {"mesh": meshed.namespace}}
+    add_policy(meshed.cluster, meshed.namespace, (FIRST, 6000), namespaceSelector=selector)
+    path = f"/api/v1/namespaces/{meshed.namespace}"
+
+    def has_responder() -> bool:
+        return FIRST in str(meshed.cluster.create(meshed.namespace, _pod("a"), "?dryRun=All").body)
+
+    def follows_the_label() -> bool:
+        """The watch may be late once, but a cached label would be late every time."""
+        meshed.patch(path, {"metadata": {"labels": {"mesh": None}}})
+        eventually(lambda: not has_responder(), "the old labels are cached")
+        meshed.patch(path, {"metadata": {"labels": selector["matchLabels"]}})
+        return has_responder() or has_responder()
+
+    assert any(follows_the_label() for _ in range(5))
+
+
 def _kubectl(users: Users, write: tuple[str, ...], document: Object) -> str:
     """Write ``document``. Return the error, or "" if the write is admitted."""
     arguments = (*write, "--validate=false", "-f", "-")

@@ -12,7 +12,7 @@ from cluster._hold.nodes import NodeReader
 from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.event import EventLevel
-from cluster.facts import ClusterStateFinder
+from cluster.facts import CachingStateFinder, ClusterStateFinder
 from cluster.lookups import LookupClient
 from cluster.recorder import EventRecorder
 from rules.api import ApiType, ObjectMeta, PodReference
@@ -122,6 +122,8 @@ class Gate:
         )
         self._cache = cache = GateCache(cluster, own.reading_failures, self._on_eviction_change)
         self._policies = PolicyCache(cluster, own.reading_failures)
+        if isinstance(finder, CachingStateFinder):  # so that /mutate sees each change at once
+            self._policies.listeners.append(finder.forget_policies)
         self._tracker = RequestTracker(cache.progress, own, recorder.record, self._now)
         self._pdbs = SharedPdbs(cluster, own.reading_failures, cache, settings.mode)
         nodes = NodeReader(cluster, settings.reclaim_taints)
