@@ -5,12 +5,13 @@ import sys
 
 from tools.binaries import binary_path
 from tools.binaries.cache import BuildError
+from tools.binaries.debian import PACKAGED
 from tools.binaries.go_programs import BINARIES
 from tools.binaries.packages import PREBUILT
 
 names = {
     "build": [name for name, binary in BINARIES.items() if binary.is_for_tests],
-    "download": list(PREBUILT),
+    "download": [*PREBUILT, *PACKAGED],
 }
 parser = argparse.ArgumentParser(prog="python -m tools.binaries", description=__doc__)
 parser.add_argument("command", choices=names)
