@@ -24,6 +24,7 @@ from cluster.recorder import EventRecorder
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS
 from cluster.store import Change
 from cluster.work_queue import WorkQueue
+from controller._patch_limits import PatchLimitMonitor
 from controller._upstream_probe import UpstreamProbe
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import (
@@ -206,6 +207,7 @@ class Controller:
     def _create_elector(self) -> LeaderRole:
         settings = self._settings
         if settings.lease is None:
+            self._metrics.lease_held.set(1)
             return UnelectedLeader()
         return ControllerElector(
             self._cluster,
@@ -271,6 +273,9 @@ class Controller:
                     group.create_task(informer.run())
                 group.create_task(self._policies.run())
                 group.create_task(self._recorder.run())
+                if name := self._settings.chart_fullname:
+                    monitor = PatchLimitMonitor(self._cluster, name, self._metrics.registry)
+                    group.create_task(monitor.run())
                 # A candidate has full caches, so that it can start as soon as it is elected.
                 for informer in self._own_informers:
                     await informer.synced.wait()

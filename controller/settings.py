@@ -59,6 +59,8 @@ class Settings:
     """What the status of policies says about features that are off."""
     annotate_held_nodes: bool = False
     """Whether to pause cluster-autoscaler's scale-down of a node whose pods are held."""
+    chart_fullname: str = ""
+    """The prefix of the chart's roles and admission policies. If empty, they are not checked."""
 
     @property
     def has_surge(self) -> bool:

@@ -7,6 +7,7 @@ from typing import Final
 
 from cli._check.finding import Finding
 from cli._check.findings import (
+    admission_policies,
     autoscaler,
     cloudnative_pg,
     expired_requests,
@@ -30,6 +31,7 @@ FINDINGS: Final[dict[str, Finding]] = {
     for finding in (
         *incomplete.FINDINGS,
         *installation.FINDINGS,
+        *admission_policies.FINDINGS,
         *policies.FINDINGS,
         *autoscaler.FINDINGS,
         *preflight.FINDINGS,

@@ -18,7 +18,7 @@ from cli._check.hold_storage import (
     is_schema_outdated,
 )
 from cli._check.quotas import ResourceQuota
-from cli._check.registration import read_registration
+from cli._check.registration import read_missing_policies, read_registration
 from cli._check.state import GATE_WEBHOOKS, ClusterState
 from cli._check.webhooks import covers_namespace, required_pod_webhooks
 from cli._lease.search import search_leases
@@ -145,7 +145,9 @@ class CheckClient(RegistrationClient):
         denials: list[Forbidden] = []
         if configurations is not None:
             found = await read_registration(self, configurations, state.own_namespace, denials)
-            state = replace(state, registration_faults=dict(find_faults(found)))
+            missing = await read_missing_policies(self, configurations, denials)
+            faults = dict(find_faults(found))
+            state = replace(state, registration_faults=faults, missing_policies=missing)
         state = await self._with_room(state, denials)
         state = await self._with_workloads(state, denials)
         state = await self._with_services(state, denials)

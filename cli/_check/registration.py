@@ -6,6 +6,7 @@ from typing import Final
 
 from cli._preflight_inputs import if_permitted, list_decoded
 from cli.preflight._objects import ObjectWithSpec
+from cluster._patch_limits import MissingPolicy, find_missing_policies
 from cluster._registration.client import RegistrationClient
 from cluster._registration.faults import Registration
 from cluster._registration.webhooks import ConfigurationKey, Webhook
@@ -13,6 +14,8 @@ from cluster.failures import Forbidden
 from cluster.resources import DEPLOYMENTS, MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 
 _FLAGS: Final = {"--validating": VALIDATING_CONFIGURATIONS, "--mutating": MUTATING_CONFIGURATIONS}
+_MAIN_WEBHOOK: Final = "validate.usher.dev"
+"""The name of its configuration starts the names of all objects of the chart."""
 
 
 async def read_registration(
@@ -44,6 +47,18 @@ async def read_registration(
         if (service := await if_permitted(client.read_service(key), denials))
     }
     return Registration(ours, managed, tuple(_host_names(flags)), services)
+
+
+async def read_missing_policies(
+    client: RegistrationClient,
+    configurations: Mapping[ConfigurationKey, Sequence[Webhook]],
+    denials: list[Forbidden],
+) -> list[MissingPolicy]:
+    missing: list[MissingPolicy] = []
+    for key, webhooks in configurations.items():
+        if any(each.name == _MAIN_WEBHOOK for each in webhooks):
+            missing += await if_permitted(find_missing_policies(client, key.name), denials) or ()
+    return missing
 
 
 def _agent_flags(deployments: Iterable[ObjectWithSpec]) -> Iterator[tuple[str, str]]:

@@ -11,6 +11,7 @@ from cli.preflight._workloads import WorkloadObjects
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.status.leadership import Leadership
+from cluster._patch_limits import MissingPolicy
 from cluster._registration.faults import Fault
 from cluster._registration.probe import GateAnswer
 from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
@@ -51,6 +52,8 @@ class ClusterState:
     service_selectors: Mapping[Key, Mapping[str, str]] = field(default_factory=dict)
     """Read only if a webhook may have to admit its own pods."""
     hold_storage: HoldStorage = field(default_factory=HoldStorage)
+    missing_policies: Sequence[MissingPolicy] = ()
+    """The admission policies that should limit Usher's own permissions."""
     upstream_doubt: str = ""
     """Why it is unknown whether the upstream controller runs, in a cluster where it can."""
     requests: Sequence[EvictionRequest] = ()

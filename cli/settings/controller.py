@@ -238,6 +238,14 @@ class ControllerOptions(
             "Needs permission to list and patch nodes."
         ),
     ] = Settings.annotate_held_nodes
+    chart_fullname: Annotated[
+        str,
+        Option(
+            "The prefix of the chart's object names. With it, the controller reports each patch "
+            "permission of the chart that lacks its admission policy.",
+            metavar="NAME",
+        ),
+    ] = Settings.chart_fullname
     health_bind: HealthBind = Settings.health_bind
     health_port: HealthPort = Settings.health_port
 
@@ -263,6 +271,7 @@ class ControllerOptions(
             wait=WaitSettings(self.wait_limit, self.wait_probes, self.reclaim_taint),
             installation=self._installation(self.gate, self.gate_exclude_namespace),
             annotate_held_nodes=self.annotate_held_nodes,
+            chart_fullname=self.chart_fullname,
             node_health=self.node_health_settings(),
             surges=self.surge_settings(lease),
             kubeconfig=self.load_kubeconfig(),

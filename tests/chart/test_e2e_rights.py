@@ -71,6 +71,12 @@ _UNSEEN: Final = {
 """What no request of this scenario shows."""
 _PROBE: Final = "usher-upstream-probe"
 """Deleted only after an upstream controller's answer; tests/upstream needs that permission."""
+_LIMITS: Final = (
+    "clusterrolebindings",
+    "validatingadmissionpolicies",
+    "validatingadmissionpolicybindings",
+)
+"""Read only for a role that grants a limited patch. test_e2e_patch_limits.py has all of those."""
 
 
 @pytest.fixture
@@ -122,7 +128,12 @@ def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str
     _leave_a_policy_of_former_values(cluster)
 
     granted = {right for name in _ACCOUNTS[topology] for right in _granted(cluster, name)}
-    granted = {right for right in granted if right.name != _PROBE}
+    granted = {
+        right
+        for right in granted
+        if right.name != _PROBE
+        and (right.resource not in _LIMITS or right.name == f"{RELEASE}-only-bundles")
+    }
     if topology == "separate":
         assert granted >= _UNSEEN
         granted -= _UNSEEN
@@ -171,7 +182,11 @@ def _check_with_the_checker_role(cluster: Cluster) -> None:
 
 def _granted(cluster: Cluster, account: str) -> set[Right]:
     """What the roles of a service account hold, one by one; the webhook alone has only one."""
-    paths = (f"{_RBAC}/{scope}/{account}" for scope in ("clusterroles", _ROLES))
+    paths = [f"{_RBAC}/{scope}/{account}" for scope in ("clusterroles", _ROLES)]
+    limited = f"{RELEASE}-only-bundles"
+    (subject,) = cluster.call("GET", f"{_RBAC}/clusterrolebindings/{limited}")["subjects"]
+    if subject["name"] == account:
+        paths.append(f"{_RBAC}/clusterroles/{limited}")
     return {
         Right(account, verb, group, resource, name)
         for role in (cluster.call("GET", path) for path in paths if cluster.exists(path))

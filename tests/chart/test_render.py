@@ -579,16 +579,22 @@ def test_an_issuer_of_ones_own_is_all_that_is_asked() -> None:
 
 def _rights(found: Rendered) -> set[tuple[str, str, str]]:
     """What the service account of Usher may do, as (verb, resource, group)."""
-    own = {f"{RELEASE}"}
+    own = {each["roleRef"]["name"] for each in found.objects if "roleRef" in each}
     return {
         _PROBE if _is_probe(rule) else (verb, resource, group)
         for role in (*found.all("ClusterRole"), *found.all("Role"))
         if role["metadata"]["name"] in own
         for rule in role["rules"]
         for verb in rule["verbs"]
-        for resource in rule["resources"]
+        for resource in _resources(rule)
         for group in rule["apiGroups"]
     }
+
+
+def _resources(rule: Object) -> list[str]:
+    """Tell the chart's own roles and policies from other objects of their kinds."""
+    is_own = f"{RELEASE}-only-bundles" in rule.get("resourceNames", ())
+    return [f"own {each}" if is_own else each for each in rule["resources"]]
 
 
 def _is_probe(rule: Object) -> bool:
@@ -804,10 +810,29 @@ def test_rights_for_others_are_bound_to_nobody_and_aggregated_nowhere() -> None:
     roles = [each for each in found.all("ClusterRole") if each["metadata"]["name"] in offered]
     assert len(roles) == len(offered)
     bound = {each["roleRef"]["name"] for each in (*found.all("ClusterRoleBinding"),)}
-    assert bound == {RELEASE}
+    assert bound == {RELEASE, f"{RELEASE}-only-bundles"}
     for each in roles:
         assert not [label for label in each["metadata"]["labels"] if "aggregate" in label]
         assert "aggregationRule" not in each
+
+
+@pytest.mark.parametrize("case", MATRIX)
+def test_each_limited_patch_has_a_role_with_the_name_of_its_policy(case: str) -> None:
+    """Helm then creates and deletes the permission together with its limit."""
+    found = rendered(case)
+    bound = {each["roleRef"]["name"] for each in found.all("ClusterRoleBinding")}
+    for policy in found.all("ValidatingAdmissionPolicy"):
+        if "by-usher" not in str(policy["spec"].get("matchConditions")):
+            continue
+        (limited,) = policy["spec"]["matchConstraints"]["resourceRules"]
+        granting = {
+            role["metadata"]["name"]
+            for role in found.all("ClusterRole")
+            for rule in role["rules"]
+            if {"patch", "update"} & {*rule["verbs"]}
+            and {*rule["resources"]} & {*limited["resources"]}
+        }
+        assert granting & bound == ({policy["metadata"]["name"]} if bound else set())
 
 
 def test_a_name_to_act_under_is_given_by_name_only() -> None:

@@ -33,7 +33,7 @@ def cluster():
         eventually(lambda: cluster.api("GET", f"/apis/{keda.API_VERSION}/scaledobjects").ok, "CRD")
         account = {"serviceAccount": {"name": CONTROLLER.rpartition(":")[2]}}
         for each in render(VALUES | account).objects:
-            if each["metadata"]["name"].endswith("-scaledobjects"):
+            if "Policy" in each["kind"] and each["metadata"]["name"].endswith("-scaledobjects"):
                 cluster.plane.kubectl("create", "-f", "-", stdin=json.dumps(each), check=True)
         yield cluster
 

@@ -102,7 +102,7 @@ def cluster(tmp_path_factory):
         controlled(cluster, tmp_path_factory.mktemp("controller"), *flags),
     ):
         for each in chart.objects:
-            if each["metadata"]["name"].endswith("-deployments"):
+            if "Policy" in each["kind"] and each["metadata"]["name"].endswith("-deployments"):
                 cluster.plane.kubectl("create", "-f", "-", stdin=json.dumps(each), check=True)
         yield cluster
 

@@ -14,6 +14,7 @@ from prometheus_client.registry import Collector
 
 from certs.metrics import Metrics as CertificateMetrics
 from controller._hold.checker import expired_waits_counter
+from controller._patch_limits import missing_policies_gauge
 from controller.eviction.caches import InformerCaches
 from controller.gate.metrics import withdrawals_counter
 from controller.metrics import Metrics as ControllerMetrics
@@ -74,6 +75,7 @@ def controller() -> list[Family]:
     SurgeMetrics(registry)
     waiting_pods_gauge(registry)
     expired_waits_counter(registry)
+    missing_policies_gauge(registry)
     return list(_registered(registry))
 
 

@@ -37,7 +37,8 @@ certificate agent share one. Disabling a feature removes the permissions that on
 [Security](security.md#if-ushers-serviceaccount-is-compromised) describes the risks.
 
 The certificate agent may patch exactly the webhook configurations of the release, so that list of
-names also includes `usher-gate-closed` when it exists.
+names also includes `usher-gate-closed` when it exists. A `patch` that an admission policy limits
+has a ClusterRole of its own, with that policy's name.
 """
 _ROLES: Final = {
     "usher": "Webhook",
@@ -45,6 +46,13 @@ _ROLES: Final = {
     "usher-certs": "Certificate agent",
     "usher-reports": "Reports CronJob",
 }
+_LIMITED_ROLES: Final = {
+    "usher-only-bundles": "usher-certs",
+    "usher-deployments": "usher-controller",
+    "usher-scaledobjects": "usher-controller",
+    "usher-nodes": "usher-controller",
+}
+"""The page lists the grants of these roles under the component that has them."""
 _RESOURCES_PER_ROW: Final = 9
 
 
@@ -62,10 +70,11 @@ def grants(chart: Rendered) -> set[Grant]:
     found = set()
     for kind, scope in (("ClusterRole", []), ("Role", ["release namespace"])):
         for role in chart.all(kind):
+            holder = _LIMITED_ROLES.get(role["metadata"]["name"], role["metadata"]["name"])
             for rule in role["rules"]:
                 limit = ", ".join(scope + [f"`{name}`" for name in rule.get("resourceNames", ())])
                 found |= {
-                    Grant(role["metadata"]["name"], _resource(group, resource), limit, verb)
+                    Grant(holder, _resource(group, resource), limit, verb)
                     for group in rule["apiGroups"]
                     for resource in rule["resources"]
                     for verb in rule["verbs"]

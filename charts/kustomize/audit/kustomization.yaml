@@ -206,6 +206,32 @@ patches:
       verbs:
       - delete
     - apiGroups:
+      - rbac.authorization.k8s.io
+      resources:
+      - clusterroles
+      - clusterrolebindings
+      resourceNames:
+      - usher
+      - usher-controller
+      - usher-deployments
+      - usher-nodes
+      - usher-only-bundles
+      - usher-scaledobjects
+      verbs:
+      - get
+    - apiGroups:
+      - admissionregistration.k8s.io
+      resources:
+      - validatingadmissionpolicies
+      - validatingadmissionpolicybindings
+      resourceNames:
+      - usher-deployments
+      - usher-nodes
+      - usher-only-bundles
+      - usher-scaledobjects
+      verbs:
+      - get
+    - apiGroups:
       - admissionregistration.k8s.io
       resources:
       - validatingwebhookconfigurations
@@ -217,7 +243,6 @@ patches:
       - usher-gate
       verbs:
       - get
-      - patch
     - apiGroups:
       - admissionregistration.k8s.io
       resources:
@@ -228,7 +253,6 @@ patches:
       - usher-gate
       verbs:
       - get
-      - patch
     - apiGroups:
       - ''
       resources:
@@ -377,6 +401,7 @@ patches:
             - --log-format=json
             - --log-level=info
             - controller
+            - --chart-fullname=usher
             - --concurrency=10
             - --damping=0
             - --events=notable

@@ -226,6 +226,32 @@ rules:
   verbs:
   - delete
 - apiGroups:
+  - rbac.authorization.k8s.io
+  resources:
+  - clusterroles
+  - clusterrolebindings
+  resourceNames:
+  - usher
+  - usher-controller
+  - usher-deployments
+  - usher-nodes
+  - usher-only-bundles
+  - usher-scaledobjects
+  verbs:
+  - get
+- apiGroups:
+  - admissionregistration.k8s.io
+  resources:
+  - validatingadmissionpolicies
+  - validatingadmissionpolicybindings
+  resourceNames:
+  - usher-deployments
+  - usher-nodes
+  - usher-only-bundles
+  - usher-scaledobjects
+  verbs:
+  - get
+- apiGroups:
   - admissionregistration.k8s.io
   resources:
   - validatingwebhookconfigurations
@@ -237,7 +263,6 @@ rules:
   - usher-gate
   verbs:
   - get
-  - patch
 - apiGroups:
   - admissionregistration.k8s.io
   resources:
@@ -248,7 +273,6 @@ rules:
   - usher-gate
   verbs:
   - get
-  - patch
 - apiGroups:
   - ''
   resources:
@@ -263,6 +287,39 @@ rules:
   - usher-probe
   verbs:
   - create
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: usher-only-bundles
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.7.0
+rules:
+- apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - usher
+  - usher-withdrawals
+  - usher-policies
+  - usher-pods
+  - usher-gate
+  resources:
+  - validatingwebhookconfigurations
+  verbs:
+  - patch
+- apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - usher
+  - usher-pod-updates
+  - usher-gate
+  resources:
+  - mutatingwebhookconfigurations
+  verbs:
+  - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -573,6 +630,32 @@ rules:
   - usher-probe
   verbs:
   - create
+- apiGroups:
+  - rbac.authorization.k8s.io
+  resources:
+  - clusterroles
+  - clusterrolebindings
+  resourceNames:
+  - usher
+  - usher-controller
+  - usher-deployments
+  - usher-nodes
+  - usher-only-bundles
+  - usher-scaledobjects
+  verbs:
+  - get
+- apiGroups:
+  - admissionregistration.k8s.io
+  resources:
+  - validatingadmissionpolicies
+  - validatingadmissionpolicybindings
+  resourceNames:
+  - usher-deployments
+  - usher-nodes
+  - usher-only-bundles
+  - usher-scaledobjects
+  verbs:
+  - get
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -599,6 +682,30 @@ rules:
   - leases
   verbs:
   - list
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: usher-policy-editor
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.7.0
+rules:
+- apiGroups:
+  - usher.dev
+  resources:
+  - responderpolicies
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
+  - patch
+  - delete
+  - deletecollection
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -667,6 +774,24 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: usher
+subjects:
+- kind: ServiceAccount
+  name: usher
+  namespace: usher-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: usher-only-bundles
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.7.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: usher-only-bundles
 subjects:
 - kind: ServiceAccount
   name: usher

@@ -287,6 +287,7 @@ spec:
         - --log-format=json
         - --log-level=info
         - controller
+        - --chart-fullname=usher
         - --concurrency=10
         - --damping=0
         - --events=notable

@@ -80,6 +80,7 @@ patches:
             - --log-format=json
             - --log-level=info
             - controller
+            - --chart-fullname=usher
             - --concurrency=10
             - --damping=0
             - --events=notable

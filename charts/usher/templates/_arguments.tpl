@@ -69,6 +69,7 @@
   "lease-namespace" .Release.Namespace
   "lease-name" (printf "%s-controller" (include "usher.fullname" .))
   "health-port" $v.healthPort
+  "chart-fullname" (ternary (include "usher.fullname" .) nil .Values.rbac.create)
   "concurrency" $v.concurrency
   "evictor" $v.evictor
   "stand-down" $v.standDown

@@ -36,7 +36,7 @@
 {{ include "usher.policyCacheRules" . }}
 {{- end }}
 {{- if include "usher.registersResponders" . }}
-# register-responders reads the labels of a namespace that is too new for the cache.
+# register-responders reads the labels of a new pod's namespace.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
@@ -139,10 +139,10 @@
   resources: [poddisruptionbudgets]
   verbs: [list, watch]
 {{- if .Values.controller.annotateHeldNodes }}
-# Pauses the scale-down of nodes with held pods. An admission policy limits the patch.
+# Finds the nodes whose scale-down is paused.
 - apiGroups: [""]
   resources: [nodes]
-  verbs: [list, patch]
+  verbs: [list]
 {{- end }}
 {{- $asks := and .Values.controller.nodeHealth.enabled (not .Values.controller.nodeHealth.dryRun) }}
 {{- if .Values.controller.nodeHealth.enabled }}
@@ -177,21 +177,13 @@
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get]
-{{- if $surge.releaseReplicas }}
-# An admission policy limits the patch to managedFields.
-- apiGroups: [apps]
-  resources: [deployments]
-  verbs: [patch]
-{{- end }}
 {{- if $surge.autoscalers }}
 - apiGroups: [autoscaling]
   resources: [horizontalpodautoscalers]
   verbs: [list, update]
-# KEDA reverts changes to its HPA, so surge also raises the ScaledObject's minimum. An admission
-# policy limits the patch.
 - apiGroups: [keda.sh]
   resources: [scaledobjects]
-  verbs: [get, patch]
+  verbs: [get]
 {{- end }}
 {{- end }}
 # The policy that assigns the surge responder. It is deleted when surge is disabled.
@@ -215,20 +207,26 @@
   resources: [evictions]
   verbs: [delete]
 {{- end }}
+{{ include "usher.patchLimitRules" . }}
+{{- end -}}
+
+{{/* Rules for Usher's own webhook configurations. Takes (list root verbs). */}}
+{{- define "usher.configurationRules" -}}
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [validatingwebhookconfigurations]
+  resourceNames: [{{ include "usher.validatingNames" (first .) | fromYamlArray | join ", " }}]
+  verbs: [{{ last . }}]
+{{- with include "usher.mutatingNames" (first .) | fromYamlArray }}
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [mutatingwebhookconfigurations]
+  resourceNames: [{{ . | join ", " }}]
+  verbs: [{{ last $ }}]
+{{- end }}
 {{- end -}}
 
 {{- define "usher.certsClusterRules" -}}
 # The agent injects caBundle. Without "create", it cannot restore a deleted configuration.
-- apiGroups: [admissionregistration.k8s.io]
-  resources: [validatingwebhookconfigurations]
-  resourceNames: [{{ include "usher.validatingNames" . | fromYamlArray | join ", " }}]
-  verbs: [get, patch]
-{{- with include "usher.mutatingNames" . | fromYamlArray }}
-- apiGroups: [admissionregistration.k8s.io]
-  resources: [mutatingwebhookconfigurations]
-  resourceNames: [{{ . | join ", " }}]
-  verbs: [get, patch]
-{{- end }}
+{{ include "usher.configurationRules" (list . (ternary "get" "get, patch" .Values.rbac.onlyBundles)) }}
 {{- if ne .Values.gate "off" }}
 # It tests the gate with a dry run for a pod that does not exist, in a namespace that is gated.
 - apiGroups: [""]
@@ -300,6 +298,49 @@
   resources: [endpointslices]
   verbs: [list]
 {{- end }}
+{{- end -}}
+
+{{/* The patch permissions that an admission policy limits, as a YAML list. Each has a ClusterRole
+     with the policy's suffix, so that Helm creates and deletes the two together. After a failed
+     upgrade, --cleanup-on-fail deletes new objects, but keeps a new rule in an older role. */}}
+{{- define "usher.limitedPatches" -}}
+{{- if and .Values.rbac.onlyBundles (eq .Values.certificates.source "own") }}
+- suffix: -only-bundles
+  part: certs
+  rules:
+    {{- include "usher.configurationRules" (list . "patch") | nindent 4 }}
+{{- end }}
+{{- if .Values.controller.annotateHeldNodes }}
+- suffix: -nodes
+  part: controller
+  rules: [{apiGroups: [""], resources: [nodes], verbs: [patch]}]
+{{- end }}
+{{- if and .Values.surge.enabled .Values.surge.releaseReplicas }}
+- suffix: -deployments
+  part: controller
+  rules: [{apiGroups: [apps], resources: [deployments], verbs: [patch]}]
+{{- end }}
+{{- if and .Values.surge.enabled .Values.surge.autoscalers }}
+# KEDA reverts changes to its HPA, so surge also raises the ScaledObject's minimum.
+- suffix: -scaledobjects
+  part: controller
+  rules: [{apiGroups: [keda.sh], resources: [scaledobjects], verbs: [patch]}]
+{{- end }}
+{{- end -}}
+
+{{/* These name disabled features too, because a failed upgrade can leave their roles behind. */}}
+{{- define "usher.patchLimitRules" -}}
+{{- $name := include "usher.fullname" . -}}
+{{- $limited := printf "%[1]s-deployments, %[1]s-nodes, %[1]s-only-bundles, %[1]s-scaledobjects" $name -}}
+# To check that each of Usher's patch permissions has its admission policy.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [clusterroles, clusterrolebindings]
+  resourceNames: [{{ $name }}, {{ $name }}-controller, {{ $limited }}]
+  verbs: [get]
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+  resourceNames: [{{ $limited }}]
+  verbs: [get]
 {{- end -}}
 
 {{/* Rules of all components of a workload. Takes (list root workload "Cluster"|"Namespaced"). */}}

@@ -1,28 +1,37 @@
 {{- include "usher.resolveValues" . -}}
 {{- if .Values.rbac.create }}
+{{- $roles := list }}
 {{- range $workload := include "usher.workloads" . | fromYamlArray }}
+{{- $account := include "usher.serviceAccountName" (list $ $workload) }}
 {{- range $scope, $kind := dict "Cluster" "ClusterRole" "Namespaced" "Role" }}
-{{- $metadata := include "usher.metadata" (dict "root" $ "suffix" $workload.suffix "clusterWide" (eq $scope "Cluster")) }}
 {{- with include "usher.rules" (list $ $workload $scope) | trim }}
+{{- $roles = append $roles (dict "kind" $kind "suffix" $workload.suffix "account" $account "rules" .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- range include "usher.limitedPatches" . | fromYamlArray }}
+{{- $account := include "usher.accountOf" (list $ .part) }}
+{{- $roles = append $roles (dict "kind" "ClusterRole" "suffix" .suffix "account" $account "rules" (toYaml .rules)) }}
+{{- end }}
+{{- range $roles }}
+{{- $metadata := include "usher.metadata" (dict "root" $ "suffix" .suffix "clusterWide" (eq .kind "ClusterRole")) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $kind }}
+kind: {{ .kind }}
 {{ $metadata }}
 rules:
-  {{- . | nindent 2 }}
+  {{- .rules | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $kind }}Binding
+kind: {{ .kind }}Binding
 {{ $metadata }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
-  kind: {{ $kind }}
-  name: {{ include "usher.fullname" $ }}{{ $workload.suffix }}
+  kind: {{ .kind }}
+  name: {{ include "usher.fullname" $ }}{{ .suffix }}
 subjects:
   - kind: ServiceAccount
-    name: {{ include "usher.serviceAccountName" (list $ $workload) | quote }}
+    name: {{ .account | quote }}
     namespace: {{ $.Release.Namespace | quote }}
-{{- end }}
-{{- end }}
 {{- end }}
 {{- end }}

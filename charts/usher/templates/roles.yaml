@@ -148,6 +148,7 @@ rules:
     resources: [pods/eviction]
     resourceNames: [usher-probe]
     verbs: [create]
+  {{- include "usher.patchLimitRules" . | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

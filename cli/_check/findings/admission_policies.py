@@ -1,0 +1,22 @@
+"""Whether admission policies limit Usher's own permissions, as the chart intends."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from cli._check.finding import Finding, Occurrence
+from cli._check.forecast import Forecast
+from cluster._patch_limits import REMEDY
+
+
+def _missing_policies(forecast: Forecast) -> Iterator[Occurrence]:
+    for each in forecast.state.missing_policies:
+        yield Occurrence(f"ValidatingAdmissionPolicy/{each.name}", each.message, REMEDY)
+
+
+FINDINGS: Final = (
+    Finding(
+        "admission-policy-missing",
+        "Usher has a permission to patch, without the admission policy that limits it.",
+        _missing_policies,
+    ),
+)
