@@ -13,7 +13,7 @@ _FOREIGN: Final = {
     "apiserver_admission_webhook_rejection_count": ("name", "error_type"),
 }
 """Metrics of others → labels of theirs that we use."""
-_OF_TARGETS: Final = ("namespace", "job", "endpoint", "pod", "container", "le")
+_OF_TARGETS: Final = ("namespace", "job", "endpoint", "instance", "pod", "container", "le")
 """Labels that come with scraping, and the bounds of histograms."""
 
 
@@ -24,6 +24,12 @@ def exported() -> dict[str, tuple[str, ...]]:
     for family in (*webhook(), *controller(), *certificates()):
         found.update(dict.fromkeys(_series(family), family.labels))
     return found
+
+
+@functools.cache
+def bounds(histogram: str) -> tuple[float, ...]:
+    """The upper bounds of a histogram's buckets."""
+    return next(each.bounds for each in (*webhook(), *controller()) if each.name == histogram)
 
 
 def _series(family: Family) -> tuple[str, ...]:

@@ -22,6 +22,7 @@ from tests.controlplane import Mode
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.times import now, shifted
 from tests.e2e.waiting import eventually
+from tests.examples.shell import page
 
 pytestmark = pytest.mark.e2e
 
@@ -291,6 +292,16 @@ def webhook_metric(cluster, name):
     with build_opener(ProxyHandler({})).open(url, timeout=60) as response:
         metrics = response.read().decode()
     return float(re.search(rf"^{name} (\S+)$", metrics, re.MULTILINE)[1])
+
+
+def test_commands_of_the_runbooks_work(terminal):
+    runbooks = page("alerts.md").partition("## Pods and nodes")[2]
+    commands = set(re.findall(r"`((?:usher|kubectl|helm) [^`]+)`", runbooks))
+    commands -= {"usher drain", "usher pause", "kubectl drain"}  # named only as causes
+    assert len(commands) >= 10
+    for command in sorted(commands - {"usher check"}):
+        terminal.run(command)
+    terminal.run("usher check -n default")  # other tests leave problems in their namespaces
 
 
 def test_alert_for_a_long_hold(cluster, scene, terminal):

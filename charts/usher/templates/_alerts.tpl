@@ -1,7 +1,51 @@
+{{/* The longest scrape interval of the chart's monitors in seconds, or 0 if they set none. */}}
+{{- define "usher.scrapeSeconds" -}}
+{{- $longest := 0.0 -}}
+{{- range list .metrics.serviceMonitor .metrics.podMonitor -}}
+{{- if and .enabled .endpoint -}}
+{{- $longest = maxf $longest (include "usher.seconds" (default 0 .endpoint.interval) | float64) -}}
+{{- end -}}
+{{- end -}}
+{{- ceil $longest | int -}}
+{{- end -}}
+
+{{/* A Prometheus duration, or a number of seconds if that is longer. Takes (list duration seconds). */}}
+{{- define "usher.atLeast" -}}
+{{- ternary (printf "%ds" (last .)) (first .) (gt (float64 (last .)) (include "usher.seconds" (first .) | float64)) -}}
+{{- end -}}
+
+{{/* A query for a counter's increase, in which a single event counts. increase() misses the first
+     sample of a series, so a new series counts whole: if its process is new too, or was scraped
+     without it. Otherwise only Prometheus is new. Takes (list selector range). */}}
+{{- define "usher.increase" -}}
+{{- $counter := first . -}}
+{{- $range := last . -}}
+({{ $counter }} and on (job, instance) (time() - process_start_time_seconds < {{ include "usher.seconds" $range }}))
+or (({{ $counter }} unless {{ $counter }} offset {{ $range }}) and on (job, instance) (up offset {{ $range }} == 1))
+or increase({{ $counter }}[{{ $range }}])
+{{- end -}}
+
+{{/* The share of its validity that a certificate has left when its renewal is overdue: three
+     quarters of the share at which it is due. Takes (list secondsLeftWhenDue validSeconds). */}}
+{{- define "usher.overdueShare" -}}
+{{- minf 0.25 (divf (mulf 0.75 (maxf 0 (first .))) (maxf 1 (last .))) | printf "%.3g" -}}
+{{- end -}}
+
+{{/* The same for the certificate agent, which renews with a third of the lifetime left, and backdates
+     by an hour. Takes (list lifetimeSeconds delaySeconds). */}}
+{{- define "usher.ownOverdueShare" -}}
+{{- include "usher.overdueShare" (list (subf (divf (first .) 3) (last .)) (addf (first .) 3600)) -}}
+{{- end -}}
+
 {{/* The alerts. `.own` selects this release's metrics and `.values` holds the chart's values.
      `above` and `below` are default thresholds, which users can override. */}}
 {{- define "usher.alerts" -}}
 {{- $own := .own -}}
+{{- $threeScrapes := mul 3 (include "usher.scrapeSeconds" .values) -}}
+{{- $short := include "usher.atLeast" (list "5m" $threeScrapes) -}}
+{{- $long := include "usher.atLeast" (list "10m" $threeScrapes) -}}
+{{- $webhooks := `name=~"(((pods|pod-updates|policies|withdrawals)[.])?(validate|mutate)|((start|closed)[.])?gate)[.]usher[.]dev"` -}}
+{{- $memoryLimit := include "usher.bytes" (dig "limits" "memory" "" (default dict .values.controller.resources)) -}}
 {{- $validating := .values.registration.validating.timeoutSeconds -}}
 {{- $mutating := .values.registration.mutating.timeoutSeconds -}}
 - alert: UsherWebhookAbsent
@@ -13,8 +57,13 @@
     {{ ternary "Writes of Evictions and EvictionRequests fail (failurePolicy Fail)." "Writes of Evictions and EvictionRequests are not validated (failurePolicy Ignore)." (eq .failurePolicy "Fail") }}
 - alert: UsherCrashes
   # Sidecars restart inside their containers, so container restart counts would miss them.
+  # A pod that was slow to start, or that has stopped, has a low average for 15 more minutes.
   expr: |-
-    min by (pod, endpoint) (avg_over_time(up{ {{- $own }}}[15m]))
+    min by (pod, endpoint) (
+      avg_over_time(up{ {{- $own }}}[15m])
+        and min_over_time(up{ {{- $own }}}[10m]) == 0
+        and up{ {{- $own }}}
+    )
   below: 0.9
   for: 15m
   severity: warning
@@ -22,15 +71,15 @@
   description: The other components keep running. Check the container's log.
 - alert: UsherWebhookErrors
   expr: |-
-    sum(rate(usher_webhook_errors_total{ {{- $own }},code=~"5.."}[5m]))
-      / sum(rate(usher_webhook_requests_total{ {{- $own }}}[5m]))
+    sum(rate(usher_webhook_errors_total{ {{- $own }},code=~"5.."}[{{ $short }}]))
+      / sum(rate(usher_webhook_requests_total{ {{- $own }}}[{{ $short }}]))
   above: 0.01
   for: 5m
   severity: critical
   summary: The Usher webhook is returning server errors.
   description: failurePolicy decides these requests. Check the webhook container's log.
 - alert: UsherWebhookOverloaded
-  expr: sum(rate(usher_webhook_shed_total{ {{- $own }}}[5m]))
+  expr: sum(rate(usher_webhook_shed_total{ {{- $own }}}[{{ $short }}]))
   above: 0
   for: 5m
   severity: warning
@@ -39,13 +88,14 @@
 {{- $timeouts := dict "validating" $validating "mutating" $mutating }}
 {{- if ne .values.gate "off" }}{{ $_ := set $timeouts "gate" .values.registration.gate.timeoutSeconds }}{{ end }}
 {{- range $webhook, $timeout := $timeouts }}
-{{- $slow := divf $timeout 2 }}
+{{- /* The histogram's last bound is 10 seconds, and no quantile exceeds it. */}}
+{{- $slow := minf 9 (divf $timeout 2) }}
 {{- /* The gate answers after a quarter of its timeout at the latest, or after 2.5 seconds. */}}
 {{- if eq $webhook "gate" }}{{ $slow = minf $slow (maxf 1.5 (divf $timeout 8)) }}{{ end }}
 - alert: UsherWebhookSlow
   expr: |-
     histogram_quantile(0.99, sum by (le) (
-      rate(usher_webhook_request_duration_seconds_bucket{ {{- $own }},webhook="{{ $webhook }}"}[5m])
+      rate(usher_webhook_request_duration_seconds_bucket{ {{- $own }},webhook="{{ $webhook }}"}[{{ $short }}])
     ))
   above: {{ $slow }}
   for: 5m
@@ -58,7 +108,7 @@
 - alert: UsherWebhookFailsOpen
   expr: |-
     sum by (name) (
-      increase(apiserver_admission_webhook_fail_open_count{name=~"(((pods|pod-updates|policies|withdrawals)[.])?(validate|mutate)|((start|closed)[.])?gate)[.]usher[.]dev"}[10m])
+      {{- include "usher.increase" (list (printf "apiserver_admission_webhook_fail_open_count{%s}" $webhooks) "10m") | nindent 6 }}
     )
   above: 0
   severity: warning
@@ -68,7 +118,7 @@
   # Uses API server metrics, because Usher cannot count calls that never arrive.
   expr: |-
     sum by (name) (
-      increase(apiserver_admission_webhook_rejection_count{name=~"(((pods|pod-updates|policies|withdrawals)[.])?(validate|mutate)|((start|closed)[.])?gate)[.]usher[.]dev",error_type="calling_webhook_error"}[10m])
+      {{- include "usher.increase" (list (printf `apiserver_admission_webhook_rejection_count{%s,error_type="calling_webhook_error"}` $webhooks) "10m") | nindent 6 }}
     )
   above: 0
   for: 5m
@@ -98,11 +148,11 @@
 {{- end }}
 {{- $holdWrites := list }}
 {{- if ne .values.gate "off" }}
-{{- $holdWrites = append $holdWrites (printf `increase(usher_webhook_gate_hold_write_failures_total{%s,kind!="Conflict"}[10m])` $own) }}
+{{- $holdWrites = append $holdWrites (printf `increase(usher_webhook_gate_hold_write_failures_total{%s,kind!="Conflict"}[%s])` $own $long) }}
 {{- end }}
 {{- if .values.controller.enabled }}
 {{- /* The controller also deletes holds, which another writer may have deleted first. */}}
-{{- $holdWrites = append $holdWrites (printf `increase(usher_controller_writes_total{%s,resource="evictionholds",result!~"ok|Conflict|Missing"}[10m])` $own) }}
+{{- $holdWrites = append $holdWrites (printf `increase(usher_controller_writes_total{%s,resource="evictionholds",result!~"ok|Conflict|Missing"}[%s])` $own $long) }}
 {{- end }}
 {{- with $holdWrites }}
 - alert: UsherHoldWritesFail
@@ -114,6 +164,16 @@
   summary: Usher keeps failing to write EvictionHolds.
   description: Pods are held without a limit. Run usher check, and read the drain's 429 for the cause.
 {{- end }}
+{{- $certificates := .values.certificates }}
+{{- $caLife := include "usher.seconds" $certificates.own.caLife }}
+{{- $overdue := 0.25 }}
+{{- if eq $certificates.source "own" }}
+{{- /* A certificate ends with its CA, and its renewal can wait for a new one. */}}
+{{- $leafLife := minf $caLife (include "usher.seconds" $certificates.own.leafLife) }}
+{{- $overdue = include "usher.ownOverdueShare" (list $leafLife (include "usher.seconds" $certificates.own.wait)) }}
+{{- else if eq $certificates.source "cert-manager" }}
+{{- $overdue = include "usher.overdueShare" (list (include "usher.seconds" $certificates.certManager.renewBefore) (include "usher.seconds" $certificates.certManager.duration)) }}
+{{- end }}
 - alert: UsherCertificateExpires
   expr: |-
     min(
@@ -121,13 +181,16 @@
         / (usher_webhook_certificate_not_after_timestamp_seconds{ {{- $own }}}
           - usher_webhook_certificate_not_before_timestamp_seconds{ {{- $own }}})
     )
-  below: 0.25
+  below: {{ $overdue }}
   for: 5m
   severity: critical
   summary: Usher's serving certificate expires soon.
   description: Renewal is overdue. API servers cannot call the webhook once it expires.
 - alert: UsherCertificateUnusable
-  expr: increase(usher_webhook_certificate_reload_failures_total{ {{- $own }}}[10m])
+  expr: |-
+    (
+      {{- include "usher.increase" (list (printf "usher_webhook_certificate_reload_failures_total{%s}" $own) $long) | nindent 6 }}
+    )
   above: 0
   severity: warning
   summary: The Usher webhook cannot load a new certificate.
@@ -140,7 +203,7 @@
         / (usher_certs_not_after_timestamp_seconds{ {{- $own }},certificate="ca"}
           - usher_certs_not_before_timestamp_seconds{ {{- $own }},certificate="ca"})
     )
-  below: 0.25
+  below: {{ include "usher.ownOverdueShare" (list $caLife 0) }}
   for: 5m
   severity: critical
   summary: Usher's CA certificate expires soon.
@@ -173,7 +236,8 @@
   summary: The Usher controller has no leader.
   description: Evictions of pods with responders do not progress. Check /readyz of the controller container.
 - alert: UsherTwoLeaders
-  expr: sum(usher_controller_lease_held{ {{- $own }}}) > 1
+  # A ServiceMonitor and a PodMonitor each give a pod its own series.
+  expr: sum(max by (pod, instance) (usher_controller_lease_held{ {{- $own }}})) > 1
   for: 2m
   severity: critical
   summary: More than one Usher controller reports being the leader.
@@ -192,7 +256,7 @@
   description: The controller's cache may be stale.
 - alert: UsherWorkFails
   # Conflicts from concurrent writes are normal.
-  expr: sum by (work, kind) (increase(usher_controller_failures_total{ {{- $own }},kind!="Conflict"}[10m]))
+  expr: sum by (work, kind) (increase(usher_controller_failures_total{ {{- $own }},kind!="Conflict"}[{{ $long }}]))
   above: 0
   for: 20m
   severity: warning
@@ -201,7 +265,7 @@
 - alert: UsherQueueSlow
   expr: |-
     histogram_quantile(0.99, sum by (work, le) (
-      rate(usher_controller_queue_wait_seconds_bucket{ {{- $own }}}[10m])
+      rate(usher_controller_queue_wait_seconds_bucket{ {{- $own }}}[{{ $long }}])
     ))
   above: 10
   for: 10m
@@ -209,27 +273,27 @@
   summary: A work queue of the Usher controller is slow ({{ "{{" }} $labels.work }}).
   description: The API server or an eviction webhook is slow, or controller.concurrency is too low.
 - alert: UsherEvictionOverdue
-  # 20 minutes for each unresponsive responder, and for the evictor. The metric omits wait policies.
+  # 20 minutes for each unresponsive responder, and for the evictor. After an abandoned drain, the
+  # evictor waits for gatePatience. The metric omits wait policies.
   expr: |-
     max by (target_namespace, reason) (
       usher_controller_oldest_active_eviction_seconds{ {{- $own }}
         {{- with .values.metrics.prometheusRule.ignoredNamespaces }},target_namespace!~"{{ join "|" . }}"{{ end }}}
     )
-  above: {{ mul (add1 (int .values.webhook.responseBudget)) 1200 }}
+  above: {{ add (mul (int .values.webhook.responseBudget) 1200) (max 1200 (include "usher.seconds" .values.controller.gatePatience | float64)) }}
   for: 5m
   severity: warning
   summary: An Eviction in namespace {{ "{{" }} $labels.target_namespace }} is overdue ({{ "{{" }} $labels.reason }}).
   description: Run usher status -n {{ "{{" }} $labels.target_namespace }} to see the cause.
 - alert: UsherObjectsPileUp
-  # The controller's memory is tested with this many objects and 20,000 pods.
-  expr: sum(usher_controller_stored_objects{ {{- $own }},resource=~"evictions|evictionrequests"})
-  above: 20000
+  # The default memory limit of 256Mi is tested with 20,000 of these objects and 20,000 pods.
+  expr: sum(max by (resource) (usher_controller_stored_objects{ {{- $own }},resource=~"evictions|evictionrequests"}))
+  above: {{ max 20000 (div (mul 20000 (int64 $memoryLimit)) 268435456) }}
   for: 15m
   severity: warning
   summary: Evictions and EvictionRequests are accumulating.
   description: Every controller replica caches them. Check controller.requestTTL and controller.orphanTTL.
-{{- with dig "limits" "memory" "" .values.controller.resources }}
-{{- with include "usher.bytes" . }}
+{{- with $memoryLimit }}
 - alert: UsherControllerMemory
   expr: max by (pod) (process_resident_memory_bytes{ {{- $own }},endpoint="control-health"})
   above: {{ int64 (mulf (float64 .) 0.85) }}
@@ -238,9 +302,19 @@
   summary: An Usher controller is close to its memory limit.
   description: All replicas cache the same objects and would be killed together. Raise the limit in controller.resources.
 {{- end }}
+{{- if .values.rbac.create }}
+- alert: UsherAdmissionPolicyMissing
+  expr: max by (policy) (usher_controller_admission_policy_missing{ {{- $own }}}) == 1
+  for: 5m
+  severity: critical
+  summary: The admission policy {{ "{{" }} $labels.policy }} does not limit Usher's permissions.
+  description: An upgrade or a rollback may have failed halfway. usher check names the cause and the remedy.
 {{- end }}
 - alert: UsherPlannedWriteRefused
-  expr: sum(increase(usher_controller_planned_writes_refused_total{ {{- $own }}}[10m]))
+  expr: |-
+    sum(
+      {{- include "usher.increase" (list (printf "usher_controller_planned_writes_refused_total{%s}" $own) $long) | nindent 6 }}
+    )
   above: 0
   severity: warning
   summary: The Usher controller planned an invalid write.
@@ -261,9 +335,9 @@
   summary: Pods on failed nodes in zone {{ "{{" }} $labels.zone }} are not being evicted.
   description: Evictions stopped because too many nodes failed. Unless this is a network partition, evict the pods manually.
 - alert: UsherNodePodsStay
-  # Allows for one responder that died with its node (20 minutes), plus a margin.
+  # Allows for the lead time and one responder that died with its node (20 minutes), plus a margin.
   expr: max(usher_controller_node_health_oldest_request_seconds{ {{- $own }}})
-  above: 1800
+  above: {{ add 1800 (include "usher.seconds" .values.controller.nodeHealth.lead | float64) }}
   for: 5m
   severity: warning
   summary: A pod on a failed or tainted node is overdue for eviction.

@@ -3,6 +3,8 @@
 {{- if $at.enabled }}
 {{- $own := printf `namespace="%s",job="%s-metrics"` .Release.Namespace (include "usher.fullname" .) }}
 {{- $alerts := include "usher.alerts" (dict "own" $own "values" .Values "failurePolicy" (include "usher.failurePolicy" (list . .Values.registration.validating.failurePolicy))) | fromYamlArray }}
+{{- /* One scrape can miss a change, such as a new leader. */}}
+{{- $twoScrapes := mul 2 (include "usher.scrapeSeconds" .Values) }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 {{ include "usher.metadata" (dict "root" . "labels" $at.labels) }}
@@ -19,7 +21,7 @@ spec:
             {{- range $side, $sign := dict "above" ">" "below" "<" }}
             {{- if hasKey $alert $side }} {{ $sign }} {{ dig "threshold" (get $alert $side) $mine | toJson }}{{ end }}
             {{- end }}
-          {{- with dig "for" .for $mine }}
+          {{- with dig "for" (and .for (include "usher.atLeast" (list .for $twoScrapes))) $mine }}
           for: {{ . }}
           {{- end }}
           labels:
