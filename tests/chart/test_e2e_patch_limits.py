@@ -160,7 +160,7 @@ def test_team_manages_its_own_policies_only_once_it_is_bound(release, tmp_path):
     eventually(lambda: team_may("create", "responderpolicies"), "the team is bound")
     policy = ("-f", str(ROOT / "examples/policies/jobs.yaml"), "--as=jane", "--as-group=shop-team")
     for command in ("apply", "get", "replace", "delete"):
-        kubectl(command, *policy, check=True)
+        kubectl(command, "-n", "shop", *policy, check=True)
     assert not team_may("create", "responderpolicies", "default")
     assert not team_may("create", "clusterresponderpolicies", "")
     assert not team_may("patch", "evictionholds")
