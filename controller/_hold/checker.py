@@ -1,12 +1,11 @@
 """Tells the controller's reconcilers whether a policy holds a pod, and records that they asked."""
 
+from collections.abc import Sequence
 from contextlib import suppress
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
-from time import monotonic
 from typing import Final
 
-from cachetools import TTLCache
 from prometheus_client import CollectorRegistry, Counter
 
 from cluster._hold.events import HoldEvents
@@ -17,8 +16,9 @@ from cluster.client import Cluster
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import EVICTION_REQUESTS
+from controller._hold.pod_cache import HeldPodCache
+from controller._hold.policies import only_keep_available
 from controller._hold.settings import WaitSettings
 from controller.eviction.caches import InformerCaches
 from controller.eviction.planning._policy_responders import policy_responders
@@ -29,19 +29,28 @@ from rules._hold.clock import reset_clocks
 from rules._hold.conditions import waiting_pod
 from rules._hold.limits import NOT_HELD, WaitDecision, hold_to_limit
 from rules._hold.node import NodeState
-from rules._hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
-from rules._hold.record import Clocks, EvictionHold, new_hold
+from rules._hold.phases import (
+    Attempt,
+    HoldInputs,
+    Source,
+    Step,
+    decide_hold,
+    record_attempt,
+    record_interval,
+)
+from rules._hold.record import Clocks, EvictionHold, is_recent, new_hold
 from rules._hold.requests import first_hold, is_open
 from rules._hold.responders import has_disruption_started, has_surge_ended
 from rules.api import Eviction, EvictionRequest, EvictionResponder, PodReference
 from rules.current_eviction import has_ended, relevant_eviction
 from rules.decode import DecodeError, decode
-from rules.facts import PodToEvict, PodToEvictLookup
+from rules.facts import PodToEvict
+from rules.policies import AnyPolicy
 from rules.request_metadata import GATE_REQUESTER, is_descheduler_request
 
 _CONTROLLER: Final = "usher-controller"
-_MAX_PODS: Final = 20_000
-_POD_SECONDS: Final = 900.0
+_RETRY_TIME: Final = timedelta(seconds=10)
+"""How long after a record is due the gate gets the retry to write it with."""
 
 
 def expired_waits_counter(registry: CollectorRegistry) -> Counter:
@@ -68,8 +77,7 @@ class WaitChecker:
         self._cluster = cluster
         self._view = view
         self._policies = policies
-        self._pods: TTLCache[str, object] = TTLCache(_MAX_PODS, _POD_SECONDS, monotonic)
-        """By UID, a pod until it changes, or the token of a read that is under way."""
+        self.pods = HeldPodCache(cluster, view.pods)
         self.holds = holds
         self.nodes = NodeReader(cluster, settings.reclaim_taints)
         self.events = events
@@ -81,7 +89,7 @@ class WaitChecker:
         other = WaitChecker(
             settings, self._cluster, self._view, self._policies, self.holds, self.events
         )
-        other._pods = self._pods
+        other.pods = self.pods
         return other
 
     async def selects(self, key: Key) -> bool:
@@ -90,33 +98,41 @@ class WaitChecker:
 
     async def responders(self, key: Key, *, has_surge: bool) -> tuple[EvictionResponder, ...]:
         """Return the built-in responders that the cached pod's wait policies need."""
+        selecting = await self._selecting_policies(key)
+        if not selecting or (entry := self._view.pods.get(key)) is None:
+            return ()
+        return policy_responders(selecting, entry.value.health.workload, has_surge=has_surge)
+
+    async def _selecting_policies(self, key: Key) -> Sequence[AnyPolicy]:
         try:
             policies = await self._policies.read_wait_policies(key.namespace)
         except Forbidden:  # the informer has logged it; evictions must go on
             return ()
         if not policies or (entry := self._view.pods.get(key)) is None:
             return ()
-        selecting = policies.selecting(dict(entry.value.labels))
-        return policy_responders(selecting, entry.value.health.workload, has_surge=has_surge)
+        return policies.selecting(dict(entry.value.labels))
 
-    async def check(self, key: Key, uid: str) -> WaitDecision:
+    async def check(self, key: Key, uid: str, *, is_cache_enough: bool = False) -> WaitDecision:
         """Like :meth:`attempt`, but read nothing for a pod that no policy concerns."""
         with suppress(ClusterFailure, DecodeError):
             if not self.holds.get(key.namespace, uid) and not await self.selects(key):
                 return NOT_HELD
-        return await self.attempt(key, uid)
+        return await self.attempt(key, uid, is_cache_enough=is_cache_enough)
 
-    async def attempt(self, key: Key, uid: str) -> WaitDecision:
+    async def attempt(self, key: Key, uid: str, *, is_cache_enough: bool = False) -> WaitDecision:
         """Decide for the pod's open requests, and record that in its hold.
 
-        A pod is released only on uncached reads. If they fail, it is held. Raises NotLeadingError.
+        A pod is released only on uncached reads. If they fail, it is held. A caller that
+        will not remove the pod on this answer passes ``is_cache_enough``. Raises NotLeadingError.
         """
         hold = self.hold_of(key, uid)
         try:
-            hold, inputs = await self._gather(key, hold)
+            # The end of a wait is recorded, and the gate's backstop relies on that record.
+            is_cache_enough = is_cache_enough and not hold.is_waiting
+            hold, inputs = await self._gather(key, hold, is_cache_enough=is_cache_enough)
             now = self._cluster.time.now()
             attempt = self._attempt_for(hold, inputs)
-            if attempt is None or record_attempt(hold, attempt, now) is hold:
+            if attempt is None or not _is_worth_a_write(hold, attempt, now):
                 return self._report(hold, decide_hold(hold, inputs, now))
             if not (hold.is_stored or await self.is_still_requested(hold)):
                 return decide_hold(hold, inputs, now)
@@ -131,7 +147,9 @@ class WaitChecker:
         decision = decide_hold(stored, inputs, now).without_limit("its hold was just deleted")
         return self._report(hold, decision)
 
-    async def check_since(self, key: Key, uid: str, since: datetime) -> WaitDecision:
+    async def check_since(
+        self, key: Key, uid: str, since: datetime, *, is_cache_enough: bool = False
+    ) -> WaitDecision:
         """Decide for a pod without a request, and store nothing.
 
         ``atMost`` counts from ``since``, unless the pod has a hold of its own. The pod is one that
@@ -143,9 +161,9 @@ class WaitChecker:
             clocks = Clocks(since, since, _CONTROLLER)
             hold = new_hold(key.namespace, PodReference(name=key.name, uid=uid), "", clocks)
         try:
-            if not await self.selects(key):
+            if only_keep_available(await self._selecting_policies(key)):
                 return NOT_HELD
-            hold, inputs = await self._gather(key, hold)
+            hold, inputs = await self._gather(key, hold, is_cache_enough=is_cache_enough)
         except (ClusterFailure, DecodeError) as error:
             return self._hold_after_error(hold, error)
         surplus = inputs.pod and inputs.pod._replace(workload="")
@@ -182,27 +200,6 @@ class WaitChecker:
             node=node or await self.nodes.get(pod.node, self._cluster.time.now())
         )
 
-    async def cached_pod(self, key: Key, uid: str) -> PodToEvict | None:
-        pod = self._pods.get(uid)
-        return pod if isinstance(pod, PodToEvict) else await self.read_pod(key, uid)
-
-    async def read_pod(self, key: Key, uid: str) -> PodToEvict | None:
-        """Read the pod uncached; None if it is gone."""
-        token = self._pods[uid] = object()
-        lookup = PodToEvictLookup(*key)
-        pod = await LookupClient(self._cluster).get_pod_to_evict(lookup, is_cache_enough=False)
-        pod = pod if pod is not None and pod.pod.uid == uid else None
-        if self._pods.get(uid) is token:  # else it has changed during the read
-            self._pods[uid] = pod
-        return pod
-
-    @property
-    def has_cached_pods(self) -> bool:
-        return bool(self._pods)
-
-    def forget_pod(self, uid: str) -> None:
-        self._pods.pop(uid, None)
-
     def open_requests(self, namespace: str, uid: str) -> list[EvictionRequest]:
         now = self._cluster.time.now()
         requests = (entry.value for entry in self._view.requests_of(namespace, uid))
@@ -223,13 +220,17 @@ class WaitChecker:
         eviction = relevant_eviction(each.value for each in self._view.evictions_of(namespace, uid))
         return eviction if eviction is not None and not has_ended(eviction) else None
 
-    async def _gather(self, key: Key, hold: EvictionHold) -> tuple[EvictionHold, HoldInputs]:
+    async def _gather(
+        self, key: Key, hold: EvictionHold, *, is_cache_enough: bool
+    ) -> tuple[EvictionHold, HoldInputs]:
         uid, now = hold.spec.pod.uid, self._cluster.time.now
-        if isinstance(pod := self._pods.get(uid), PodToEvict) and not self.holds.is_stale:
-            inputs = await self.inputs(key, pod)
-            if decide_hold(hold, inputs, now()).holds:
+        if self.pods.has(uid) and not self.holds.is_stale:
+            inputs = await self.inputs(key, await self.pods.get(key, uid))
+            decision = decide_hold(hold, inputs, now())
+            # A release despite an unmet condition is reported, so it is never a cached answer.
+            if decision.holds or (is_cache_enough and not decision.reason):
                 return hold, inputs
-        inputs = await self.inputs(key, await self.read_pod(key, uid))
+        inputs = await self.inputs(key, await self.pods.read(key, uid))
         decision = decide_hold(hold, inputs, now())
         rests_on_record = not decision.holds and (hold.is_stored or decision.reason)
         if (decision.clocks and self.holds.is_stale) or rests_on_record:
@@ -273,6 +274,19 @@ class WaitChecker:
         elif not before.status.expired:
             self.events.wait_expired(decision, objects)
         return decision
+
+
+def _is_worth_a_write(hold: EvictionHold, attempt: Attempt, now: datetime) -> bool:
+    """The controller stands in for a caller only if the gate has stopped recording its retries."""
+    new, status = record_attempt(hold, attempt, now), hold.status
+    if new is hold:
+        return False
+    without_call = new.with_status(
+        callers=status.callers, last_caller=status.last_caller, last_call_time=status.last_call_time
+    )
+    is_renewal = attempt.source is Source.CALL and hold.is_stored and without_call == hold
+    interval = record_interval(status, now) + _RETRY_TIME
+    return not (is_renewal and is_recent(interval, status.last_call_time, now))
 
 
 def needs_no_retry(request: EvictionRequest) -> bool:

@@ -137,14 +137,14 @@ class HoldReconciler:
     async def _is_leaving(self, key: Key, uid: str) -> bool:
         pods = self._core.view.pods
         if (pod := pods.get(key)) is None or pod.uid != uid:  # gone, or too new for the cache
-            return pods.was_deleted(uid) or await self._waits.read_pod(key, uid) is None
+            return pods.was_deleted(uid) or await self._waits.pods.read(key, uid) is None
         return pod.value.health.is_deleted or pod.value.health.phase in TERMINAL_PHASES
 
     async def _read_inputs(self, key: Key, hold: EvictionHold) -> HoldInputs:
         node, clocks = await self._read_node(hold), hold.status.clocks
         if not (clocks.policies or clocks.start_time):
             return HoldInputs(None, node)
-        pod = await self._waits.cached_pod(key, hold.spec.pod.uid)
+        pod = await self._waits.pods.get(key, hold.spec.pod.uid)
         return (await self._waits.inputs(key, pod, node))._replace(node=node)
 
     async def _read_node(self, hold: EvictionHold) -> NodeState:

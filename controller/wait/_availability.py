@@ -158,7 +158,8 @@ class AvailabilityAddOn(AddOn):
             await self._publish(called[uid], await self._with_last_place(called[uid], answer), now)
         for hold in evicted:
             await self._note_replacement(hold, workload)
-        nodes = {called[uid].hold.spec.node for uid, each in answers.items() if each.may_go_down}
+        alone = (uid for uid, each in answers.items() if each.protection is Protection.NONE)
+        nodes = {called[uid].hold.spec.node for uid in alone}
         return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
 
     def _workload(
@@ -217,7 +218,7 @@ class AvailabilityAddOn(AddOn):
 
     async def _read_inputs(self, hold: EvictionHold) -> HoldInputs:
         waits, key = self._core.waits, Key(hold.metadata.namespace, hold.spec.pod.name)
-        pod = await waits.cached_pod(key, hold.spec.pod.uid) if hold.is_open else None
+        pod = await waits.pods.get(key, hold.spec.pod.uid) if hold.is_open else None
         return await waits.inputs(key, pod)
 
     def _replica(self, pod: CachedPod) -> Replica:

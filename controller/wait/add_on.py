@@ -60,10 +60,10 @@ class WaitAddOn(AddOn):
 
     def on_pod_event(self, document: Encoded) -> None:
         """Recheck a waiting pod. This sees annotations too, which the pod cache drops."""
-        if not (self._waiting or self._prober or self._waits.has_cached_pods):
+        if not (self._waiting or self._prober or self._waits.pods):
             return
         metadata = decode_metadata(document)
-        self._waits.forget_pod(metadata.uid)
+        self._waits.pods.on_pod_event(metadata.uid, document)
         self._enqueue_pod(metadata.namespace, metadata.uid)
         if self._prober:
             self._prober.pod_changed(metadata.uid)
