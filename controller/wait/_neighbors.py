@@ -14,7 +14,6 @@ _ARRIVAL_SECONDS: Final = 2.5
 """A drain's first calls have all arrived after a pause of this length. kubectl retries after 5."""
 _CACHE_SECONDS: Final = 1.0
 """Many pods of a node may go last, and each of them needs the decisions for all the others."""
-_MAX_PODS: Final = 20_000
 _MAX_NODES: Final = 5000
 
 
@@ -25,13 +24,15 @@ class Neighbors:
         self._called: set[Key] = set()
         """The keys of the open records."""
         self._arrivals: TTLCache[str, None] = TTLCache(_MAX_NODES, _ARRIVAL_SECONDS, monotonic)
-        self._decisions: TTLCache[Key, list[HeldNeighbor]] = TTLCache(
-            _MAX_PODS, _CACHE_SECONDS, monotonic
+        self._decisions: TTLCache[str, dict[Key, list[HeldNeighbor]]] = TTLCache(
+            _MAX_NODES, _CACHE_SECONDS, monotonic
         )
+        """By node, and then by the key of the record."""
 
     def hold_changed(self, key: Key) -> None:
-        self._decisions.pop(key, None)
         hold = self._holds.get(*key)
+        if hold is not None:
+            self._decisions.get(hold.spec.node, {}).pop(key, None)
         if hold is None or not hold.is_open:
             self._called.discard(key)
         elif key not in self._called:
@@ -48,10 +49,10 @@ class Neighbors:
 
     async def held_on(self, node: str) -> list[HeldNeighbor]:
         """Raises ClusterFailure and DecodeError."""
-        held = []
+        held, decisions = [], self._decisions.setdefault(node, {})
         for key in self._holds.keys_on_node(node):
-            if (decision := self._decisions.get(key)) is None:
-                decision = self._decisions[key] = await self._decide(key)
+            if (decision := decisions.get(key)) is None:
+                decision = decisions[key] = await self._decide(key)
             held += decision
         return held
 

@@ -23,6 +23,8 @@ _ARRIVAL_LIMIT: Final = timedelta(minutes=1)
 """How long a pod awaits the drain's other calls if the leader stops. A takeover is shorter."""
 _RENEWAL_TIME: Final = timedelta(seconds=30)
 """A limit that moves with the time is written again only this long before it would pass."""
+_TOLERANCE: Final = timedelta(minutes=1)
+"""How far the stored limit of a pod that may yet be saved can differ from its neighbors'."""
 
 
 class HeldNeighbor(NamedTuple):
@@ -68,16 +70,21 @@ def plan_last_place(
         return None
     now, stored = now.replace(microsecond=0), hold.status.workload.last
     hold = record_answer(hold, answer, inputs, now)
-    awaited = [each for each in neighbors if _must_wait_for(hold, each, now)]
+    workload = hold.status.workload
+    awaited = _awaited_neighbors(hold, neighbors, now)
     if awaited:
         latest = max(awaited, key=lambda each: (each.limit, each.pod))
         place = LastPlace(latest.pod, latest.limit)
-        place = _keep_stored(stored, place, now) if latest.is_provisional else place
-    elif are_calls_arriving and not hold.status.workload.takes_turns:
+        may_be_saved = workload.takes_turns or (workload.is_surged and not inputs.has_surge_ended)
+        if stored and (may_be_saved or are_calls_arriving) and _is_close(stored, place, now):
+            place = stored
+        elif latest.is_provisional:
+            place = _keep_stored(stored, place, now)
+    elif are_calls_arriving and not workload.takes_turns:
         place = _keep_stored(stored, LastPlace("", now + _ARRIVAL_LIMIT), now)
     else:
         return None
-    if hold.status.workload.takes_turns:
+    if workload.takes_turns:
         own_limit = _own_decision(hold, inputs, now).until
         if own_limit is not None and own_limit >= place.limit_time:
             return None
@@ -90,11 +97,13 @@ def _is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
     return is_cordoned or hold.status.cordoned or hold.status.deferred
 
 
-def _must_wait_for(hold: EvictionHold, neighbor: HeldNeighbor, now: datetime) -> bool:
-    """A tool that calls for this pod alone may not turn to the neighbor until this one is gone."""
-    if neighbor.pod == _pod_name(hold) or neighbor.workload == _workload_name(hold):
-        return False
-    return neighbor.limit > now and neighbor.called_until >= last_call_time(hold.status, now)
+def _awaited_neighbors(
+    hold: EvictionHold, neighbors: Iterable[HeldNeighbor], now: datetime
+) -> list[HeldNeighbor]:
+    """A tool that calls for this pod alone may not turn to a neighbor until this one is gone."""
+    pod, workload, called = _pod_name(hold), _workload_name(hold), last_call_time(hold.status, now)
+    others = (each for each in neighbors if each.pod != pod and each.workload != workload)
+    return [each for each in others if each.limit > now and each.called_until >= called]
 
 
 def _keep_stored(stored: LastPlace | None, place: LastPlace, now: datetime) -> LastPlace:
@@ -102,6 +111,12 @@ def _keep_stored(stored: LastPlace | None, place: LastPlace, now: datetime) -> L
     if stored is None or stored.after != place.after:
         return place
     return stored if now + _RENEWAL_TIME <= stored.limit_time <= place.limit_time else place
+
+
+def _is_close(stored: LastPlace, place: LastPlace, now: datetime) -> bool:
+    """Spare a write for each pod of the node that the drain calls for, or that leaves."""
+    is_lasting = bool(stored.after) and now + _RENEWAL_TIME <= stored.limit_time
+    return is_lasting and abs(place.limit_time - stored.limit_time) <= _TOLERANCE
 
 
 def _own_decision(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDecision:

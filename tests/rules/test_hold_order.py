@@ -152,6 +152,31 @@ def test_single_pod_awaits_the_other_calls_of_its_drain():
     assert plan(NO_ROOM, arriving=True) is None
 
 
+@pytest.mark.parametrize(
+    ("answer", "arriving", "minutes", "is_kept"),
+    [
+        (SURGED, False, 61, True),
+        (SURGED, False, 59, True),
+        (SURGED, False, 62, False),
+        (NO_ROOM, False, 61, True),
+        (ALONE, True, 61, True),
+        (ALONE, False, 61, False),
+    ],
+)
+def test_stored_place_stays_while_it_is_close_unless_the_pod_waits_for_it(
+    answer, arriving, minutes, is_kept
+):
+    other = job()._replace(pod="shop/zebra", limit=at(minutes))
+    place = plan(answer, other, hold=last(answer), arriving=arriving)
+    assert place == (AFTER_JOB if is_kept else LastPlace("shop/zebra", at(minutes)))
+
+
+def test_close_place_is_renewed_before_it_passes():
+    place = LastPlace("shop/other", at(0) + 20 * SECOND)
+    other = job()._replace(limit=at(1))
+    assert plan(SURGED, other, hold=last(SURGED, place=place)).limit_time == at(1)
+
+
 def test_pod_that_goes_last_neither_prevents_nor_prolongs_the_pause_of_a_scale_down():
     held = inputs("job", node=SCALED_DOWN)
     seen = serving(node=SCALED_DOWN, has_surge_ended=True)
