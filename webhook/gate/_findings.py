@@ -12,6 +12,7 @@ from rules.api import Intent, PodReference
 from rules.callers import EVICTORS
 from rules.delete_options import DeleteOptions
 from rules.facts import PodToEvict
+from rules.policies import SURGE_RESPONDER
 from rules.request import User
 from rules.request_metadata import GATE_REQUESTER, RETRY_WINDOW
 from webhook.gate._states import WaitState
@@ -173,6 +174,13 @@ def predecessor(
     return None
 
 
+def _needs_only_a_replacement(findings: Findings) -> bool:
+    """Surge checks the pod's policies again before it removes the pod."""
+    names = [each.name for each in findings.found.responders]
+    is_requested_by_policy = findings.wait.surge_until is not None and not findings.wait.reason
+    return is_requested_by_policy and names == [SURGE_RESPONDER]
+
+
 def needs_uncached_read(call: EvictionCall, findings: Findings, earlier: list[EarlierCall]) -> bool:
     """Whether a stale copy of the pod could end its protection, or start or stop its responders."""
     if predecessor(call, earlier, findings.target):
@@ -183,5 +191,5 @@ def needs_uncached_read(call: EvictionCall, findings: Findings, earlier: list[Ea
         return True
     if findings.awaits_responders and call.caller is not CallerKind.EVICTOR:
         may_start = findings.progress.state in (EvictionState.UNASKED, EvictionState.REQUESTED)
-        return findings.is_selected and may_start
+        return findings.is_selected and may_start and not _needs_only_a_replacement(findings)
     return findings.is_protected or bool(earlier) or findings.progress.own is not None

@@ -1,7 +1,7 @@
 """Gather what the gate's decision depends on, from the cheapest source that is safe.
 
 The caches alone can hold a retry, and a cached pod can show that nothing protects it. A protected
-pod is admitted, and its responders are started, only after an uncached read.
+pod is admitted, and responders that may disrupt it are started, only after an uncached read.
 
 A slow API server must not keep a pod past its limit, so a call reads in at most three rounds, each
 of concurrent reads:
@@ -14,6 +14,7 @@ of concurrent reads:
 import asyncio
 from contextlib import suppress
 from datetime import datetime
+from functools import partial
 from time import monotonic
 from typing import Final
 
@@ -177,6 +178,10 @@ class Gatherer:
     def _is_queued(self, call: EvictionCall) -> bool:
         return self._settings.gate_slots and call.caller is not CallerKind.EVICTOR
 
+    def _is_surged(self, call: EvictionCall, target: PodToEvict) -> bool:
+        hold = self._cache.holds.get(call.namespace, target.pod.uid)
+        return hold is not None and hold.status.workload.is_surged
+
     def _earlier_calls(self, call: EvictionCall) -> list[EarlierCall]:
         key = call.namespace, call.name
         return earlier_calls(
@@ -200,18 +205,19 @@ class Gatherer:
         self, call: EvictionCall, reads: CallReads, cached: Findings
     ) -> Findings:
         """Assess the pod again. The findings for the ``cached`` pod say what else to read now."""
-        pause_read = reads.once("pause", self._uncached.pause_reason)
+        if _is_held_by_pause(call, cached):
+            self._read_pause(reads)
         if cached.hold and _may_have_to_wait(cached) and not cached.wait.holds:
             self._read_hold(reads, cached.hold)
         node = cached.target.node if cached.target else ""
         if node and predecessor(call, self._earlier_calls(call), cached.target):
             self._read_cordon_time(reads, node)
         target = await self._uncached.get_pod(PodToEvictLookup(call.namespace, call.name))
-        pause = await pause_read
         if await self._is_retry_for_replaced_pod(call, reads, target):
             return Findings(ClassifiedPod(PodState.REPLACED))
         findings = await self._assess(call, reads, target, is_final=True)
-        if pause is not None and _is_held_by_pause(call, findings):
+        pause = await self._read_pause(reads) if _is_held_by_pause(call, findings) else None
+        if pause is not None:
             paused = ClassifiedPod(PodState.PAUSED, problem=messages.paused_message(pause))
             return findings._replace(found=paused)
         is_free = findings.wait_state is not WaitState.HOLDS
@@ -250,9 +256,12 @@ class Gatherer:
         # The gate does the wait responder's work itself, if it can see the policies.
         if [each.name for each in found.responders] == [WAIT_RESPONDER] and not warning:
             found = found._replace(state=PodState.PLAIN)
-        pdb_read = None
-        if found.state is PodState.PLAIN and target.is_running and self._is_queued(call):
-            pdb_read = reads.once(("pdb", is_final), self._pdbs.shared_pdb, call, target)
+        read_pdb = partial(reads.once, ("pdb", is_final), self._pdbs.shared_pdb, call, target)
+        may_need_slot = (
+            found.state is PodState.PLAIN and target.is_running and self._is_queued(call)
+        )
+        if may_need_slot and not self._is_surged(call, target):
+            read_pdb()  # beside the other reads
         pod = PodReference(name=call.name, uid=target.pod.uid)
         await reads.once(("outcome", pod.uid), self._cache.confirm_outcome, call.namespace, pod)
         sync_problem = self._cache.not_ready_reason()
@@ -262,7 +271,7 @@ class Gatherer:
         if findings.wait.surge_until and found.state is PodState.PLAIN:
             found = ClassifiedPod(PodState.GUARDED, (SURGE,))
             findings = findings._replace(found=found)
-        elif pdb_read and (pdb := await pdb_read):
+        elif may_need_slot and (pdb := await read_pdb()):
             found = found._replace(state=PodState.GUARDED)
             findings = findings._replace(found=found, shared_pdb=pdb)
         if sync_problem and (found.state is PodState.GUARDED or policies):
@@ -281,6 +290,9 @@ class Gatherer:
                 # A role written for an earlier release lacks this permission, and drains must end.
                 return (), f"Usher's gate ignores policies: {denial.explanation}"
         return policies.selecting(target.labels), ""
+
+    def _read_pause(self, reads: CallReads) -> asyncio.Task[str | None]:
+        return reads.once("pause", self._uncached.pause_reason)
 
     def _read_hold(self, reads: CallReads, hold: EvictionHold) -> asyncio.Task[EvictionHold]:
         return reads.once(("hold", hold.metadata.name), self._cache.holds.refresh, hold)

@@ -9,6 +9,7 @@ from cluster._hold.events import HoldEvents
 from cluster.event import pod_reference
 from cluster.recorder import Record
 from rules.api import PodReference
+from rules.policies import SURGE_RESPONDER
 from rules.times import format_duration
 from webhook.gate.decision import EvictionState
 from webhook.gate.metrics import GateMetrics
@@ -72,6 +73,8 @@ class RequestTracker:
             return
         if progress.state is not EvictionState.EVICTING:
             why = "The Eviction failed"
+        elif list(request.responders) == [SURGE_RESPONDER]:
+            return  # surge has deleted the pod, or has said in an Event why it has not
         else:
             why = "The responders finished" if request.responders else "The pod got its slot"
         text = f"{why} after {format_duration(waited)}; the caller's next retry is admitted."
