@@ -1,7 +1,9 @@
 """Tells surge what holds a pod and who evicts it, from the controller's shared state."""
 
+import asyncio
 from contextlib import suppress
 from datetime import datetime
+from time import monotonic
 from typing import Final
 
 from cachetools import LRUCache
@@ -9,11 +11,14 @@ from cachetools import LRUCache
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
+from controller._hold.policies import only_keep_available
 from controller.add_on import AddOnContext
 from controller.eviction.planning.events import object_reference
 from controller.gate.queue_inputs import to_eviction_candidate
+from controller.surge.deployments import ReplicaPod
 from rules._hold.limits import WaitDecision
 from rules.api import EvictionRequest
+from rules.decode import DecodeError
 from rules.policies import SURGE_RESPONDER
 from rules.request_metadata import (
     AUTOSCALER_ANNOTATION,
@@ -26,6 +31,8 @@ from rules.request_metadata import (
 from rules.times import format_time
 
 _MAX_HELD_PODS: Final = 4096
+_QUICK_STOP_SECONDS: Final = 5.0
+_STOP_POLL_SECONDS: Final = 0.25
 
 
 class PodStates:
@@ -34,16 +41,18 @@ class PodStates:
         self._held: LRUCache[str, bool] = LRUCache(_MAX_HELD_PODS)
         """The UIDs of the pods without a request that a policy held at the last check."""
 
-    async def find_hold(self, pod: Key, uid: str, since: datetime | None = None) -> str:
+    async def find_hold(
+        self, pod: Key, uid: str, since: datetime | None = None, *, is_cache_enough: bool = False
+    ) -> str:
         """Return why a wait policy holds the pod, or "". Report a hold that ``atMost`` ends.
 
         ``since`` starts the clock of a pod without a request.
         """
         waits = self._core.waits
         if since is None:
-            decision = await waits.check(pod, uid)
+            decision = await waits.check(pod, uid, is_cache_enough=is_cache_enough)
             return decision.message if decision.holds else ""
-        decision = await waits.check_since(pod, uid, since)
+        decision = await waits.check_since(pod, uid, since, is_cache_enough=is_cache_enough)
         if decision.holds:
             self._held[uid] = True
             return decision.message
@@ -51,21 +60,42 @@ class PodStates:
             waits.events.wait_expired(decision, [object_reference("v1", "Pod", pod, uid)])
         return ""
 
+    async def needs_only_a_replacement(self, pod: ReplicaPod) -> bool:
+        """Whether no policy but ``keepAvailable`` selects this version of the pod."""
+        try:
+            policies = await self._core.policies.read_wait_policies(pod.metadata.namespace)
+        except (ClusterFailure, DecodeError):
+            return False
+        return only_keep_available(policies.selecting(pod.metadata.labels))
+
     async def is_unneeded(self, pod: Key, uid: str) -> bool:
         """Whether ``keepAvailable`` has added surge to a pod that needs no replacement."""
         if self._lists_surge(pod.namespace, uid):
             return False
         waits = self._core.waits
         hold = waits.hold_of(pod, uid)
-        with suppress(ClusterFailure):
-            hold = await waits.holds.refresh(hold)
+        if not hold.status.workload.is_surged:  # the cache may not show the answer yet
+            with suppress(ClusterFailure):
+                hold = await waits.holds.refresh(hold)
         return not hold.status.workload.is_surged
 
     async def policy_limit(self, pod: Key, uid: str) -> WaitDecision | None:
         """Return the decision that limits a replacement, if ``keepAvailable`` has asked for it."""
         if self._lists_surge(pod.namespace, uid):
             return None
-        return await self._core.waits.check(pod, uid)
+        return await self._core.waits.check(pod, uid, is_cache_enough=True)
+
+    async def await_quick_stop(self, namespace: str, uid: str) -> None:
+        """Briefly wait until a replaced pod is gone, unless it has responders of its own.
+
+        Otherwise the evictor gets a turn in which it has nothing to do, at the cost of two writes.
+        """
+        now, deadline = self._core.cluster.time.now(), monotonic() + _QUICK_STOP_SECONDS
+        while monotonic() < deadline:
+            pods = self._core.view.pods.find("uid", (namespace, uid))
+            if not pods or to_eviction_candidate(pods[0], now).responders:
+                return
+            await asyncio.sleep(_STOP_POLL_SECONDS)
 
     def _lists_surge(self, namespace: str, uid: str) -> bool:
         """Whether surge is among the pod's own responders. In doubt, it is."""

@@ -2,6 +2,7 @@
 
 from cluster.store import Change
 from controller.add_on import AddOn, AddOnContext
+from controller.eviction.caches import PodCacheEntry
 from controller.surge._pod_states import PodStates
 from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 from rules.decode import Encoded
@@ -22,6 +23,7 @@ class SurgeAddOn(AddOn):
             core.enqueue,
             states.find_hold,
             states,
+            has_watch=True,
         )
         self.handlers = self._reconciler.handlers
 
@@ -34,6 +36,11 @@ class SurgeAddOn(AddOn):
     def on_pod_event(self, document: Encoded) -> None:
         self._reconciler.on_pod_event(document)
 
+    def pod_changed(self, change: Change[PodCacheEntry]) -> None:
+        if change.old and not change.new:
+            self._reconciler.on_pod_deleted(change.old.uid)
+
     def pdb_changed(self, change: Change[DisruptionBudget]) -> None:
         if entry := change.new or change.old:
-            self._reconciler.on_pdb_change(entry.key.namespace)
+            versions = [each.value for each in change if each]
+            self._reconciler.on_pdb_change(entry.key.namespace, versions)

@@ -1,7 +1,8 @@
-"""Reads the surge planner's input directly from the API server, so that it is never stale."""
+"""Reads the surge planner's input directly from the API server."""
 
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import suppress
+from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 import structlog
@@ -44,6 +45,8 @@ from rules.times import ZERO
 
 _CACHE_SIZE: Final = 4096
 _CACHE_SECONDS: Final = 10.0
+_AUTOSCALER_LIST_TIME: Final = timedelta(seconds=2)
+"""For how long one list shows which Deployments of a namespace have no autoscaler."""
 _CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 _REVISION: Final = "deployment.kubernetes.io/revision"
 
@@ -66,6 +69,11 @@ class ObservedDeployment(NamedTuple):
     """Identifies the pod template."""
 
 
+class _AutoscalerTargets(NamedTuple):
+    time: datetime
+    names: frozenset[str]
+
+
 class Reader:
     """Reads Deployments with their pods and autoscalers. Every method raises ClusterFailure."""
 
@@ -78,6 +86,8 @@ class Reader:
         """Whether only one node can mount the PersistentVolumeClaim."""
         self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
         """The controller of each ReplicaSet, by the ReplicaSet's UID."""
+        self._autoscaled: LRUCache[str, _AutoscalerTargets] = LRUCache(_CACHE_SIZE)
+        """By namespace."""
 
     async def find_deployment(self, pod: Key, uid: str) -> OwnerReference | ReplacementProblem:
         """Return the pod's Deployment, or why it has none. Raises NotFound without the pod."""
@@ -90,6 +100,11 @@ class Reader:
             return unsupported_owner_problem(owner if owner.name else replica_set)
         return owner
 
+    def is_owned_by(self, replica_set: OwnerReference, deployment_uid: str) -> bool:
+        """Whether an earlier read has shown that the ReplicaSet belongs to the Deployment."""
+        owner = self._owners.get(replica_set.uid)
+        return owner is not None and owner.uid == deployment_uid
+
     async def read_deployment(
         self, key: Key, uid: str, surge: model.Surge | None = None
     ) -> ObservedDeployment | None:
@@ -98,19 +113,15 @@ class Reader:
         With a stored ``surge``, a deleted Deployment is returned without pods instead, because its
         autoscaler may outlive it and must still be restored.
         """
-        try:
-            live = await self._cluster.get(DEPLOYMENTS, key)
-        except NotFound:
-            live = {}
-        found = decode(DeploymentObject, live)
-        if found.metadata.uid != uid:
+        if (live := await self.read_document(key, uid)) is None:
             return await self._read_without_deployment(key, surge.replicas.users) if surge else None
+        found = decode(DeploymentObject, live)
         # Read PDBs before pods, so that no PDB counts a pod as healthy that still looks unready.
         pages = self._cluster.encoded_pages(DISRUPTION_BUDGETS, key.namespace)
         pdbs = [decode(DisruptionBudget, each) async for page in pages for each in page.items]
         pods = await self._list_owned_pods(key.namespace, found)
         active = [pod for pod in pods if pod.is_active]
-        document = await self._find_autoscaler(key)
+        document = await self.find_autoscaler(key)
         autoscaler = decode(AutoscalerObject, document) if document else None
         planned = summarize_deployment(found, pods, autoscaler, self._cluster.time.now())._replace(
             spreads=[each async for each in self._spread_constraints(active)],
@@ -126,9 +137,17 @@ class Reader:
             found.metadata.annotations.get(_REVISION, ""),
         )
 
+    async def read_document(self, key: Key, uid: str) -> Document | None:
+        """Read only the Deployment itself, or return None if it was deleted."""
+        try:
+            live = await self._cluster.get(DEPLOYMENTS, key)
+        except NotFound:
+            return None
+        return live if decode(MetadataOnlyObject, live).metadata.uid == uid else None
+
     async def _read_without_deployment(self, key: Key, replicas: int) -> ObservedDeployment:
         """Read the HPA of a deleted Deployment, which appears with ``replicas`` and no pods."""
-        document = await self._find_autoscaler(key)
+        document = await self.find_autoscaler(key)
         autoscaler = decode(AutoscalerObject, document) if document else None
         gone = DeploymentObject(spec=DeploymentSpec(replicas=replicas))
         summary = summarize_deployment(gone, (), autoscaler, self._cluster.time.now())
@@ -277,10 +296,20 @@ class Reader:
             )
         return self._owners[replica_set.uid]
 
-    async def _find_autoscaler(self, deployment: Key) -> Document | None:
-        if self._has_autoscalers:
-            async for page in self._cluster.pages(AUTOSCALERS, deployment.namespace):
-                for each in page.items:
-                    if decode(AutoscalerObject, each).targets_deployment(deployment.name):
-                        return each
+    async def find_autoscaler(self, deployment: Key) -> Document | None:
+        if not self._has_autoscalers:
+            return None
+        now, last = self._cluster.time.now(), self._autoscaled.get(deployment.namespace)
+        is_recent = last and abs(now - last.time) < _AUTOSCALER_LIST_TIME
+        if last and is_recent and deployment.name not in last.names:
+            return None
+        names = set()
+        async for page in self._cluster.pages(AUTOSCALERS, deployment.namespace):
+            for each in page.items:
+                autoscaler = decode(AutoscalerObject, each)
+                if autoscaler.targets_deployment(deployment.name):
+                    self._autoscaled.pop(deployment.namespace, None)
+                    return each
+                names.add(autoscaler.spec.target.name)
+        self._autoscaled[deployment.namespace] = _AutoscalerTargets(now, frozenset(names))
         return None

@@ -1,11 +1,11 @@
 """Reconciles surging Deployments: read, plan, make one write, and repeat.
 
-Plans depend only on fresh reads and the stored state, so a crash loses nothing. A Deployment is
-requeued when a turn starts or ends and when one of its pods or a PDB of its namespace changes.
+Plans depend only on the cluster and the stored state, so a crash loses nothing. A Deployment is
+requeued when a turn starts or ends and when one of its pods or PDBs changes.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final, TypeAlias
@@ -26,15 +26,16 @@ from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
-from controller.surge._autoscaler_owner import AutoscalerOwner, read_autoscaler_owner
 from controller.surge._field_owners import field_owners
 from controller.surge._interference import Interference
 from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._keda import SetMinReplicaCount, minimum_not_restored_event
+from controller.surge._messages import REPLACED_MESSAGE
+from controller.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
 from controller.surge._pdbs import PdbMargin, without_surge
 from controller.surge._pod_states import PodStates
 from controller.surge._rejected_minimum import RETRY_TIME, RaisedMinimum, minimum_restored_by
-from controller.surge.deployments import MetadataOnlyObject, ReplicaPod, controller_of
+from controller.surge.deployments import MetadataOnlyObject, ReplicaPod
 from controller.surge.events import (
     no_replacement_event,
     replacement_events,
@@ -50,6 +51,7 @@ from controller.surge.model import (
     SetMinReplicas,
     SetReplicas,
     Surge,
+    SurgePlan,
 )
 from controller.surge.ownership import replicas_field_manager
 from controller.surge.plan import plan
@@ -58,11 +60,11 @@ from controller.surge.registration import SurgePolicyManager
 from controller.surge.store import SurgeStore
 from controller.surge.writer import SurgeWriter
 from rules.decode import DecodeError, Encoded, decode
-from rules.pdbs import find_pdb_denial, pdbs_for_pod
+from rules.pdbs import DisruptionBudget, find_pdb_denial, pdbs_for_pod
 from rules.states import HEARTBEAT_DEADLINE
 
 RESYNC_INTERVAL: Final = timedelta(seconds=10)
-"""The resync interval, which catches timeouts and replica changes by other clients."""
+"""The resync interval, which catches timeouts and the changes that no watch reports."""
 _DEBOUNCE_SECONDS: Final = 0.2
 _PDB_DEBOUNCE_SECONDS: Final = 2.0
 _LAST_POD_SECONDS: Final = 2.0
@@ -76,6 +78,7 @@ _ABANDONED: Final = "cluster-autoscaler has given up on the node, so a replaceme
 
 ReportProgress: TypeAlias = Callable[[str], Awaitable[None]]
 """Reports a progress message in the Eviction's status."""
+_WorkloadWrite: TypeAlias = SetReplicas | SetMinReplicas | SetMinReplicaCount | SetDeletionCost
 
 _log = structlog.get_logger()
 
@@ -115,6 +118,7 @@ class _WaitingTurn:
     """Since when cluster-autoscaler no longer drains the pod's node."""
     limit_text: str = ""
     """Names the limit of a policy that has asked for the replacement."""
+    is_replaced: bool = False
 
     async def report_progress(self, message: str) -> None:
         """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
@@ -138,7 +142,7 @@ class _WaitingTurn:
 class SurgeReconciler:
     """Scales Deployments up and back down to replace the pods to evict, on the leader only."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - a released signature
         self,
         settings: SurgeSettings,
         cluster: Cluster,
@@ -148,11 +152,15 @@ class SurgeReconciler:
         add: Callable[[WorkItem, float], None],
         find_hold: Callable[[Key, str], Awaitable[str]] | None = None,
         states: PodStates | None = None,
+        *,
+        has_watch: bool = False,
     ) -> None:
         """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay.
 
-        ``find_hold(pod, uid)`` returns why a wait policy holds the pod, or "".
+        ``find_hold(pod, uid)`` returns why a wait policy holds the pod, or "". ``has_watch`` says
+        that the caller reports all events of pods and PDBs. Otherwise, every pass reads them.
         """
+        self._has_watch = has_watch
         self._find_hold = find_hold
         self._states = states
         self._settings = settings
@@ -163,8 +171,13 @@ class SurgeReconciler:
         self._enqueue = add
         self._store = SurgeStore(cluster, settings.memory)
         self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers)
-        self._writer = SurgeWriter(cluster)
-        self._karpenter = KarpenterMarker(cluster, lead, states, add)
+        self._observer = DeploymentObserver(
+            cluster, self._reader, has_autoscalers=settings.has_autoscalers
+        )
+        self._writer = SurgeWriter(cluster, self._observer.note_written_pod)
+        self._karpenter = KarpenterMarker(
+            cluster, lead, states, add, self._observer.note_written_pod
+        )
         self._registration = SurgePolicyManager(cluster, settings.memory.name, settings.pods)
         self._waiters: dict[str, _WaitingTurn] = {}
         """By the UID of the pod."""
@@ -218,6 +231,7 @@ class SurgeReconciler:
     def stop(self) -> None:
         """Stop tracking Deployments after a pause or the loss of the Lease."""
         self._items.clear()
+        self._observer.clear()
         self._interference.clear()
         self._metrics.running.set(0)
 
@@ -231,20 +245,21 @@ class SurgeReconciler:
             return  # the informer logs it
         if metadata.deletion_timestamp:
             self._deletions[metadata.namespace] = True
-        # ReplicaSets are named after their Deployments. A wrong guess only delays the requeue.
-        name = controller_of(metadata).name.rpartition("-")[0]
-        for item in tuple(self._items):
-            if item.key == (metadata.namespace, name):
-                self._enqueue(item, _DEBOUNCE_SECONDS)
+        for item in self._observer.on_pod_event(metadata, document):
+            self._enqueue(item, _DEBOUNCE_SECONDS)
 
-    def on_pdb_change(self, namespace: str) -> None:
-        """Requeue the namespace's Deployments whose pods the PDB may have held or released."""
-        for item in self._items:
-            if item.key.namespace == namespace:
-                self._enqueue(item, _PDB_DEBOUNCE_SECONDS)
+    def on_pod_deleted(self, uid: str) -> None:
+        for item in self._observer.on_pod_deleted(uid):
+            self._enqueue(item, _DEBOUNCE_SECONDS)
+
+    def on_pdb_change(self, namespace: str, versions: Collection[DisruptionBudget] = ()) -> None:
+        """Requeue the Deployments whose pods the PDB, in any of its ``versions``, selects."""
+        for item in self._observer.on_pdb_change(namespace, versions):
+            self._enqueue(item, _PDB_DEBOUNCE_SECONDS)
 
     def _enqueue_deployment(self, item: WorkItem) -> None:
         self._items.add(item)
+        self._observer.invalidate(item)  # the watch may not have reported a new turn's pod yet
         self._enqueue(item, 0.0)
 
     # --- responder turns ------------------------------------------------------------------------
@@ -269,6 +284,10 @@ class SurgeReconciler:
         if problem:
             self._metrics.given_up.labels(problem.reason).inc()
             self._record(no_replacement_event(problem), [object_reference("v1", "Pod", pod, uid)])
+        elif waiter.is_replaced:
+            await tell(REPLACED_MESSAGE)
+            if self._states:
+                await self._states.await_quick_stop(pod.namespace, uid)
         return problem
 
     async def _wait_for_replacement(
@@ -297,6 +316,8 @@ class SurgeReconciler:
 
         Raises ClusterFailure and NotLeadingError.
         """
+        if not self._has_watch:
+            self._observer.invalidate(item)
         try:
             while await self._apply_next_write(item):
                 pass
@@ -308,6 +329,7 @@ class SurgeReconciler:
         if self._store.get(item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL
         self._items.discard(item)
+        self._observer.forget(item)
         self._interference.pop(item, None)
         return None
 
@@ -317,53 +339,86 @@ class SurgeReconciler:
     async def _apply_next_write(self, item: WorkItem) -> bool:
         """Plan and apply the next write of a Deployment's surge. Return False if there is none."""
         surge = self._store.get(item.target)
-        observed = await self._reader.read_deployment(item.key, item.target, surge)
-        if observed is None:
+        if surge is None and not any(self._waiting_turns(item)):
+            return False
+        seen = await self._observer.observe(item, surge)
+        if seen is None:
             for waiter in self._waiting_turns(item):
                 waiter.finish()
             return False
-        owner = AutoscalerOwner()
-        if self._settings.has_autoscalers:
-            namespace, autoscaler = item.key.namespace, observed.autoscaler
-            owner = await read_autoscaler_owner(self._cluster, namespace, autoscaler, surge)
-        write = await self._plan(item, surge, observed, owner)
-        await self._karpenter.prepare(item, write, surge, observed.pods, self._waiters.keys())
-        if write is None:
-            return False
-        if not self._leader.leads():
-            raise NotLeadingError
-        if not isinstance(write, SaveSurgeState):
-            try:
-                await self._write(item, surge, write, observed)
-            except Rejected as failure:
-                minimum = surge and minimum_restored_by(
-                    write, surge, observed.deployment.autoscaler, owner.scaled_object
-                )
-                if not minimum:
-                    raise
-                await self._keep_raised_minimum(item, minimum, failure)
+        planned = await self._plan(item, surge, seen)
+        if seen.basis < _needed_basis(planned, seen):
+            self._observer.invalidate(item)
             return True
-        if write.surge is None:
-            await self._writer.release_field_ownership(
-                item.key,
-                observed,
-                replicas=self._settings.releases_replicas,
-                scaled_object=owner.scaled_object.name if owner.scaled_object else "",
-                minimum_owners=surge.min_replica_count_owners if surge else (),
-                min_replicas_owners=surge.min_replicas_owners if surge else (),
+        write = planned.write
+        after = write.surge if isinstance(write, SaveSurgeState) else surge
+        self._note_departures(item, after, seen.observed)
+        try:
+            await self._report(item, planned, seen)
+            await self._karpenter.prepare(
+                item, write, surge, seen.observed.pods, self._waiters.keys()
             )
-        await self._save_surge(item, surge, write.surge and _with_hpa_owners(write.surge, observed))
-        return True
+            if write is not None and not self._leader.leads():
+                raise NotLeadingError
+            if isinstance(write, _WorkloadWrite):
+                await self._change_workload(item, surge, write, seen)
+        except ClusterFailure:
+            self._observer.invalidate(item)
+            raise
+        if isinstance(write, SaveSurgeState):
+            if after is None:
+                await self._release_field_ownership(item, surge, seen)
+            await self._save_surge(item, surge, after and _with_hpa_owners(after, seen.observed))
+        return write is not None
+
+    def _note_departures(
+        self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
+    ) -> None:
+        for uid in observed.pods:
+            self._departing.pop(uid, None)
+        self._departing.update(dict.fromkeys(surge.departing_pods if surge else (), item))
+
+    async def _change_workload(
+        self, item: WorkItem, surge: Surge | None, write: _WorkloadWrite, seen: Observation
+    ) -> None:
+        try:
+            await self._write(item, surge, write, seen.observed)
+        except Rejected as failure:
+            minimum = surge and minimum_restored_by(
+                write, surge, seen.observed.deployment.autoscaler, seen.owner.scaled_object
+            )
+            if not minimum:
+                raise
+            await self._keep_raised_minimum(item, minimum, failure)
+
+    async def _release_field_ownership(
+        self, item: WorkItem, surge: Surge | None, seen: Observation
+    ) -> None:
+        observed, scaled_object = seen.observed, seen.owner.scaled_object
+        if self._settings.releases_replicas and seen.basis is not Basis.NEW_READ:
+            observed = observed._replace(
+                document=await self._reader.read_document(item.key, item.target)
+            )
+        await self._writer.release_field_ownership(
+            item.key,
+            observed,
+            replicas=self._settings.releases_replicas,
+            scaled_object=scaled_object.name if scaled_object else "",
+            minimum_owners=surge.min_replica_count_owners if surge else (),
+            min_replicas_owners=surge.min_replicas_owners if surge else (),
+        )
 
     async def _write(
         self,
         item: WorkItem,
         surge: Surge | None,
-        write: SetReplicas | SetMinReplicas | SetMinReplicaCount | SetDeletionCost,
+        write: _WorkloadWrite,
         observed: ObservedDeployment,
     ) -> None:
         """Apply a write. If one that a replacement needs is rejected, let the next plan know."""
         interference = self._interference.setdefault(item, Interference())
+        if isinstance(write, SetMinReplicas | SetMinReplicaCount):
+            self._observer.invalidate(item)
         try:
             await self._writer.write(item.key, write, observed, surge)
         except (Forbidden, Rejected) as failure:
@@ -375,8 +430,10 @@ class SurgeReconciler:
                 return
             raise
         interference.record_write(write)
-        if isinstance(write, SetReplicas) and not self._settings.releases_replicas:
-            self._warn_of_apply_conflict(item, observed)
+        if isinstance(write, SetReplicas):
+            self._observer.note_replicas(item, write.replicas)
+            if not self._settings.releases_replicas:
+                self._warn_of_apply_conflict(item, observed)
 
     async def _keep_one_replica(
         self, item: WorkItem, write: SetMinReplicaCount, observed: ObservedDeployment, error: str
@@ -411,21 +468,25 @@ class SurgeReconciler:
             deployment = object_reference("apps/v1", "Deployment", item.key, item.target)
             self._record(replicas_ownership_event(manager), [deployment])
 
-    async def _plan(
-        self,
-        item: WorkItem,
-        surge: Surge | None,
-        observed: ObservedDeployment,
-        owner: AutoscalerOwner,
-    ) -> model.Write | None:
-        """Return the Deployment's next surge write, and report progress in its pods' Evictions."""
+    async def _plan(self, item: WorkItem, surge: Surge | None, seen: Observation) -> SurgePlan:
+        """Plan the Deployment's next write, and end the turns that are over."""
+        observed, owner = seen.observed, seen.owner
         for waiter in self._waiting_turns(item):
             if waiter.pod not in observed.pods:
+                waiter.is_replaced |= surge is not None and waiter.pod in surge.departing_pods
                 waiter.finish()
-        waiters = {uid: self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()}
-        margins = await self._read_margins(item, surge, observed)
-        held = await self._find_held_new_pods(surge, observed)
-        turns = [await self._describe_turn(each, surge, observed) for each in waiters.values()]
+        waiters = [self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()]
+        # What protects a pod from a scale-down is read together with the Deployment.
+        is_uncached = seen.basis is Basis.NEW_READ and _has_pod_to_remove(surge, observed)
+        margins = await self._read_margins(item, observed) if is_uncached else []
+        held = await self._find_held_new_pods(surge, observed, is_cache_enough=not is_uncached)
+        turns = [
+            await self._describe_turn(each, surge, observed, is_cache_enough=not is_uncached)
+            for each in waiters
+        ]
+        is_protected = has_pdb(observed.pods.values(), observed.pdbs) or held
+        if is_uncached and (is_protected or any(turn.hold for turn in turns)):
+            self._observer.prevent_reuse(item)
         turns = [each for each in turns if not await self._stop_at_limit(item, each, observed)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         interference = self._interference.setdefault(item, Interference())
@@ -439,7 +500,7 @@ class SurgeReconciler:
         taken = {uid for uid, other in self._departing.items() if other != item}
         margins = [each._replace(healthy=each.healthy - taken) for each in margins]
         patience = self._settings.patience
-        planned = plan(
+        return plan(
             surge,
             deployment,
             turns,
@@ -450,24 +511,25 @@ class SurgeReconciler:
             scaled_object=owner.scaled_object,
             evictable=set(self._evictable_pods(surge, observed)),
         )
-        after = planned.write.surge if isinstance(planned.write, SaveSurgeState) else surge
-        for uid in observed.pods:
-            self._departing.pop(uid, None)
-        self._departing.update(dict.fromkeys(after.departing_pods if after else (), item))
+
+    async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:
+        """Store a failure, report progress in the pods' Evictions, and hand pods over."""
+        observed, deployment = seen.observed, seen.observed.deployment
         if planned.failure:
             if not self._leader.leads():
                 raise NotLeadingError
             await self._store.save_failure(item.target, observed.revision, planned.failure)
+        is_scaling = seen.basis is Basis.WATCH and len(deployment.pods) != deployment.replicas
+        if planned.write is not None or is_scaling:
+            return  # a message would be outdated in a moment
         for uid, message in planned.progress.items():
-            problem = planned.given_up.get(uid)
-            if problem is None:
-                await waiters[uid].send_heartbeat(message, now)
+            if (waiter := self._waiters.get(uid)) is None:
+                continue
+            if (problem := planned.given_up.get(uid)) is None:
+                await waiter.send_heartbeat(message, self._cluster.time.now())
             # Hand over only after the surge is undone or suspended, and the PDB has noticed.
-            elif planned.write is None and not await self._reader.is_pdb_stale(
-                observed.pods[uid], observed.pdbs
-            ):
-                waiters[uid].finish(problem)
-        return planned.write
+            elif not await self._reader.is_pdb_stale(observed.pods[uid], observed.pdbs):
+                waiter.finish(problem)
 
     def _evictable_pods(self, surge: Surge | None, observed: ObservedDeployment) -> Iterator[str]:
         """Yield the requested pods that their PDBs let go while the extra replicas are there."""
@@ -500,13 +562,8 @@ class SurgeReconciler:
         waiter.finish(ReplacementProblem(model.FailureReason.NOT_READY, decision.message))
         return True
 
-    async def _read_margins(
-        self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
-    ) -> list[PdbMargin]:
-        """Read the PDBs if there is a pod to remove. A pod with a slot counts as gone."""
-        replicas = observed.deployment.replicas
-        if len(observed.pods) <= min(surge.replicas.users if surge else replicas, replicas):
-            return []
+    async def _read_margins(self, item: WorkItem, observed: ObservedDeployment) -> list[PdbMargin]:
+        """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""
 
         def stays(uid: str) -> bool:
             states = self._states
@@ -516,7 +573,7 @@ class SurgeReconciler:
         return [each._replace(healthy=set(filter(stays, each.healthy))) async for each in margins]
 
     async def _find_held_new_pods(
-        self, surge: Surge | None, observed: ObservedDeployment
+        self, surge: Surge | None, observed: ObservedDeployment, *, is_cache_enough: bool
     ) -> set[str]:
         """Return the replacements that a policy holds. Its clock starts when they are surplus."""
         if not (surge and self._states):
@@ -525,7 +582,8 @@ class SurgeReconciler:
         held, now = set(), self._cluster.time.now()
         for pod in filter(surge.is_new_pod, observed.deployment.pods):
             key = Key(observed.pods[pod.uid].metadata.namespace, pod.name)
-            if await self._states.find_hold(key, pod.uid, starts.get(pod.uid, now)):
+            since = starts.get(pod.uid, now)
+            if await self._states.find_hold(key, pod.uid, since, is_cache_enough=is_cache_enough):
                 held.add(pod.uid)
         return held
 
@@ -540,12 +598,20 @@ class SurgeReconciler:
         return called <= waiter.abandoned_since
 
     async def _describe_turn(
-        self, waiter: _WaitingTurn, surge: Surge | None, observed: ObservedDeployment
+        self,
+        waiter: _WaitingTurn,
+        surge: Surge | None,
+        observed: ObservedDeployment,
+        *,
+        is_cache_enough: bool,
     ) -> PodToReplace:
         """Find out whether a wait policy holds the pod, and whether its PDB would."""
         pod, deployment = observed.pods[waiter.pod], observed.deployment
         key = Key(pod.metadata.namespace, pod.metadata.name)
-        hold = await self._find_hold(key, waiter.pod) if self._find_hold else ""
+        if self._states and (is_cache_enough or await self._states.needs_only_a_replacement(pod)):
+            hold = await self._states.find_hold(key, waiter.pod, is_cache_enough=True)
+        else:
+            hold = await self._find_hold(key, waiter.pod) if self._find_hold else ""
         needs_replacement = pod.is_out_of_service or (surge and waiter.pod in surge.marked_pods)
         if await self._is_abandoned(waiter, pod) and not needs_replacement:
             hold = hold or _ABANDONED
@@ -590,6 +656,22 @@ class SurgeReconciler:
 
 
 Respond: TypeAlias = Callable[[SurgeReconciler, Cluster], Coroutine[Any, Any, None]]
+
+
+def _needed_basis(planned: SurgePlan, seen: Observation) -> Basis:
+    """Return how fresh an observation must be for surge to act on the plan made from it."""
+    if planned.write is None and planned.given_up:
+        return Basis.NEW_READ
+    has_autoscaler = seen.observed.autoscaler or seen.owner.scaled_object
+    if planned.write == SaveSurgeState(None) and not planned.failure:
+        # The replica count is restored already. An autoscaler has yet to get its field back.
+        return Basis.NEW_READ if has_autoscaler else Basis.WATCH
+    return Basis.WATCH if planned.write is None and not planned.failure else Basis.LAST_READ
+
+
+def _has_pod_to_remove(surge: Surge | None, observed: ObservedDeployment) -> bool:
+    replicas = observed.deployment.replicas
+    return len(observed.pods) > min(surge.replicas.users if surge else replicas, replicas)
 
 
 def _with_hpa_owners(surge: Surge, observed: ObservedDeployment) -> Surge:

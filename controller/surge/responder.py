@@ -6,12 +6,13 @@ from datetime import datetime
 
 from usher_responder import GiveUp, Turn, respond, responder
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError
-from usher_responder.protocol import Document, field_manager, status_patch
+from usher_responder.protocol import Document, State, field_manager, state_of, status_patch
 
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS
+from controller.surge._messages import INTERIM_MESSAGES
 from controller.surge.reconciler import SurgeReconciler
 from controller.surge.registration import NAME
 from rules.decode import decode
@@ -37,18 +38,27 @@ class SdkEvictionClient:
         """Create the adapter. ``listed`` is called once the listed Evictions' turns have begun."""
         self._cluster = cluster
         self._on_listed = listed
+        self._watched: dict[Key, Document] = {}
+        """The watched version of each Eviction in which surge is active, until surge writes it."""
 
     def now(self) -> datetime:
         """The API server's time."""
         return self._cluster.time.now()
 
     async def get(self, namespace: str, name: str) -> Document:
+        """Return the Eviction. If it is stale, its report fails, and the retry reads it."""
+        key = Key(namespace, name)
+        if watched := self._watched.get(key):
+            return watched
         with _raise_as_sdk_errors():
-            return await self._cluster.get(EVICTIONS, Key(namespace, name))
+            return await self._cluster.get(EVICTIONS, key)
 
     async def report(self, eviction: Document, report: Document) -> None:
         """Write the responder's status entry, unless ``eviction`` has changed since it was read."""
-        key = Key(eviction["metadata"]["namespace"], eviction["metadata"]["name"])
+        if report["message"] in INTERIM_MESSAGES and "completionTime" not in report:
+            return
+        key = _key(eviction)
+        self._watched.pop(key, None)
         document, manager = status_patch(eviction, report), field_manager(report["name"])
         with _raise_as_sdk_errors():
             await self._cluster.apply(
@@ -64,6 +74,9 @@ class SdkEvictionClient:
             async for page in self._cluster.pages(EVICTIONS, selector=responder):
                 evictions += page.items
                 version = page.version
+        self._watched.clear()
+        for eviction in evictions:
+            self._remember(eviction, responder)
         async with aclosing(self._watch_events(responder, version)) as events:
             yield Listing(evictions, events)
 
@@ -75,7 +88,19 @@ class SdkEvictionClient:
             async with aclosing(watch) as events:
                 async for event in events:
                     if event.type != "BOOKMARK":
-                        yield Event(decode(dict, event.object), event.type == "DELETED")
+                        eviction, is_deleted = decode(dict, event.object), event.type == "DELETED"
+                        self._watched.pop(_key(eviction), None)
+                        if not is_deleted:
+                            self._remember(eviction, responder)
+                        yield Event(eviction, is_deleted)
+
+    def _remember(self, eviction: Document, responder: str) -> None:
+        if state_of(eviction, responder) is State.ACTIVE:
+            self._watched[_key(eviction)] = eviction
+
+
+def _key(eviction: Document) -> Key:
+    return Key(eviction["metadata"]["namespace"], eviction["metadata"]["name"])
 
 
 @contextmanager

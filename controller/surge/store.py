@@ -61,6 +61,8 @@ class SurgeStore:
         self._entries: dict[str, StoredSurge] = {}
         self._failures: dict[str, _StoredFailure] = {}
         self._write_lock = asyncio.Lock()
+        self._unwritten: dict[str, StoredSurge | None] = {}
+        """The changes whose callers wait for the lock. Its next holder writes them all."""
 
     def __iter__(self) -> Iterator[tuple[str, StoredSurge]]:
         return iter(tuple(self._entries.items()))
@@ -106,11 +108,21 @@ class SurgeStore:
 
     async def save(self, uid: str, deployment: Key, surge: Surge | None) -> None:
         """Store ``surge``, or delete the entry if it is None. Raises ClusterFailure."""
-        async with self._write_lock:
-            entries = {key: value for key, value in self._entries.items() if key != uid}
-            if surge is not None:
-                entries[uid] = StoredSurge(deployment.namespace, deployment.name, surge)
-            await self._store(entries, self._failures)
+        entry = StoredSurge(deployment.namespace, deployment.name, surge) if surge else None
+        self._unwritten[uid] = entry
+        try:
+            async with self._write_lock:
+                if uid in self._unwritten:
+                    await self._write_changes()
+        finally:
+            self._unwritten.pop(uid, None)
+
+    async def _write_changes(self) -> None:
+        changes = self._unwritten.copy()
+        entries = {uid: each for uid, each in (self._entries | changes).items() if each}
+        await self._store(entries, self._failures)
+        for uid in changes:
+            self._unwritten.pop(uid, None)
 
     async def save_failure(self, uid: str, revision: str, problem: ReplacementProblem) -> None:
         """Remember a failure for an hour. Raises ClusterFailure."""

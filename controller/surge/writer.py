@@ -1,6 +1,6 @@
 """Applies the surge planner's writes, each with a resource version or UID precondition."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
 import structlog
@@ -16,6 +16,7 @@ from controller.surge.deployments import DELETION_COST
 from controller.surge.model import SetDeletionCost, SetMinReplicas, SetReplicas, Surge
 from controller.surge.ownership import metadata_without_own_manager
 from controller.surge.reader import ObservedDeployment
+from rules.decode import Encoded
 
 _MANAGER: Final = "usher-surge"
 """The field manager of surge's annotations on pods."""
@@ -26,8 +27,12 @@ _log = structlog.get_logger()
 class SurgeWriter:
     """Changes Deployments, their pods and their autoscalers."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(
+        self, cluster: Cluster, learn_pod: Callable[[Encoded], None] = lambda _: None
+    ) -> None:
+        """Create a writer that passes each pod that it has written to ``learn_pod``."""
         self._cluster = cluster
+        self._learn_pod = learn_pod
 
     async def write(
         self,
@@ -123,7 +128,9 @@ class SurgeWriter:
         """
         metadata = {**pod._asdict(), "uid": uid, "annotations": annotations}
         document = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
-        await self._cluster.apply(PODS, pod, document, subresource="status", manager=_MANAGER)
+        self._learn_pod(
+            await self._cluster.apply(PODS, pod, document, subresource="status", manager=_MANAGER)
+        )
 
 
 def _pod_annotations(

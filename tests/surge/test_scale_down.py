@@ -134,8 +134,14 @@ class States:
         leader.reconciler._states = self
         self.slots, self.autoscaler_call = set(), None
 
-    async def find_hold(self, *_):
+    async def find_hold(self, *_, **__):
         return ""
+
+    async def needs_only_a_replacement(self, _pod):
+        return False
+
+    async def await_quick_stop(self, *_):
+        pass
 
     async def is_unneeded(self, *_):
         return False

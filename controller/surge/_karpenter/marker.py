@@ -21,7 +21,7 @@ from controller.surge.deployments import MetadataOnlyObject, ReplicaPod
 from controller.surge.model import SaveSurgeState, SetDeletionCost, Surge, Write
 from rules._hold.annotations import has_karpenter_mark
 from rules.api import ObjectMeta
-from rules.decode import decode
+from rules.decode import Encoded, decode
 from rules.request_metadata import last_eviction_call_time
 from rules.times import ZERO
 
@@ -42,11 +42,13 @@ class KarpenterMarker:
         lead: LeaderRole,
         states: PodStates | None,
         enqueue: Callable[[WorkItem, float], None],
+        learn_pod: Callable[[Encoded], None] = lambda _: None,
     ) -> None:
         self._cluster = cluster
         self._leader = lead
         self._states = states
         self._enqueue = enqueue
+        self._learn_pod = learn_pod
         self._nodes: TTLCache[str, ObjectMeta] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
         self._rejected: TTLCache[str, bool] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
         """The UIDs of the pods whose mark admission has rejected."""
@@ -89,7 +91,10 @@ class KarpenterMarker:
         changes = {"resourceVersion": metadata.resource_version, "annotations": annotations}
         document = {"apiVersion": "v1", "kind": "Pod", "metadata": key._asdict() | changes}
         try:
-            await self._cluster.apply(PODS, key, document, subresource="status", manager=_MANAGER)
+            written = await self._cluster.apply(
+                PODS, key, document, subresource="status", manager=_MANAGER
+            )
+            self._learn_pod(written)
         except NotFound:
             pass
         except (Forbidden, Rejected) as failure:

@@ -1,0 +1,140 @@
+"""Surge waits on the watch of pods, and reads the cluster again before it removes one."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+from cluster.key import Key
+from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, PODS
+from controller.surge.model import ReplicaOverride, Surge
+from controller.surge.store import SurgeStore
+from tests.surge.test_reconciler import start_turn
+from tests.surge.world import MEMORY, NAMESPACE, Leader, World
+
+OLD, NEW = "web-rs-1", "web-rs-2"
+READY = [{"type": "Ready", "status": "True"}]
+HPA = Key(NAMESPACE, "web")
+
+
+class CountingWorld(World):
+    requests = 0
+
+    async def _answer(self):
+        self.requests += 1
+        await super()._answer()
+
+    def set_ready(self, name, *, is_ready):
+        status = {"status": {"conditions": READY if is_ready else []}}
+        key = Key(NAMESPACE, name)
+        return self._store(PODS, key, self.stored[PODS, key] | status)
+
+
+@pytest.fixture
+def world():
+    return CountingWorld(web=1)
+
+
+async def starting_replacement(world):
+    """Return a leader whose watch has reported the new pod, which is not ready."""
+    world.is_ready = False
+    leader = Leader(world, timedelta(hours=1))
+    leader.reconciler._has_watch = True
+    await start_turn(leader)
+    world.tick()
+    leader.reconciler.on_pod_event(world.pods("web")[1])
+    await leader.work()
+    assert world.replicas("web") == 2
+    return leader
+
+
+async def pass_time(leader, seconds):
+    """Return the requests of the resyncs in that time."""
+    before = leader.world.requests
+    for _ in range(seconds // 10):
+        leader.world.now += timedelta(seconds=10)
+        await leader.work()
+    return leader.world.requests - before
+
+
+async def test_waiting_for_a_replacement_makes_no_request(world):
+    leader = await starting_replacement(world)
+    assert await pass_time(leader, 280) == 0
+    assert leader.told[OLD] == [f"waiting for {NEW} to become ready"]
+
+
+async def test_replacement_ends_within_five_minutes_if_the_watch_is_silent(world):
+    leader = await starting_replacement(world)
+    world.set_ready(NEW, is_ready=True)
+    await pass_time(leader, 300)
+    assert world.replicas("web") == 1
+
+
+@pytest.mark.parametrize("is_still_ready", [True, False])
+async def test_scale_down_rests_on_a_read_and_not_on_the_watch(world, is_still_ready):
+    leader = await starting_replacement(world)
+    leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
+    world.set_ready(NEW, is_ready=is_still_ready)
+    await leader.work()
+    assert world.replicas("web") == (1 if is_still_ready else 2)
+
+
+@pytest.mark.parametrize("news", ["event", "delay"])
+async def test_scale_down_reads_again_after_an_event_or_a_slow_write(world, news):
+    leader = await starting_replacement(world)
+    leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
+    save, reads = leader.reconciler._store.save, []
+
+    async def slow_save(*arguments):
+        await save(*arguments)
+        if news == "event" and not reads:
+            leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
+        elif news == "delay":
+            world.now += timedelta(seconds=3)
+        reads.append(world.requests)
+
+    leader.reconciler._store.save = slow_save
+    await leader.work()
+    scaling = 2  # the world reads the object that it writes
+    assert (world.replicas("web"), world.requests - reads[0] > scaling) == (1, True)
+
+
+async def test_turn_does_not_end_because_the_watch_has_not_reported_its_pod():
+    world = CountingWorld(web=1)
+    leader = await starting_replacement(world)
+    world._make_pod("web")
+    pod = "web-rs-3"
+    replace = leader.reconciler.replace(Key(NAMESPACE, pod), pod, world.now, leader._tell(pod))
+    turn = asyncio.create_task(replace)
+    await leader.work()
+    await asyncio.sleep(0)
+    assert not turn.done()
+    turn.cancel()
+
+
+async def test_rejected_pod_is_noticed_although_no_pod_event_comes(world):
+    leader = Leader(world)
+    leader.reconciler._has_watch = True
+    turn = await start_turn(leader)
+    condition = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota"}
+    world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["status"] = {"conditions": [condition]}
+    await pass_time(leader, 10)
+    assert "exceeded quota" in (await turn).message
+
+
+async def test_reverted_minimum_is_raised_again_at_one_request_for_each_resync(world):
+    spec = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "maxReplicas": 5}
+    original = {"metadata": {}, "spec": spec | {"minReplicas": 1}}
+    world._store(AUTOSCALERS, HPA, original)
+    leader = await starting_replacement(world)
+    assert await pass_time(leader, 100) == 10
+    world._store(AUTOSCALERS, HPA, original)
+    await pass_time(leader, 10)
+    assert world.stored[AUTOSCALERS, HPA]["spec"]["minReplicas"] == 2
+
+
+async def test_surges_that_wait_for_the_config_map_share_one_write():
+    store, surge = SurgeStore(world := World(), MEMORY), Surge(ReplicaOverride(1, 1, 2))
+    names = [f"web{number}" for number in range(10)]
+    await asyncio.gather(*(store.save(name, Key(NAMESPACE, name), surge) for name in names))
+    assert (world.writes, sorted(world.stored[CONFIG_MAPS, MEMORY]["data"])) == (2, names)
