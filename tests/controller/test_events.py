@@ -11,6 +11,7 @@ from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.events import status_change_events
 from controller.eviction.planning.extensions import PlanningOptions
 from rules.api import EVICTOR, Eviction
+from rules.policies import SURGE_RESPONDER
 from rules.times import format_time
 from tests.controller.extended import Extended
 from tests.controller.objects import target_of
@@ -76,7 +77,9 @@ def test_silence_is_a_warning_whoever_keeps_it() -> None:
     assert failed.message.startswith("NoFurtherResponder: ")
 
 
-@pytest.mark.parametrize(("responders", "level"), [((), "ALL"), ((FIRST,), "NOTABLE")])
+@pytest.mark.parametrize(
+    ("responders", "level"), [((), "ALL"), ((SURGE_RESPONDER,), "ALL"), ((FIRST,), "NOTABLE")]
+)
 def test_success_is_notable_where_somebody_had_a_part_in_it(
     responders: tuple[str, ...], level: str
 ) -> None:

@@ -1,7 +1,8 @@
 """Defer status updates that a later one is about to replace.
 
-A request's first status says only that its Eviction has started, and pods without responders are
-often gone within seconds. The wait for the last responder's report takes at most 5 s.
+A request's first status says only that its Eviction has started, and pods without responders, or
+with only surge, are often gone within seconds. The wait for the last responder's report takes at
+most 5 s.
 """
 
 from dataclasses import replace
@@ -13,13 +14,13 @@ from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.conditions import AWAITING_REPORT
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, Plan, Write
-from rules.api import EvictionRequest
+from rules.api import EVICTOR, EvictionRequest
 from rules.current_eviction import relevant_eviction
+from rules.policies import SURGE_RESPONDER
 from rules.states import CLOCK_SKEW
-from rules.turns import has_responders
 
 INTERIM_DELAY: Final = timedelta(seconds=15)
-"""How long the request for a pod without responders may lack a status. Most evictions take less,
+"""How long the request for such a pod may lack a status. Most evictions take less,
 even with a thousand at once.
 """
 
@@ -72,7 +73,8 @@ def _remaining_deferral(
     if pod is None:
         return timedelta()
     relevant = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
-    if relevant and has_responders(relevant.status):
+    responders = {each.name for each in relevant.status.target_responders} if relevant else set()
+    if responders - {EVICTOR, SURGE_RESPONDER}:
         return timedelta()
     created = [request.metadata.creation_timestamp]
     created += [relevant.metadata.creation_timestamp] if relevant else []

@@ -1,6 +1,7 @@
 """Derive Events from a status update, so that only the leader that wrote it records them."""
 
 from collections.abc import Iterator
+from typing import Final
 
 from cluster.event import Event, EventLevel, ObjectReference, pod_reference
 from cluster.key import Key
@@ -15,8 +16,12 @@ from rules.api import (
     ResponderState,
     TargetResponder,
 )
+from rules.policies import SURGE_RESPONDER
 from rules.states import HEARTBEAT_DEADLINE, is_final
 from rules.turns import has_responders
+
+_QUIET_RESPONDERS: Final = frozenset({EVICTOR, SURGE_RESPONDER})
+"""Their turns and their success are not notable. Surge has Events of its own."""
 
 
 def object_reference(api_version: str, kind: str, key: Key, uid: str) -> ObjectReference:
@@ -47,7 +52,7 @@ def status_change_events(before: EvictionStatus, after: EvictionStatus) -> Itera
 
 def _responder_events(responder: TargetResponder, *, has_ended: bool) -> Iterator[Event]:
     name = responder.name
-    level = EventLevel.ALL if name == EVICTOR else EventLevel.NOTABLE
+    level = EventLevel.ALL if name in _QUIET_RESPONDERS else EventLevel.NOTABLE
     if responder.state == ResponderState.ACTIVE:
         yield Event("ResponderActive", f"Responder {name} is active.", level)
     elif responder.state == ResponderState.COMPLETED:
@@ -69,7 +74,9 @@ def _outcome_events(after: EvictionStatus) -> Iterator[Event]:
         if condition.status != ConditionStatus.TRUE:
             continue
         if condition.type == ConditionType.TARGET_EVICTED:
-            yield Event("EvictionSucceeded", message, level)
+            names = {each.name for each in after.target_responders}
+            is_quiet = names <= _QUIET_RESPONDERS
+            yield Event("EvictionSucceeded", message, EventLevel.ALL if is_quiet else level)
         elif condition.reason == CANCELED.failed.reason:
             yield Event("EvictionCanceled", message, level)
         elif condition.type == ConditionType.FAILED:
