@@ -1,0 +1,119 @@
+"""Counts Usher's API requests during a drain under ``keepAvailable``, in virtual time.
+
+The simulated API server has no autoscalers, field managers or validating webhook, so a real one
+gets about five more requests for each pod. ``make bench-outage`` counts those.
+"""
+
+from collections import Counter
+from datetime import timedelta
+from functools import partial
+from typing import NamedTuple
+
+import pytest
+
+from controller.surge.reconciler import SurgeSettings
+from tests.gate import hold_availability_api, hold_availability_model, hold_usher, simulation
+from tests.gate.hold_availability_schedules import LONG_LIMIT, DrainSpec, Scene, WorkloadSpec
+from tests.gate.hold_world import BEGIN
+
+NODE = "node-0"
+VERBS = ("get", "pages", "encoded_pages", "create", "replace", "apply", "merge", "delete")
+
+
+class Request(NamedTuple):
+    seconds: float
+    """Since the drain began."""
+    kind: str
+    event: dict | None
+
+
+class RecordingLink:
+    """Records the requests that a process makes through its link, except for watches."""
+
+    def __init__(self, link, who, requests):
+        self._link, self._who, self._requests = link, who, requests
+
+    def __getattr__(self, name):
+        member = getattr(self._link, name)
+        if name not in VERBS:
+            return member
+
+        def record(resource, *arguments, **options):
+            verb = "list" if name.endswith("pages") else name
+            target = "/".join(filter(None, (resource.name, options.get("subresource"))))
+            seconds = self._link._world.seconds - BEGIN
+            event = arguments[-1] if target == "events" else None
+            self._requests.append(Request(seconds, f"{self._who} {verb} {target}", event))
+            return member(resource, *arguments, **options)
+
+        return record
+
+
+def drain(*workloads):
+    """Drain one node with these workloads, and return Usher's requests."""
+    requests = []
+
+    def recording(link_type, who):
+        return lambda world, loss: RecordingLink(link_type(world, loss), who, requests)
+
+    with pytest.MonkeyPatch.context() as patch:
+        controller = recording(hold_availability_api.SurgeLink, "controller")
+        patch.setattr(hold_availability_model, "SurgeLink", controller)
+        patch.setattr(simulation, "GateLink", recording(simulation.GateLink, "gate"))
+        patch.setattr(hold_usher, "SurgeSettings", partial(SurgeSettings, patience=timedelta.max))
+        result = hold_availability_model.run(0, Scene(workloads, (DrainSpec(NODE),)))
+    assert not result.violations, result.report()
+    return requests
+
+
+def single(name, kind="Deployment", startup=5, **options):
+    return WorkloadSpec(name, kind, (NODE,), LONG_LIMIT, startup=startup, grace=2, **options)
+
+
+def requests_per_pod(deployments):
+    workloads = [single(f"web{number}") for number in range(deployments)]
+    requests = drain(*workloads, single("db", "StatefulSet"))
+    kinds = Counter(each.kind for each in requests if each.seconds >= 0)
+    return {kind: count / (deployments + 1) for kind, count in kinds.most_common()}
+
+
+def test_events_tell_the_story_of_a_replaced_pod_once():
+    events = filter(None, (each.event for each in drain(single("web"))))
+    assert [(each["involvedObject"]["kind"], each["reason"]) for each in events] == [
+        ("Pod", "EvictionHeld"),
+        ("Deployment", "ReplacingPod"),
+        ("Pod", "ReplacingPod"),
+        ("Deployment", "ReplacementReady"),
+        ("Pod", "ReplacementReady"),
+    ]
+
+
+@pytest.mark.slow
+def test_requests_for_each_pod_do_not_grow_with_its_node():
+    few, many = requests_per_pod(10), requests_per_pod(30)
+    assert sum(few.values()) <= 37, few
+    assert controller_requests(many) <= 1.1 * controller_requests(few), (few, many)
+    assert many["controller replace evictionholds"] <= 2.5
+    assert many["controller get pods"] + many["controller list pods"] <= 4
+
+
+def controller_requests(kinds):
+    """The gate's reads follow the retries, and the model's two workers make a full node slow."""
+    return sum(count for kind, count in kinds.items() if kind.startswith("controller"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("budget", [0, 1], ids=["no PDB", "PDB"])
+def test_ten_minutes_of_waiting_cost_only_retries_and_renewals(budget):
+    surged = [single(f"web{number}", startup=700, budget=budget) for number in range(3)]
+    requests = drain(*surged, single("db", "StatefulSet"))
+    kinds = Counter(each.kind for each in requests if 60 <= each.seconds < 660)
+    pods, retries, renewals = 4, 600 / 5, 600 / 30
+    assert kinds.pop("gate get pods") <= pods * retries
+    for kind in ("gate replace evictionholds", "gate merge evictionrequests"):
+        assert kinds.pop(kind) <= pods * (renewals + 1)
+    # Usher may not watch nodes. The pods of a node share these reads.
+    assert kinds.pop("gate get nodes") <= 2 * retries  # by two replicas
+    assert kinds.pop("controller get nodes") <= 600 / 2
+    # A heartbeat and a read of the Deployment every five minutes, and renewed watches.
+    assert kinds.total() <= pods * 20, kinds
