@@ -179,9 +179,10 @@ bench-gate: setup ## What the gate costs in a drain and in a burst (BASELINE=ano
 bench-drain: setup ## usher drain compared with kubectl drain under a PDB
 	$(BIN)/python -m tests.bench.drain
 
-bench-outage: setup ## Downtime and drain time with no protection, with PDBs, and with keepAvailable
+bench-outage: setup ## Downtime, drain time and API load with no protection, with PDBs, and with keepAvailable
 	$(BIN)/python -m tests.bench.outage
 	$(BIN)/python -m tests.bench.node_bound
+	$(BIN)/python -m tests.bench.full_node
 
 SIZES ?= 250 1000 4000
 bench-controller: setup ## The controller compared with upstream (SIZES=…); writes build/bench-controller.json

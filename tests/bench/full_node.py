@@ -1,0 +1,168 @@
+"""Measure what the drain of a full node costs the API server: python -m tests.bench.full_node
+
+kubectl drains the same node twice: without a policy, and under keepAvailable. Usher is installed
+both times. Each number of workloads gets a control plane of its own.
+"""
+
+import argparse
+import os
+import tempfile
+import time
+from collections import Counter
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import NamedTuple
+
+from rich.console import Console
+from rich.table import Table
+
+from tests.chart.rendering import render
+from tests.cli.check.bed import REGISTRATION, VALUES, installed
+from tests.cli.check.pools import Pool
+from tests.controller.rights import CONTROLLER
+from tests.controlplane import ControlPlane, Mode
+from tests.e2e.cluster import Cluster
+from tests.e2e.waiting import eventually_reach
+from tests.outage.history import recording
+from tests.outage.pool import OldPool
+from tests.surge.bed import is_ready
+from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
+
+MAX_REQUESTS_PER_POD = 45
+MAX_CPU_RATIO = 3
+MAX_TIME_RATIO = 2
+_POLICY_KINDS = {
+    "ValidatingAdmissionPolicy": "validatingadmissionpolicies",
+    "ValidatingAdmissionPolicyBinding": "validatingadmissionpolicybindings",
+}
+_QUIET_SECONDS = 3
+"""How long the controllers get to finish their writes, before and after a drain."""
+
+
+class Result(NamedTuple):
+    pods: int
+    seconds: float
+    cpu_seconds: float
+    """The API server's."""
+    requests: int
+    ushers_requests: Counter[str]
+    deployments_down: int
+
+    @property
+    def requests_per_pod(self) -> float:
+        return self.ushers_requests.total() / self.pods
+
+
+class FullNode(OldPool):
+    """One old node and one new one. Of 16 workloads, 14 are Deployments of one pod.
+
+    The others are a Deployment of two and a StatefulSet of one.
+    """
+
+    def __init__(self, cluster, folder, workloads):
+        Pool.__init__(self, cluster)
+        self._folder = folder / self.namespace
+        self._folder.mkdir()
+        self.old = [self.add_node(capacity={"pods": "500"})]
+        others = max(workloads // 16, 1)
+        for number in range(workloads - 2 * others):
+            self._deploy("deployments", f"single-{number}", 1)
+        for number in range(others):
+            self._deploy("deployments", f"pair-{number}", 2)
+            self._deploy("statefulsets", f"db-{number}", 1)
+        self.size = workloads + others
+        self.wait_until_ready()
+        self.add_node(capacity={"pods": "500"})
+
+    def _deploy(self, resource, app, replicas):
+        labels = {"app": app}
+        metadata = {"labels": labels, "annotations": {START_SECONDS: "5", STOP_SECONDS: "2"}}
+        pod = {"containers": [{"name": "c", "image": "c"}], "tolerations": [self.taint]}
+        template = {"metadata": metadata, "spec": pod}
+        spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
+        self.call("POST", self.path(resource), {"metadata": {"name": app}, "spec": spec})
+
+    def wait_until_ready(self):
+        eventually_reach(self.size, lambda: sum(map(is_ready, self.pods())), "the pods are ready")
+
+
+@contextmanager
+def cluster_with_usher(folder):
+    plane = ControlPlane(Mode.CRD_1_30, workloads=True, audit=True, audit_bodies=False)
+    with plane, closing(Cluster(plane)) as cluster:
+        plane.start_controller_manager("--kube-api-qps=100", "--kube-api-burst=150")
+        plane.start_scheduler()
+        plane.start_kubelet()
+        with installed(cluster, folder, "--surge-release-replicas"):
+            chart = render(VALUES)
+            for kind, resource in _POLICY_KINDS.items():
+                for each in chart.all(kind):
+                    answer = cluster.api("POST", f"{REGISTRATION}/{resource}", each)
+                    assert answer.ok, answer.message
+            yield cluster
+
+
+def api_server_cpu_seconds(plane) -> float:
+    stat = Path(f"/proc/{plane.pids()['kube-apiserver']}/stat").read_text()
+    user, system = stat.rpartition(")")[2].split()[11:13]
+    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
+def describe(event) -> str:
+    target = event.get("objectRef", {})
+    resource = "/".join(filter(None, (target.get("resource"), target.get("subresource"))))
+    return f"{event['userAgent'].partition('/')[0]} {event['verb']} {resource}"
+
+
+def measure(node: FullNode) -> Result:
+    plane = node.cluster.plane
+    time.sleep(_QUIET_SECONDS)
+    with recording(node) as history:
+        earlier_events = len(plane.audit_events())
+        start, cpu = time.monotonic(), api_server_cpu_seconds(plane)
+        node.kubectl_node_by_node()
+        seconds = time.monotonic() - start
+        node.wait_until_ready()
+        time.sleep(_QUIET_SECONDS)
+        cpu = api_server_cpu_seconds(plane) - cpu
+    events = plane.audit_events()[earlier_events:]
+    requests = [e for e in events if e["stage"] == "ResponseComplete" and e["verb"] != "watch"]
+    ours = Counter(describe(each) for each in requests if each["user"]["username"] == CONTROLLER)
+    down = sum(not app.startswith("db-") for app in history.went_down)
+    return Result(node.size, seconds, cpu, len(requests), ours, down)
+
+
+def compare(workloads: int) -> None:
+    with tempfile.TemporaryDirectory() as folder, cluster_with_usher(Path(folder)) as cluster:
+        plain = measure(FullNode(cluster, Path(folder), workloads))
+        node = FullNode(cluster, Path(folder), workloads)
+        node.keep_available()
+        protected = measure(node)
+    results = plain, protected
+    table = Table(f"{workloads} workloads, {plain.pods} pods", "kubectl", "keepAvailable")
+    table.add_row("Deployments that went down", *(str(each.deployments_down) for each in results))
+    table.add_row("duration of the drain (s)", *(f"{each.seconds:.1f}" for each in results))
+    table.add_row("API server's CPU time (s)", *(f"{each.cpu_seconds:.1f}" for each in results))
+    table.add_row("requests of all clients", *(str(each.requests) for each in results))
+    table.add_row("Usher's requests per pod", *(f"{each.requests_per_pod:.1f}" for each in results))
+    table.add_section()
+    for kind, count in protected.ushers_requests.most_common(12):
+        counts = plain.ushers_requests[kind], count
+        table.add_row(f"  {kind}", *(f"{each / plain.pods:.1f}" for each in counts))
+    Console().print(table)
+    cpu_ratio = protected.cpu_seconds / plain.cpu_seconds
+    print(f"requests per pod: {protected.requests_per_pod:.1f} (target: {MAX_REQUESTS_PER_POD})")
+    print(f"CPU time: {cpu_ratio:.2f} times kubectl's (target: {MAX_CPU_RATIO})")
+    print(f"duration: {protected.seconds / plain.seconds:.2f} times (target: {MAX_TIME_RATIO})")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("workloads", type=int, nargs="*", default=[80], help="on the node")
+    for workloads in parser.parse_args().workloads:
+        compare(workloads)
+    print(f"load average: {os.getloadavg()[0]:.1f}")
+
+
+if __name__ == "__main__":
+    main()
