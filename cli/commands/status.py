@@ -18,7 +18,7 @@ from cli.status._nodes import NodeStatusCache
 from cli.status.from_dump import overview_of_dump
 from cli.status.live import StatusCache
 from cli.status.overview import PartialPod, PodFilter
-from cli.status.selecting import StatusQuery, resolve_pod_filter
+from cli.status.selecting import StatusQuery, _describe_missing, resolve_pod_filter
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
 from cluster import clock
@@ -90,6 +90,6 @@ async def _show_cluster_status(
         await cache.list_once()
         for pod in pod_filter.pods:
             if not cache.pod_may_exist(pod):
-                raise InputError(f"there is no node '{pod.name}', and no pod {'/'.join(pod)}")
+                raise InputError(await _describe_missing(cluster, pod))
         await show(cache, pod_filter)
         return CLEAN if cache.has_listed_evictions else INTERNAL

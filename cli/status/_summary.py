@@ -14,9 +14,17 @@ class UnlistedHolds(str):
         return cls(f"pods that a policy holds: {cause}")
 
 
+class UnlistedEvictions(str):
+    """Like ``UnlistedHolds``, for Evictions and EvictionRequests."""
+
+    __slots__ = ()
+
+
 def summarize(overview: Overview) -> str:
-    """Return the summary line, which rules out evictions only if every hold can be listed."""
+    """Return the summary line, which rules out evictions only if all of them can be listed."""
     is_empty = not (overview.evictions or overview.remaining)
+    if is_empty and any(isinstance(each, UnlistedEvictions) for each in overview.unknown):
+        return "No evictions found, but some may be in progress that cannot be listed"
     if is_empty and any(isinstance(each, UnlistedHolds) for each in overview.unknown):
         return "No evictions found, but a policy may hold pods that cannot be listed"
     return summary_line(overview.evictions, overview.namespace, len(overview.remaining))

@@ -12,7 +12,7 @@ from cli._lease.search import refresh_leases, search_leases
 from cli._missing_api import MISSING_API
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
-from cli.status._summary import UnlistedHolds
+from cli.status._summary import UnlistedEvictions, UnlistedHolds
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
 from cluster.client import Cluster
@@ -196,7 +196,10 @@ class StatusCache(Generic[PodT]):
         now = self._cluster.time.now()
         found = pod_evictions(pods, self.evictions(), self.requests().values(), self.holds(), now)
         errors: list[str | None] = [*self._lease_doubts, self._upstream_doubt]
-        errors += [informer.not_ready_reason for informer in self._informers]
+        errors += [informer.not_ready_reason for informer in self._pods]
+        for informer in (self._evictions, self._requests):
+            reason, is_denied = informer.not_ready_reason, isinstance(informer.failure, Forbidden)
+            errors.append(UnlistedEvictions(reason) if reason and is_denied else reason)
         if isinstance(self._evictions.failure, NotFound):
             errors.append(f"the cluster {MISSING_API}")
         if isinstance(self._holds.failure, Forbidden):
