@@ -30,6 +30,7 @@ from tools.generate.check_scene import HOSTNAME, apart, spread
 TARGET = 15
 PODS_PER_PDB = 5
 PODS_PER_NODE = 10
+ALLOCATABLE = {"cpu": "8", "memory": "32Gi", "pods": "110"}
 ZONE = "topology.kubernetes.io/zone"
 _RESPONDERS = {RESPONDERS_ANNOTATION: json.dumps([{"name": "acme.io/drain", "priority": 5000}])}
 
@@ -49,7 +50,8 @@ def fill(cluster: Cluster, pods: int) -> str:
     for number in range(pods // PODS_PER_NODE):
         labels = {HOSTNAME: f"node-{number}", ZONE: f"zone-{number % PODS_PER_PDB}"}
         metadata = {"name": f"node-{number}", "labels": labels}
-        cluster.etcd.put("minions", {"apiVersion": "v1", "kind": "Node", "metadata": metadata})
+        size = {"metadata": metadata, "status": {"allocatable": ALLOCATABLE}}
+        cluster.etcd.put("minions", {"apiVersion": "v1", "kind": "Node", **size})
     for number in range(pods):
         app = f"web-{number // PODS_PER_PDB}"
         labels = {"team": "shop", "app": app}
@@ -57,7 +59,9 @@ def fill(cluster: Cluster, pods: int) -> str:
         owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": app, "controller": True}
         own = {"name": f"pod-{number}", "annotations": _RESPONDERS, "ownerReferences": [owner]}
         node = number % (pods // PODS_PER_NODE)
-        spec = {"nodeName": f"node-{node}", "containers": [{"name": "c", "image": "c"}]}
+        requests = {"cpu": f"{100 * (1 + number // PODS_PER_PDB % 4)}m", "memory": "256Mi"}
+        container = {"name": "c", "image": "c", "resources": {"requests": requests}}
+        spec = {"nodeName": f"node-{node}", "containers": [container]}
         pod = {
             "metadata": common | own,
             "spec": spec | constraints(number // PODS_PER_PDB, node),
