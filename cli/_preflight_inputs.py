@@ -1,10 +1,10 @@
 """Read what the preflight needs besides the drained pods and their PDBs."""
 
 from collections import Counter
-from collections.abc import Awaitable, Collection, Mapping
+from collections.abc import Awaitable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 from cli.drain.targets import list_pods
 from cli.preflight._availability import is_serving, keeps_available
@@ -14,21 +14,23 @@ from cli.preflight._waits import selecting_policies
 from cli.preflight._workloads import WorkloadObjects, volumes_by_claim
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
-from cluster._hold.nodes import NodeReader
 from cluster._hold.store import HOLDS
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound, Unauthenticated
+from cluster.key import Key
 from cluster.resources import (
     AUTOSCALERS,
     CLUSTER_POLICIES,
     DEPLOYMENTS,
     NAMESPACES,
+    NODES,
     PODS,
     POLICIES,
     Resource,
 )
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
 from rules._hold.decoding import decode_hold
+from rules._hold.node import DELETED_NODE, NodeState, node_state
 from rules._hold.record import EvictionHold
 from rules.api import ApiType
 from rules.decode import DecodeError, decode
@@ -39,6 +41,11 @@ from rules.policy._empty_fields import StoredPolicy, read_stored_policy
 _T = TypeVar("_T")
 _ModelT = TypeVar("_ModelT", bound=ApiType)
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
+
+
+def explain_denials(denials: Iterable[Forbidden]) -> list[str]:
+    """Name each missing permission once."""
+    return list(dict.fromkeys(each.explanation for each in denials))
 
 
 async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | None:
@@ -52,25 +59,27 @@ async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | No
         return None
 
 
+class ListedPolicies(NamedTuple):
+    stored: tuple[StoredPolicy, ...]
+    is_complete: bool
+
+    def add_to(self, context: PreflightContext) -> PreflightContext:
+        policies = tuple(each.policy for each in self.stored)
+        return replace(context, policies=policies, has_hidden_policies=not self.is_complete)
+
+
 async def list_policies(
     cluster: Cluster, namespace: str, denials: list[Forbidden]
-) -> tuple[AnyPolicy, ...] | None:
-    stored = await list_stored_policies(cluster, namespace, denials)
-    return None if stored is None else tuple(each.policy for each in stored)
-
-
-async def list_stored_policies(
-    cluster: Cluster, namespace: str, denials: list[Forbidden]
-) -> tuple[StoredPolicy, ...] | None:
+) -> ListedPolicies:
     """List the policies of the cluster and of ``namespace``, or of all if it is empty.
 
     Invalid ones are included, because the gate applies their ``wait``.
     """
     own = await if_permitted(_list(cluster, POLICIES, namespace), denials)
     shared = await if_permitted(_list(cluster, CLUSTER_POLICIES, ""), denials)
-    if own is None or shared is None:
-        return None
-    return _read_policies(ResponderPolicy, own) + _read_policies(ClusterResponderPolicy, shared)
+    stored = _read_policies(ResponderPolicy, own or [])
+    stored += _read_policies(ClusterResponderPolicy, shared or [])
+    return ListedPolicies(stored, is_complete=own is not None and shared is not None)
 
 
 def _read_policies(model: type[AnyPolicy], documents: list[Document]) -> tuple[StoredPolicy, ...]:
@@ -102,12 +111,12 @@ async def complete_context(
     denials: list[Forbidden],
 ) -> PreflightContext:
     """Add the policies, nodes and other pods that decide what happens to ``pods``."""
-    nodes = NodeReader(cluster, context.settings.reclaim_taints)
+    policies = await list_policies(cluster, namespace, denials)
+    nodes = {pod.spec.node_name for pod in pods} - {""}
     context = replace(
-        context,
-        policies=await list_policies(cluster, namespace, denials),
+        policies.add_to(context),
         namespace_labels=await if_permitted(list_namespace_labels(cluster), denials) or {},
-        node_states={n: await nodes.read(n) for n in {pod.spec.node_name for pod in pods}},
+        node_states={name: await _read_node(cluster, name, context, denials) for name in nodes},
     )
     closed = [each for each in context.budgets if each.status.disruptions_allowed <= 0]
     # Whole namespaces are long. They matter only in a pause, for some pods beside a closed PDB,
@@ -127,7 +136,18 @@ async def complete_context(
         wanted = {pod.metadata.namespace for pod in pods}
     siblings = [p for name in wanted for p in await list_decoded(cluster, PODS, DrainedPod, name)]
     unscheduled = await list_pods(cluster, [""], "", namespace) if closed else ()
-    return with_all_pods(context, siblings, unscheduled, await _workloads_of(cluster, kept))
+    workloads = await _workloads_of(cluster, kept, denials)
+    return with_all_pods(context, siblings, unscheduled, workloads)
+
+
+async def _read_node(
+    cluster: Cluster, name: str, context: PreflightContext, denials: list[Forbidden]
+) -> NodeState:
+    try:
+        node = await if_permitted(cluster.get(NODES, Key("", name)), denials)
+    except NotFound:
+        return DELETED_NODE
+    return NodeState() if node is None else node_state(node, context.settings.reclaim_taints)
 
 
 def _possible_single_replicas(
@@ -148,17 +168,19 @@ def _only_waits_for_pods(budget: DisruptionBudget) -> bool:
     )
 
 
-async def _workloads_of(cluster: Cluster, pods: Collection[DrainedPod]) -> WorkloadObjects:
+async def _workloads_of(
+    cluster: Cluster, pods: Collection[DrainedPod], denials: list[Forbidden]
+) -> WorkloadObjects:
     """Without the permissions for this, the preflight says only that surge will try."""
     scalable = [pod for pod in pods if pod.workload.startswith(("Deployment/", "StatefulSet/"))]
     namespaces = {pod.metadata.namespace for pod in scalable}
-    found = [await list_workloads(cluster, each, []) for each in namespaces]
+    found = [await list_workloads(cluster, each, denials) for each in namespaces]
     are_known = found and all(each.autoscalers is not None for each in found)
     has_claims = any(pod.claims for pod in scalable if pod.workload.startswith("Deployment/"))
     return WorkloadObjects(
         [deployment for each in found for deployment in each.deployments],
         [hpa for each in found for hpa in each.autoscalers or ()] if are_known else None,
-        await list_volumes(cluster, []) if has_claims else {},
+        await list_volumes(cluster, denials) if has_claims else {},
     )
 
 

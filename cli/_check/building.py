@@ -3,16 +3,19 @@
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from datetime import timedelta
+from typing import TypeVar
 
 from cli._check.catalog import FINDINGS
 from cli._check.findings.installation import describe_installation
 from cli._check.forecast import Forecast, forecast_drain
 from cli._check.nodes import node_report, pods_by_node
 from cli._check.pods import PodForecast
-from cli._check.report import NodeReport, Problem, Report, WorkloadReport, worst_outcome
+from cli._check.report import NodeReport, Outcome, Problem, Report, WorkloadReport, worst_outcome
 from cli._check.state import ClusterState
 from cli._check.stops import Stop
 from cli._check.verdict import build_verdict
+
+_RowT = TypeVar("_RowT", WorkloadReport, NodeReport)
 
 
 def build_report(
@@ -24,13 +27,18 @@ def build_report(
     return Report(
         state.context.now,
         describe_installation(state),
-        tuple(_workload_reports(forecast.evictions)),
-        tuple(_node_reports(forecast)),
+        tuple(_unless_unknown(each, state) for each in _workload_reports(forecast.evictions)),
+        tuple(_unless_unknown(each, state) for each in _node_reports(forecast)),
         tuple(each for each in found if not FINDINGS[each.name].is_note),
         tuple(each for each in found if FINDINGS[each.name].is_note),
         state.is_installed,
         build_verdict(forecast),
     )
+
+
+def _unless_unknown(row: _RowT, state: ClusterState) -> _RowT:
+    is_unknown = row.outcome is Outcome.EVICTED and not state.are_protections_known
+    return row._replace(outcome=Outcome.UNKNOWN) if is_unknown else row
 
 
 def _find_all(forecast: Forecast) -> Iterator[Problem]:

@@ -10,6 +10,8 @@ from cli._check.platforms import Platform, find_skips, platforms_of
 from cli._check.pods import PodForecast, forecast_pod, has_finding
 from cli._check.replicas import node_bound_workloads, replicas_by_workload
 from cli._check.report import Outcome, worst_outcome
+from cli._check.room.estimate import Victim
+from cli._check.room.pools import Pool
 from cli._check.state import ClusterState
 from cli._check.stops import Stop, find_stops
 from cli._check.strandings import Stranding, find_strandings
@@ -57,6 +59,12 @@ class Forecast:
     """The pods that keep each workload up, on all nodes."""
     surge_obstacles: Mapping[Key, SurgeObstacle]
     """By workload, including the uncertain ones, which the context of ``state`` lacks."""
+    victims: Sequence[Victim]
+    """The pods that a replacement may preempt."""
+    grown_pools: Sequence[Pool]
+    """The pools that must add a node."""
+    autoscaler_doubts: Sequence[str]
+    """Why an autoscaler might add further nodes."""
 
     @property
     def gated(self) -> list[PodForecast]:
@@ -72,7 +80,8 @@ def forecast_drain(
     state = replace(state, context=with_denied_surges(completed, state.pods))
     pods = _selected_pods(state, selection)
     recoveries = Recoveries(state, pods, is_pool=bool(selection))
-    strandings = find_strandings(state, selection)
+    placed = find_strandings(state, selection)
+    strandings = placed.by_pod
     obstacles = find_obstacles(state, pods, strandings, is_pool=bool(selection))
     certain = {workload: each.message for workload, each in obstacles.items() if each.is_certain}
     certain.update(state.context.surge_obstacles)
@@ -111,6 +120,9 @@ def forecast_drain(
         warnings=list(find_warnings(state, evictions)),
         replicas=replicas,
         surge_obstacles=obstacles,
+        victims=placed.victims,
+        grown_pools=placed.grown_pools,
+        autoscaler_doubts=placed.autoscaler_doubts,
     )
 
 

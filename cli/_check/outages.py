@@ -72,7 +72,9 @@ def _remedy(pods: Sequence[PodForecast], forecast: Forecast) -> OutageRemedy | N
         spare = OutageRemedy.REPLICA if can_add_replica(pod, state.context) else OutageRemedy.NONE
         if obstacle and obstacle.reason in _LACKS_ROOM and spare is OutageRemedy.REPLICA:
             spare = OutageRemedy.ROOM
-        return OutageRemedy.POLICY if is_savable else spare
+        remedy = OutageRemedy.POLICY if is_savable else spare
+        lacks_room = any(each and each.shortage.missing for each in strandings)
+        return OutageRemedy.ROOM if lacks_room and remedy is not OutageRemedy.NONE else remedy
     if is_excluded or protection is Protection.PDB:
         return OutageRemedy.PDB
     return if_protected if _takes_turns(pods) else OutageRemedy.POLICY

@@ -17,6 +17,7 @@ from cli._check.constraints import (
     SpreadScope,
     read_constraints,
 )
+from cli._check.room.pools import NewNode, Pool, find_pools
 from cli._check.scheduling import (
     MarkedDomains,
     Node,
@@ -59,7 +60,10 @@ class Placement:
         for pod in self.pods:
             for selector in self.constraints[pod.key].counted_by:
                 self.counted_pods[selector].append(pod)
+        self.pools = find_pools(state.node_autoscalers, state.nodes)
         self.labeled_nodes = cache(self._labeled_nodes)
+        self.open_nodes = cache(self._open_nodes)
+        self.new_nodes = cache(self._new_nodes)
         self.open_node_groups = cache(self._open_node_groups)
         self.domains = cache(self._domains)
 
@@ -78,6 +82,21 @@ class Placement:
         """Return the nodes that have the labels that a pod and its volumes require."""
         candidates = self._candidates((*rules.affinity, *rules.volume_affinity))
         return [node for node in candidates if not filter_by_labels(rules, node)]
+
+    def _open_nodes(self, rules: NodeRules) -> frozenset[str]:
+        """Return the names of the nodes whose labels and taints fit a pod."""
+        groups = self.open_node_groups(rules, frozenset())
+        return frozenset(node.name for group in groups for node in group)
+
+    def _new_nodes(self, rules: NodeRules) -> Sequence[tuple[Pool, NewNode]]:
+        """Return the nodes that an autoscaler can add, and whose labels and taints fit a pod."""
+        return [
+            (pool, new)
+            for pool in self.pools.growing
+            for new in pool.new_nodes
+            if not filter_by_labels(rules, new.node)
+            and not filter_by_taints(rules.tolerations, new.node)
+        ]
 
     def _open_node_groups(self, rules: NodeRules, keys: frozenset[str]) -> list[list[Node]]:
         """Group the nodes whose labels and taints fit a pod, by their domains for ``keys``."""

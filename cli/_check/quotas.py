@@ -6,6 +6,7 @@ Source: pkg/quota/v1/evaluator/core/pods.go of Kubernetes.
 import re
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
+from functools import lru_cache
 from typing import Any, Final
 
 from cli.preflight.pods import DrainedPod
@@ -52,7 +53,7 @@ class ResourceQuota(ApiType):
     def room(self, resource: str) -> Decimal:
         """The API server admits nothing until the quota controller has counted."""
         hard = self.status.hard[resource]
-        return _parse_quantity(hard) - _parse_quantity(self.status.used.get(resource, hard))
+        return parse_quantity(hard) - parse_quantity(self.status.used.get(resource, hard))
 
 
 def usage(pod: DrainedPod, resource: str) -> Decimal:
@@ -65,17 +66,18 @@ def usage(pod: DrainedPod, resource: str) -> Decimal:
         return Decimal()  # only requests count for an extended resource
     sidecars = peak = Decimal()
     for container in spec.init_containers:
-        own = _parse_quantity(container.resources.amount(name, is_limit=is_limit))
+        own = parse_quantity(container.resources.amount(name, is_limit=is_limit))
         peak = max(peak, sidecars + own)
         if container.restart_policy == "Always":
             sidecars += own
     amounts = (each.resources.amount(name, is_limit=is_limit) for each in spec.containers)
-    total = max(peak, sum(map(_parse_quantity, amounts), sidecars))
-    total = _parse_quantity(spec.resources.amount(name, is_limit=is_limit)) or total
-    return total + _parse_quantity(spec.overhead.get(name, "0")) if total or not is_limit else total
+    total = max(peak, sum(map(parse_quantity, amounts), sidecars))
+    total = parse_quantity(spec.resources.amount(name, is_limit=is_limit)) or total
+    return total + parse_quantity(spec.overhead.get(name, "0")) if total or not is_limit else total
 
 
-def _parse_quantity(text: str) -> Decimal:
+@lru_cache(maxsize=4096)
+def parse_quantity(text: str) -> Decimal:
     """Parse the canonical form that the API server returns, such as ``500m`` or ``2Gi``."""
     match = _match_quantity(text)
     return Decimal(match[1]) * _MULTIPLES.get(match[2], 1) if match else Decimal()

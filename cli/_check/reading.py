@@ -1,7 +1,6 @@
 """Read a cluster for ``usher check``, with a fixed number of lists and dry runs."""
 
 from collections.abc import Awaitable, Iterable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
 from typing import Final, TypeVar
@@ -19,6 +18,7 @@ from cli._check.hold_storage import (
 )
 from cli._check.quotas import ResourceQuota
 from cli._check.registration import read_missing_policies, read_registration
+from cli._check.room.autoscalers import read_node_autoscalers
 from cli._check.state import GATE_WEBHOOKS, ClusterState
 from cli._check.webhooks import covers_namespace, required_pod_webhooks
 from cli._lease.search import search_leases
@@ -27,7 +27,7 @@ from cli._preflight_inputs import (
     list_decoded,
     list_holds,
     list_namespace_labels,
-    list_stored_policies,
+    list_policies,
     list_volumes,
     list_workloads,
 )
@@ -65,7 +65,6 @@ from rules.api import ApiType, Eviction, EvictionRequest, ObjectMeta
 from rules.decode import decode
 from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget
-from rules.policies import SURGE_RESPONDER
 from rules.texts import printable
 
 _T = TypeVar("_T")
@@ -89,6 +88,7 @@ class CheckClient(RegistrationClient):
     async def read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
         """Read ``namespace``, or all if it is empty. Raises ClusterFailure or InputError."""
         denials: list[Forbidden] = []
+        minor: list[Forbidden] = []
 
         async def attempt(read: Awaitable[_T]) -> _T | None:
             return await if_permitted(read, denials)
@@ -99,31 +99,34 @@ class CheckClient(RegistrationClient):
         is_served = await self.serves(EVICTIONS)
         evictions = is_native = None
         if is_served:
-            evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace))
+            evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace, minor))
             is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
         leadership = await attempt(self._read_leadership(leases))
         budgets = await attempt(self._list(DISRUPTION_BUDGETS, DisruptionBudget, namespace))
-        policies = await list_stored_policies(self, namespace, denials)
+        policies = await list_policies(self, namespace, denials)
         context = PreflightContext(
             self.time.now(),
             budgets=budgets or (),
             mode={True: ApiMode.NATIVE, False: ApiMode.CRD, None: ApiMode.AUTO}[is_native],
             heard=None if evictions is None else responders_that_reported(evictions),
-            policies=None if policies is None else tuple(each.policy for each in policies),
             namespace_labels=labels or {},
             holds=await attempt(list_holds(self, namespace)) or {},
             settings=leadership.settings if leadership else ControllerSettings(),
         )
         configurations = await attempt(self._list_configurations())
+        other_pods: list[Forbidden] = []
+        pods = await attempt(self._list_widely(PODS, DrainedPod, namespace, other_pods))
         state = ClusterState(
-            context,
-            pods=await attempt(self._list_widely(PODS, DrainedPod, namespace)) or (),
+            policies.add_to(context),
+            pods=pods or (),
+            room_doubt=other_pods[0].permission if other_pods else "",
             webhooks=None if configurations is None else list(chain(*configurations.values())),
             leadership=leadership,
             is_api_served=is_served,
             namespace=namespace,
             upstream_doubt=await why_upstream_is_unknown(self, leadership, namespace),
-            empty_fields={each.policy.metadata.uid: each.empty_fields for each in policies or ()},
+            empty_fields={each.policy.metadata.uid: each.empty_fields for each in policies.stored},
+            are_protections_known=policies.is_complete and None not in (labels, budgets),
         )
         namespaces = filter(None, (namespace, "default", *context.namespace_labels))
         gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
@@ -133,16 +136,16 @@ class CheckClient(RegistrationClient):
             answer = GateAnswer(Probe.NOT_UNDERSTOOD)
         missing = [denied.permission for denied in denials]
         state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
-        return await self._with_details(state, evictions or (), configurations)
+        return await self._with_details(state, evictions or (), configurations, minor)
 
     async def _with_details(
         self,
         state: ClusterState,
         evictions: Iterable[Eviction],
         configurations: _Configurations | None,
+        denials: list[Forbidden],
     ) -> ClusterState:
         """Add what only refines the report, so that a missing permission is only a note."""
-        denials: list[Forbidden] = []
         if configurations is not None:
             found = await read_registration(self, configurations, state.own_namespace, denials)
             missing = await read_missing_policies(self, configurations, denials)
@@ -196,7 +199,11 @@ class CheckClient(RegistrationClient):
 
     async def _with_room(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add what decides whether replacements can start, and whether a node ends its holds."""
-        nodes = await if_permitted(self._list(NODES, ObjectWithSpec), denials) or ()
+        nodes = await if_permitted(self._list(NODES, ObjectWithSpec), denials)
+        if nodes is None:
+            state, nodes = replace(state, room_doubt=denials[-1].permission), ()
+        else:
+            state = replace(state, node_autoscalers=await read_node_autoscalers(self))
         volumes = await list_volumes(self, denials)
         taints = state.context.settings.reclaim_taints
         states = {n.metadata.name: node_state(to_builtins(n), taints) for n in nodes}
@@ -205,13 +212,9 @@ class CheckClient(RegistrationClient):
 
     async def _with_workloads(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add what decides whether a workload can get a replacement or a further replica."""
-        uses_surge = any(SURGE_RESPONDER in pod.responders for pod in state.pods)
-        # Otherwise, they only refine the remedy for an outage.
-        is_needed = state.context.budgets or state.context.policies or uses_surge
-        found = await list_workloads(self, state.namespace, denials if is_needed else [])
+        found = await list_workloads(self, state.namespace, denials)
         read_quotas = self._list(QUOTAS, ResourceQuota, state.namespace)
-        needs_quotas = uses_surge or any(each.spec.wait for each in state.context.policies or ())
-        quotas = await if_permitted(read_quotas, denials if needs_quotas else []) or ()
+        quotas = await if_permitted(read_quotas, denials) or ()
         state = replace(
             state, deployments=found.deployments, autoscalers=found.autoscalers, quotas=quotas
         )
@@ -229,7 +232,7 @@ class CheckClient(RegistrationClient):
         read = self._list(_STATEFUL_SETS, _StatefulSet, state.namespace)
         sets = {
             Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}"): each
-            for each in await if_permitted(read, denials if has_unready else []) or ()
+            for each in await if_permitted(read, denials) or ()
         }
         ordered = (
             key for key, each in sets.items() if each.spec.pod_management_policy == "OrderedReady"
@@ -275,12 +278,11 @@ class CheckClient(RegistrationClient):
         return await list_decoded(self, resource, model, namespace)
 
     async def _list_widely(
-        self, resource: Resource, model: type[_ModelT], namespace: str
+        self, resource: Resource, model: type[_ModelT], namespace: str, denials: list[Forbidden]
     ) -> tuple[_ModelT, ...]:
         """List all namespaces if permitted: responders and host ports are shared among them."""
-        with suppress(Forbidden):
-            return await self._list(resource, model)
-        return await self._list(resource, model, namespace)
+        found = await if_permitted(self._list(resource, model), denials)
+        return await self._list(resource, model, namespace) if found is None else found
 
     async def _list_configurations(self) -> _Configurations:
         return {

@@ -34,7 +34,7 @@ async def read_registration(
     flags: list[tuple[str, str]] = []
     for namespace in sorted({own_namespace, *(each.namespace for each in called)} - {""}):
         read = list_decoded(client, DEPLOYMENTS, ObjectWithSpec, namespace)
-        flags += _agent_flags(await if_permitted(read, denials if called else []) or ())
+        flags += _agent_flags(await if_permitted(read, denials) or ())
     managed = list(
         dict.fromkeys(
             ConfigurationKey(_FLAGS[flag], name) for flag, name in flags if flag in _FLAGS

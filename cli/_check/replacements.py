@@ -12,8 +12,10 @@ from typing import NamedTuple
 from cli._check.constraints import Constraints, Mark, PodSelector, Spread, SpreadScope
 from cli._check.needs import NodeNeed, describe_need
 from cli._check.placement import Placement
+from cli._check.room.pools import NewNode, Pool
 from cli._check.scheduling import (
     CORDON,
+    PER_NODE_KEYS,
     MarkedDomains,
     Node,
     Occupancy,
@@ -39,6 +41,8 @@ class Shortage(NamedTuple):
     """Whether a replacement can stay Pending while a later one would still fit."""
     predecessor: DrainedPod | None = None
     """The unready pod that keeps their StatefulSet from creating them, if that is the cause."""
+    missing: str = ""
+    """The resources that the remaining nodes lack, if too little room is the cause."""
 
 
 class _Trial(NamedTuple):
@@ -70,13 +74,39 @@ class Drain:
 
     def shortage(self, pods: Sequence[DrainedPod]) -> Shortage:
         """Evict ``pods``, which have equal constraints, and then schedule their replacements."""
-        own, count = self._constraints(pods[0]), len(pods)
         if pods[0].controller is None:
-            return Shortage(pods, count, count, NodeNeed(("its lack of a controller",)))
-        if self._may_return(pods[0]):
+            return Shortage(pods, len(pods), len(pods), NodeNeed(("its lack of a controller",)))
+        shortage = self._shortage_on_remaining_nodes(pods)
+        if shortage.most and all(any(self.new_nodes(pod)) for pod in pods):
             return Shortage(pods)
-        if not any(self._places(own, self._occupancy())):
-            return Shortage(pods, count, count, self._need(pods, self._occupancy()))
+        return shortage
+
+    def new_nodes(self, pod: DrainedPod) -> Iterator[tuple[Pool, NewNode]]:
+        """Yield the nodes that an autoscaler would add for the pod's replacement.
+
+        Under anti-affinity or spread, only the zone that the pod leaves is sure to admit it.
+        """
+        own, old = self._constraints(pod), self._placement.node_of(pod)
+        keys = _topology_keys(own).difference(PER_NODE_KEYS)
+        for pool, new in self._offers(pod):
+            if all(new.node.labels.get(key) == old.labels.get(key) for key in keys):
+                yield pool, new
+
+    def _offers(self, pod: DrainedPod) -> Iterator[tuple[Pool, NewNode]]:
+        """Yield the new nodes whose labels and taints fit, and whose domains are known."""
+        own = self._constraints(pod)
+        keys = _topology_keys(own)
+        for pool, new in self._placement.new_nodes(own.node_rules):
+            is_served = pool.least_priority is None or pod.spec.priority >= pool.least_priority
+            if is_served and keys <= new.node.labels.keys():
+                yield pool, new
+
+    def _shortage_on_remaining_nodes(self, pods: Sequence[DrainedPod]) -> Shortage:
+        own, count = self._constraints(pods[0]), len(pods)
+        if self.may_return(pods[0]):
+            return Shortage(pods)
+        if not any(self.places(own, self.occupancy())):
+            return Shortage(pods, count, count, self._need(pods, self.occupancy()))
         if own.spreads:
             return self._spread_shortage(pods)
         return self._conflict_shortage(pods)
@@ -85,11 +115,13 @@ class Drain:
         """Schedule each replacement while its old pod still runs."""
         own, count = self._constraints(pods[0]), len(pods)
         is_alone = not own.marks & own.conflicts
-        if is_alone and self._may_return(pods[0]):
+        if is_alone and self.may_return(pods[0]):
             return Shortage(pods)
-        before = self._occupancy(own.spreads, staying=pods)
+        before = self.occupancy(own.spreads, staying=pods)
         before.placed.update(self._placement.count_marks(pods))
-        if not any(self._places(own, before)):
+        if any(not filter_by_pods(own, new.node, before) for _, new in self._offers(pods[0])):
+            return self.shortage(pods)
+        if not any(self.places(own, before)):
             # The eviction of other counted pods may still change the skew.
             has_peers = len(self._peers(_selectors(own))) > count
             return Shortage(pods, 0 if has_peers else count, count, self._need(pods, before))
@@ -97,21 +129,21 @@ class Drain:
         if shortage.most or not own.spreads:
             return shortage
         # At worst, only the pods in domains without another node have left.
-        trial = self._simulate(pods, self._occupancy(own.spreads, staying=pods, only_open=own))
+        trial = self._simulate(pods, self.occupancy(own.spreads, staying=pods, only_open=own))
         if not trial.pending[own]:
             return shortage
         return Shortage(pods, 0, trial.pending[own], self._need(pods, trial.occupancy))
 
     def _conflict_shortage(self, pods: Sequence[DrainedPod]) -> Shortage:
         """Judge host ports and anti-affinity, for pods that have at least one place."""
-        own, occupancy = self._constraints(pods[0]), self._occupancy()
+        own, occupancy = self._constraints(pods[0]), self.occupancy()
         apart = own.marks & own.conflicts
         rivals = self._rivals(own, excluded=pods)
         contested = apart | {mark for _, mark in rivals}
         wanted = (len(pods) if apart else 1) + len({rival.key for rival, _ in rivals})
-        if _has_separate_places(self._places(own, occupancy), contested, wanted):
+        if _has_separate_places(self.places(own, occupancy), contested, wanted):
             return Shortage(pods)
-        trial = self._simulate(pods, self._occupancy())
+        trial = self._simulate(pods, self.occupancy())
         least = trial.pending[own]
         if taken := self._contested_marks(own, rivals):
             need = self._need(pods, trial.occupancy, contested=taken)
@@ -120,7 +152,7 @@ class Drain:
             return Shortage(pods)
         # A replacement may wait for the zone of a sibling, which the PDB then holds.
         occupancy.placed.update(self._placement.count_marks(pods))
-        waits = list(self._places(own, occupancy)) != list(self._places(own, self._occupancy()))
+        waits = list(self.places(own, occupancy)) != list(self.places(own, self.occupancy()))
         most = len(pods) if waits else least
         return Shortage(pods, least, most, self._need(pods, trial.occupancy), waits)
 
@@ -133,7 +165,7 @@ class Drain:
         if not most and not taken:
             return Shortage(pods)
         # The skew alone is never certain: it changes as soon as a drained node is deleted.
-        least = self._simulate(pods, self._occupancy()).pending[own]
+        least = self._simulate(pods, self.occupancy()).pending[own]
         need = self._need(pods, trial.occupancy, contested=taken)
         if taken:
             return Shortage(pods, least, len(pods), need, may_fail_early=True)
@@ -147,7 +179,7 @@ class Drain:
     def _simulate_peers(self, selectors: frozenset[PodSelector]) -> _Trial:
         peers = self._peers(selectors)
         spreads = {spread for pod in peers for spread in self._constraints(pod).spreads}
-        return self._simulate(peers, self._occupancy(spreads))
+        return self._simulate(peers, self.occupancy(spreads))
 
     def _simulate(self, pods: Iterable[DrainedPod], occupancy: Occupancy) -> _Trial:
         """Place replacements in turn. Each one can raise the least count, and so admit another."""
@@ -156,13 +188,13 @@ class Drain:
         while has_progressed:
             has_progressed = False
             for own in list(+pending):
-                if node := next(self._places(own, occupancy), None):
+                if node := next(self.places(own, occupancy), None):
                     occupancy.place(own, node)
                     pending[own] -= 1
                     has_progressed = True
         return _Trial(pending, occupancy)
 
-    def _occupancy(
+    def occupancy(
         self,
         spreads: Iterable[Spread] = (),
         staying: Iterable[DrainedPod] = (),
@@ -218,21 +250,21 @@ class Drain:
         """Return the marks that a rival has put, or may put, on one of the places of ``own``."""
         if not rivals:
             return set()
-        occupancy, contested = self._occupancy(), set()
-        places = self._places(own, occupancy)
+        occupancy, contested = self.occupancy(), set()
+        places = self.places(own, occupancy)
         wanted = {each for node in places for each in marked_domains(own.conflicts, node)}
         for rival, mark in rivals:
             if mark in contested:
                 continue
             reach = [
                 self._placement.node_of(rival),
-                *self._places(self._constraints(rival), occupancy),
+                *self.places(self._constraints(rival), occupancy),
             ]
             if any(wanted.intersection(marked_domains([mark], node)) for node in reach):
                 contested.add(mark)
         return contested
 
-    def _may_return(self, pod: DrainedPod) -> bool:
+    def may_return(self, pod: DrainedPod) -> bool:
         """Whether the replacement tolerates the cordon, and fits the node that the pod leaves."""
         own, node = self._constraints(pod), self._placement.node_of(pod)
         if own.spreads or not _tolerates_cordon(own):
@@ -255,7 +287,7 @@ class Drain:
     def _open_domains(self, own: Constraints, key: str) -> set[str]:
         return {node.labels[key] for node in self._open_nodes(own) if key in node.labels}
 
-    def _places(self, own: Constraints, occupancy: Occupancy) -> Iterator[Node]:
+    def places(self, own: Constraints, occupancy: Occupancy) -> Iterator[Node]:
         """Yield the nodes that pass all filters."""
         return (node for node in self._open_nodes(own) if not filter_by_pods(own, node, occupancy))
 

@@ -19,6 +19,8 @@ class Outcome(StrEnum):
     """What ``kubectl drain`` would do with a pod now, from best to worst."""
 
     EVICTED = "evicted"
+    UNKNOWN = "unknown"
+    """Nothing that the user may list delays it, but a hidden policy or PDB might."""
     HELD = "held"
     """It is evicted after a policy's wait or its responders."""
     MAY_BLOCK = "may-block"

@@ -15,6 +15,7 @@ from cli._check.constraints import (
     Mark,
     NodeRules,
     NodeSelector,
+    PodSelector,
     Spread,
     SpreadScope,
     Toleration,
@@ -46,12 +47,12 @@ class Node(NamedTuple):
     """The extended resources that it offers."""
 
 
+def read_taints(documents: Iterable[Mapping[str, str]]) -> tuple[Taint, ...]:
+    return tuple(Taint(each["key"], each.get("value", ""), each["effect"]) for each in documents)
+
+
 def read_node(node: ObjectWithSpec) -> Node:
-    name = node.metadata.name
-    taints = tuple(
-        Taint(each["key"], each.get("value", ""), each["effect"])
-        for each in node.spec.get("taints", ())
-    )
+    name, taints = node.metadata.name, read_taints(node.spec.get("taints", ()))
     labels = node.metadata.labels | {NODE_NAME: name}
     resources = extended_resources(node.status.allocatable)
     return Node(name, labels, taints, node.spec.get("unschedulable", False), resources)
@@ -103,11 +104,16 @@ class Occupancy:
     placed: MarkedDomains = field(default_factory=Counter)
     spreads: Mapping[Spread, SpreadCounts] = field(default_factory=dict)
     """The topology spread constraints to evaluate."""
+    _by_selector: dict[PodSelector, list[SpreadCounts]] = field(init=False, default_factory=dict)
+
+    def __post_init__(self) -> None:
+        for spread, counts in self.spreads.items():
+            self._by_selector.setdefault(spread.selector, []).append(counts)
 
     def place(self, pod: Constraints, node: Node) -> None:
         self.placed.update(marked_domains(pod.marks, node))
-        for spread, counts in self.spreads.items():
-            if spread.selector in pod.counted_by:
+        for selector in pod.counted_by:
+            for counts in self._by_selector.get(selector, ()):
                 counts.add(node.name)
 
     def find_conflict(self, conflicts: Iterable[Mark], node: Node) -> Rejection | None:

@@ -6,6 +6,7 @@ from typing import Final
 
 from cli._check.hold_storage import HoldStorage
 from cli._check.quotas import ResourceQuota
+from cli._check.room.autoscalers import NodeAutoscalers
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._workloads import WorkloadObjects
 from cli.preflight.check import PreflightContext
@@ -23,6 +24,7 @@ from rules.policies import selector_matches
 
 GATE_WEBHOOKS: Final = ("gate.usher.dev", START_WEBHOOK)
 POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
+_NEVER_GATED: Final = ("kube-system", "kube-node-lease")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +64,11 @@ class ClusterState:
     """The revision that serves each blue-green workload. Read only during a release."""
     quotas: Sequence[ResourceQuota] = ()
     registration_faults: Mapping[ConfigurationKey, Fault] = field(default_factory=dict)
+    node_autoscalers: NodeAutoscalers = field(default_factory=NodeAutoscalers)
+    room_doubt: str = ""
+    """The missing permission without which the nodes' free room is unknown."""
+    are_protections_known: bool = True
+    """Whether all PDBs and policies could be listed, and the labels that policies select."""
 
     @property
     def workload_objects(self) -> WorkloadObjects:
@@ -83,7 +90,7 @@ class ClusterState:
     def is_called_for(self, names: Sequence[str], namespace: str) -> bool:
         """Whether a webhook with one of ``names`` selects ``namespace``."""
         if self.webhooks is None:  # assume the chart's defaults
-            return namespace not in ("kube-system", self.own_namespace)
+            return namespace not in (*_NEVER_GATED, self.own_namespace)
         labels = self.context.labels_of(namespace)
         selectors = (each.namespace_selector for each in self.webhooks if each.name in names)
         return any(selector_matches(selector, labels) for selector in selectors)
@@ -91,7 +98,7 @@ class ClusterState:
     def is_excluded(self, namespace: str) -> bool:
         """Whether the gate skips ``namespace``, or would if it were registered."""
         if not self.is_registered(GATE_WEBHOOKS):
-            return namespace == "kube-system"
+            return namespace in _NEVER_GATED
         return not self.is_called_for(GATE_WEBHOOKS, namespace)
 
     @property

@@ -5,11 +5,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from cli._check.constraints import Constraints
+from cli._check.needs import NodeNeed
 from cli._check.per_node import PerNodePods
 from cli._check.placement import Placement
 from cli._check.pods import stays_on_node, subject_of
 from cli._check.replacements import Drain, Shortage
 from cli._check.report import Outcome
+from cli._check.room.estimate import Room, Victim
+from cli._check.room.pools import Pool
 from cli._check.state import ClusterState
 from cli._check.unready import Predecessors
 from cli.preflight._index import pdb_index, pdb_key, selecting_pdbs
@@ -52,13 +55,24 @@ class _Group(NamedTuple):
     """The unready pod that their StatefulSet waits for."""
 
 
-def find_strandings(state: ClusterState, selection: frozenset[str]) -> dict[Key, Stranding]:
+class Strandings(NamedTuple):
+    by_pod: Mapping[Key, Stranding]
+    victims: Sequence[Victim] = ()
+    """The pods that a replacement may preempt."""
+    grown_pools: Sequence[Pool] = ()
+    """The pools that must add a node."""
+    autoscaler_doubts: Sequence[str] = ()
+    """Why an autoscaler might add further nodes."""
+
+
+def find_strandings(state: ClusterState, selection: frozenset[str]) -> Strandings:
     """Drain ``selection`` at once. If it is empty, drain each node alone, and then uncordon it."""
     if not state.nodes:
-        return {}
+        return Strandings({})
     placement, index = Placement(state, selection), pdb_index(state.context.budgets)
     per_node, predecessors = PerNodePods(placement), Predecessors(state)
     statuses = {pdb_key(each): each.status for each in state.context.budgets}
+    room = Room(state, placement)
     found: dict[Key, Stranding] = {}
     for nodes, moving in _drains(placement, selection).items():
         groups: defaultdict[_Group, list[DrainedPod]] = defaultdict(list)
@@ -69,9 +83,12 @@ def find_strandings(state: ClusterState, selection: frozenset[str]) -> dict[Key,
                 predecessor = awaited.key if awaited else None
                 groups[_Group(_pdb_of(pod, index), subject_of(pod), own, predecessor)].append(pod)
         drain = Drain(placement, nodes, moving)
-        own_strandings = _strandings(drain, groups, statuses, per_node, predecessors)
+        replaced = (pod for pod in moving if pod.controller and pod not in per_node)
+        missing = room.judge(drain, [pod for pod in replaced if not drain.may_return(pod)])
+        own_strandings = _strandings(drain, groups, statuses, per_node, predecessors, missing)
         found |= own_strandings | _behind_unready_pods(groups, own_strandings, index)
-    return found
+    victims = [v for v in room.victims.values() if state.is_reported(v.pod.metadata.namespace)]
+    return Strandings(found, victims, list(room.grown_pools), placement.pools.doubts)
 
 
 def _strandings(
@@ -80,11 +97,12 @@ def _strandings(
     statuses: Mapping[Key, BudgetStatus],
     per_node: PerNodePods,
     predecessors: Predecessors,
+    missing: Mapping[Key, str],
 ) -> dict[Key, Stranding]:
     found = {}
     awaited: defaultdict[Key, list[Shortage]] = defaultdict(list)
     for group, pods in groups.items():
-        shortage = drain.shortage(pods)
+        shortage = _with_room(drain.shortage(pods), missing)
         is_open = group.pdb is None or statuses[group.pdb].disruptions_allowed > 0
         unready = predecessors.awaited_by(pods[0], drain.nodes)
         if unready and is_open and shortage.least < len(pods):
@@ -99,12 +117,22 @@ def _strandings(
         if group.pdb and is_open:
             awaited[group.pdb].append(shortage)
         elif group.pdb and can_surge(pods[0].workload):
-            awaited[group.pdb].append(drain.surge_shortage(pods))
+            awaited[group.pdb].append(_with_room(drain.surge_shortage(pods), missing))
     for pdb, shortages in awaited.items():
         for shortage, outcome in _judge(statuses[pdb], shortages):
             for pod in shortage.pods:
                 found[pod.key] = found[pod.key]._replace(outcome=outcome, awaited=shortage)
     return found
+
+
+def _with_room(shortage: Shortage, missing: Mapping[Key, str]) -> Shortage:
+    """Add a lack of room, which is never certain, unless a constraint keeps the pods Pending."""
+    pods = shortage.pods
+    lack = next((missing[pod.key] for pod in pods if pod.key in missing), "")
+    if shortage.most or not lack:
+        return shortage
+    need = NodeNeed((f"a lack of {lack}",), is_physical=True)
+    return Shortage(pods, 0, len(pods), need, may_fail_early=True, missing=lack)
 
 
 def _may_block_own_replacement(group: _Group, pods: Sequence[DrainedPod]) -> bool:

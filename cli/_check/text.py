@@ -26,6 +26,7 @@ from rules.times import format_duration
 _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": "Pod webhook"}
 _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}
 _NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "gate-not-answering", "no-leader")
+_SKIPPED_CHECKS: Final = ("not-checked", "missing-permission")
 _OUTAGE_REMEDIES: Final = {
     OutageRemedy.POLICY: "a keepAvailable policy with surge would save",
     OutageRemedy.REPLICA: "a second ready replica would save",
@@ -144,6 +145,8 @@ def _workloads(report: Report, layout: _Layout) -> Iterator[Text]:
     protected.sort(key=lambda row: row.report.longest_hold, reverse=True)
     yield from _table("WORKLOAD", "PROTECTED BY", protected[:_MAX_ROWS], layout)
     counts = [f"{pluralize(evicted, 'workload')} simply evicted"]
+    if unknown := sum(each.outcome is Outcome.UNKNOWN for each in report.workloads):
+        counts = [f"{pluralize(unknown, 'workload')} with unknown protection"]
     if more := len(protected[_MAX_ROWS:]):
         counts.insert(0, f"{more} more protected")
     yield from layout.wrap(f"{', '.join(counts)}; -o wide lists all workloads and nodes.")
@@ -173,7 +176,7 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
     if names := layout.names(verdict.runs_twice, _MAX_OUTAGE_NAMES):
         text = f'{names}. The pod label {SURGE_LABEL}: "false" accepts an outage instead.'
         yield from layout.labeled("Will briefly run twice:", "bold", text)
-    yield from layout.wrap(f"{_duration(verdict)} Free capacity is not checked.")
+    yield from layout.wrap(_duration(verdict))
 
 
 def _outages(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
@@ -202,7 +205,7 @@ def _summary(report: Report, problems: Iterable[Problem]) -> Text:
     summary = (
         "Nothing to fix" if report.is_installed and not report.ignored else "Nothing else to fix"
     )
-    has_skipped_checks = any(each.name == "not-checked" for each in report.notes)
+    has_skipped_checks = any(each.name in _SKIPPED_CHECKS for each in report.notes + report.ignored)
     if has_skipped_checks or report.verdict.may_hang or report.verdict.has_unknown_operator:
         return Text(f"{summary}, but the check cannot rule out a hang.", "bold yellow")
     return Text(f"{summary}.", "bold green")

@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from cli._preflight_inputs import complete_context, if_permitted
+from cli._preflight_inputs import complete_context, explain_denials, if_permitted
 from cli._replacement_inputs import with_denied_replacements
 from cli._upstream import find_ungated_namespaces
 from cli.drain._volumes import DetachWait
@@ -159,20 +159,21 @@ class DrainRun:
             namespaces = {pod.metadata.namespace for pod in drained}
             ungated = await if_permitted(find_ungated_namespaces(cluster, namespaces), denials)
             context = replace(context, ungated=ungated or frozenset())
-        for denied in denials if self._settings.dry_run is not DryRun.NONE else ():
-            click.echo(f"Unknown: the waits of policies: {denied.explanation}", err=True)
+        for cause in explain_denials(denials):
+            click.echo(f"Unknown: how long policies and PDBs hold the pods: {cause}", err=True)
         return context
 
     async def _with_replacements(
         self, cluster: Cluster, context: PreflightContext, pods: list[DrainedPod]
     ) -> PreflightContext:
-        """Add the replacements that Usher would deny. A dry run says what it could not check."""
+        """Add the replacements that Usher would deny. Say what could not be checked."""
         denials: list[Forbidden] = []
         context = await with_denied_replacements(cluster, context, pods, denials)
-        causes = [denied.explanation for denied in denials]
-        if context.unchecked_replacements and not causes:
+        causes = explain_denials(denials)
+        is_dry_run = self._settings.dry_run is not DryRun.NONE
+        if is_dry_run and context.unchecked_replacements and not causes:
             causes = ["the gate is off, unavailable or too old to report its settings"]
-        for cause in causes if self._settings.dry_run is not DryRun.NONE else ():
+        for cause in causes:
             click.echo(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
         return with_denied_surges(context, pods)
 

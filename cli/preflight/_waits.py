@@ -53,9 +53,9 @@ def predict_wait(pod: DrainedPod, context: PreflightContext) -> PodWait:
     cap, now = context.settings.wait_limit, context.now.replace(microsecond=0)
     if not pod.has_started:
         return PodWait()
-    if context.policies is None:
-        return PodWait(limit=cap) if WAIT_RESPONDER in pod.responders else PodWait()
     selecting = [each for each in selecting_policies(pod, context) if each.spec.wait]
+    if not selecting and (context.policies is None or context.has_hidden_policies):
+        return PodWait(limit=cap) if WAIT_RESPONDER in pod.responders else PodWait()
     decision = decide_pod_hold(pod, selecting, context)
     if not selecting or (decision.reason and not decision.holds):
         return PodWait()

@@ -103,6 +103,8 @@ class PreflightContext:
     """Why Usher's pod webhook would deny a pod's replacement, by pod."""
     unchecked_replacements: frozenset[Key] = frozenset()
     """The pods for which that depends on settings of the webhook that are unknown."""
+    has_hidden_policies: bool = False
+    """Whether ``policies`` lacks those of a kind that the user may not list."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

@@ -49,6 +49,7 @@ class DrainedPodSpec(ScheduledPodSpec):
     resources: _Resources = _Resources()
     overhead: dict[str, str] = {}
     active_deadline_seconds: int | None = None
+    preemption_policy: str = ""
 
 
 class _DrainedPodStatus(StatusWithInitContainers):

@@ -6,7 +6,7 @@ from functools import partial
 
 from cli._check.hold_storage import QUOTAS, find_full_quotas
 from cli._check.quotas import ResourceQuota
-from cli._preflight_inputs import complete_context
+from cli._preflight_inputs import complete_context, explain_denials
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods
 from cli.preflight._settings import ControllerSettings
@@ -50,14 +50,16 @@ class NodeStatusCache(StatusCache[PartialPod]):
         settings = self._leadership.settings if self._leadership else ControllerSettings()
         holds = {each.spec.pod.uid: each for each in self.holds()}
         context = PreflightContext(cluster.time.now(), settings=settings, holds=holds)
+        unread: list[Forbidden] = []
         try:
             nodes = [name for name in sorted(self._selection.nodes) if await self._is_drained(name)]
             if pods := await list_pods(cluster, nodes, "", namespace):
                 context = replace(context, budgets=await list_pdbs(cluster, namespace))
-                context = await complete_context(cluster, context, pods, namespace, [])
+                context = await complete_context(cluster, context, pods, namespace, unread)
         except Forbidden as denied:
             denials = [f"pods that remain on cordoned nodes: {denied.explanation}"]
-        self._denials = denials
+        causes = (f"why pods remain on cordoned nodes: {each}" for each in explain_denials(unread))
+        self._denials = [*denials, *causes]
         self._remaining = list(remaining_pods(pods, context, are_pdbs_known=not denials))
         self._unstored = await self._find_full_quotas() if settings.stores_holds else []
 

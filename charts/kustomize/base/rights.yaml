@@ -623,6 +623,20 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - karpenter.sh
+  resources:
+  - nodepools
+  verbs:
+  - list
+- apiGroups:
+  - ''
+  resources:
+  - configmaps
+  resourceNames:
+  - cluster-autoscaler-status
+  verbs:
+  - list
+- apiGroups:
   - ''
   resources:
   - pods/eviction

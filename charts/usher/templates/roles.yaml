@@ -143,6 +143,14 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # To tell whether Karpenter or cluster-autoscaler can add a node.
+  - apiGroups: [karpenter.sh]
+    resources: [nodepools]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [cluster-autoscaler-status]
+    verbs: [list]
   # A dry run for a pod that does not exist tests the gate.
   - apiGroups: [""]
     resources: [pods/eviction]

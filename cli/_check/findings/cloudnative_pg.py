@@ -20,7 +20,7 @@ from cli.preflight.pods import DrainedPod
 
 def _unheld_primaries(forecast: Forecast) -> Iterator[Occurrence]:
     context = forecast.state.context
-    if context.policies is None:
+    if context.has_hidden_policies:
         return
     clusters = defaultdict[str, list[DrainedPod]](list)
     for pod in forecast.state.pods:

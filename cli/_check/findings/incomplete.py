@@ -6,25 +6,64 @@ from typing import Final
 from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.pods import stays_on_node, subject_of
+from cli._check.replacements import Shortage
 from cli._check.strandings import has_default_scheduler
 from cli._check.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cluster._registration.probe import Probe
 
 _REPORT: Final = "This report"
+_ROOM: Final = "Free room"
+_ASK: Final = "ask an administrator for it; the chart's ClusterRole usher-checker has all"
+_TOPICS: Final = {
+    "pods": "any workload",
+    "pods/eviction": "whether the gate answers",
+    "poddisruptionbudgets": "which PDBs block the drain",
+    "responderpolicies": "which pods a namespace's policy holds",
+    "clusterresponderpolicies": "which pods a cluster-wide policy holds",
+    "namespaces": "which namespaces the policies and webhooks select",
+    "mutatingwebhookconfigurations": "which namespaces the gate covers",
+    "validatingwebhookconfigurations": "which namespaces the gate covers",
+    "leases": "whether responders start",
+    "nodes": "which pods fit another node",
+    "persistentvolumes": "which nodes can mount a pod's volume",
+    "deployments": "whether surge can start a second pod",
+    "horizontalpodautoscalers": "whether surge can start a second pod",
+    "resourcequotas": "whether a quota admits a second pod or a hold",
+}
+"""The main thing that depends on each resource."""
 
 
 def _without(permissions: Iterable[str]) -> Iterator[Occurrence]:
     for permission in permissions:
-        yield Occurrence(
-            _REPORT,
-            f"is incomplete without the permission to {permission}",
-            "ask an administrator for it; the chart's ClusterRole usher-checker has all",
-        )
+        message = f"is incomplete without the permission to {permission}"
+        topics = (topic for word, topic in _TOPICS.items() if word in permission.split())
+        if topic := next(topics, ""):
+            message += f", so it cannot judge {topic}"
+        yield Occurrence(_REPORT, message, _ASK)
+
+
+def _unchecked_room(forecast: Forecast) -> Iterator[Occurrence]:
+    if permission := forecast.state.room_doubt:
+        yield Occurrence(_ROOM, f"was not checked without the permission to {permission}", _ASK)
+    remedy = "make sure that the autoscaler can add a node"
+    for pool in (each for each in forecast.grown_pools if each.doubt):
+        yield Occurrence(_ROOM, f"was not checked in {pool.subject}, because {pool.doubt}", remedy)
+    shortages = (each.shortage for each in forecast.strandings.values())
+    if forecast.victims or any(map(_needs_new_node, shortages)):
+        for doubt in forecast.autoscaler_doubts:
+            message = f"was not checked on nodes that an autoscaler may add, because {doubt}"
+            yield Occurrence(_ROOM, message, remedy)
+
+
+def _needs_new_node(shortage: Shortage) -> bool:
+    is_replaced = shortage.most > 0 and shortage.pods[0].controller is not None
+    return is_replaced and not (shortage.need.is_pinned or shortage.predecessor)
 
 
 def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
     state = forecast.state
     yield from _without(state.unchecked)
+    yield from _unchecked_room(forecast)
     if state.gate.probe is Probe.NOT_UNDERSTOOD:
         yield Occurrence("The gate", "is too old to answer this test", "upgrade Usher")
     if state.upstream_doubt:

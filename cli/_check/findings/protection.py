@@ -76,7 +76,7 @@ def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
 
 def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
     context = forecast.state.context
-    if context.policies is None:
+    if context.has_hidden_policies:
         return
     for each in forecast.gated:
         if any(policy.spec.wait and policy.spec.wait.while_annotated for policy in each.policies):

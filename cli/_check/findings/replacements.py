@@ -18,7 +18,7 @@ def _awaited(forecast: Forecast) -> Iterator[Occurrence]:
     """Report replacements that a PDB waits for. Loosening the PDB could cost a quorum."""
     for each in (each for each in forecast.evictions if each.is_stranded):
         shortage = forecast.strandings[each.pod.key].awaited
-        if shortage.predecessor:
+        if shortage.predecessor or shortage.missing:
             continue
         is_bare = each.pod.controller is None
         remedy = "recreate each pod on another node" if is_bare else _remedy(shortage.need)
@@ -49,7 +49,8 @@ def _pending(forecast: Forecast) -> Iterator[tuple[str, Shortage]]:
         stranding = forecast.strandings.get(pod.key)
         if stranding is None or stranding.shortage.predecessor or pod.key in awaited:
             continue
-        if stranding.shortage.most and pod.controller:  # bare-pod covers the others
+        # The findings bare-pod and no-room cover the others.
+        if stranding.shortage.most and pod.controller and not stranding.shortage.missing:
             yield subject_of(pod), stranding.shortage
 
 

@@ -616,6 +616,20 @@ def test_pod_that_fits_no_remaining_node_gets_one(bed, tmp_path):
     pool.wait_for_workload("web")
 
 
+def test_pod_that_lacks_room_gets_a_node_of_the_named_size(bed, tmp_path):
+    pool = Pool(bed)
+    pool.add_node(capacity={"cpu": "2"})
+    container = {"name": "c", "image": "c", "resources": {"requests": {"cpu": "1500m"}}}
+    pool.deploy("web", 1, {"containers": [container]})
+    pool.add_node(capacity={"cpu": "1"})
+    (problem,) = problems(bed, pool.nodes[0])
+    assert problem["name"] == "no-room"
+    pool.add_node(capacity={"cpu": re.search(r"lack (\S+) CPU", problem["message"])[1]})
+    assert problems(bed, pool.nodes[0]) == []
+    drain_first_pod(pool, tmp_path)
+    pool.wait_for_workload("web")
+
+
 def test_stuck_pod_and_silent_node_no_longer_stop_the_drain(bed, tmp_path):
     pool = new_pool(bed, web(1, SSD, metadata={"finalizers": ["acme.io/backup"]}))
     pool.add_node(disk="ssd")
@@ -655,7 +669,7 @@ def test_every_kind_of_problem_has_a_case():
     elsewhere |= {"broken-registration"}  # tests/chart repairs each cause
     elsewhere |= {"leftover-annotation", "leftover-taint"}  # tests/autoscaler removes them
     elsewhere |= {"invalid-policy", "hold-not-stored", "outdated-crd"}  # test_e2e_degraded.py
-    elsewhere |= {"no-remaining-node", "stuck-pod", "node-not-ready"}  # in tests of their own
+    elsewhere |= {"no-remaining-node", "no-room", "stuck-pod", "node-not-ready"}  # in own tests
     covered = {case.problem for case in CASES}.union(*INSTALLATION, {"excluded-namespace"})
     elsewhere |= {"upstream-skips-wait", "upstream-ignores-deadline"}  # tests/upstream
     elsewhere |= {"misplaced-responders"}  # it needs the native API

@@ -1,15 +1,19 @@
 """Random single replicas under ``keepAvailable`` go down only as ``usher check`` predicted.
 
 The scheduler and the quota controller are real. Each Deployment has a namespace and nodes of its
-own, and one or two traits. The full run has every trait alone, too.
+own, and one or two traits. The full run has every trait alone, too. Further cases vary the free
+room, and the priorities of two Deployments on the old node and of a bystander on the new one.
 """
 
 import json
 import os
 import random
 import subprocess
+from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
+from itertools import pairwise
 
 import pytest
 
@@ -25,7 +29,12 @@ from tools.generate.check_scene import HOSTNAME, apart, spread
 pytestmark = pytest.mark.e2e
 
 CASES = count(40, in_ci=6)
+ROOM_CASES = count(20, in_ci=4)
 AT_ONCE = 10
+ROOM_AT_ONCE = 4
+AMPLE = 2000
+PRIORITIES = {"low": -100, "normal": 0, "high": 100}
+ROOM_FINDINGS = ("no-room", "no-room-until-uncordon", "may-be-preempted")
 NFS = {"nfs": {"server": "nfs.invalid", "path": "/"}}
 RESOURCES = {"requests": {"cpu": "100m"}, "limits": {"memory": "64Mi"}}
 TRAITS = {
@@ -58,7 +67,45 @@ def draw_cases(dice):
     return cases
 
 
+def draw_room_cases(dice):
+    """CPU is in thousandths. The first case has ample room, and the second must preempt."""
+
+    def draw(free):
+        sizes = {app: dice.choice([100, 200, 300]) for app in ("web", "api", "other")}
+        priorities = {app: dice.choice(list(PRIORITIES)) for app in sizes}
+        return {"free": free, "cpu": sizes, "priority": priorities}
+
+    preempting = {
+        "free": 0,
+        "cpu": {"web": 100, "api": 100, "other": 100},
+        "priority": {"web": "normal", "api": "high", "other": "normal"},
+    }
+    drawn = (draw(dice.choice([0, 100, 200, 300, 400, 600])) for _ in range(ROOM_CASES - 2))
+    return [draw(AMPLE), preempting, *drawn]
+
+
+def build_room(cluster, case):
+    def deploy(app):
+        resources = {"requests": {"cpu": f"{case['cpu'][app]}m"}}
+        pod = {"containers": [{"name": "c", "image": "c", "resources": resources}]}
+        pool.policy(app, wait={"atMost": "45s", "keepAvailable": True})
+        pod |= {"priorityClassName": case["priority"][app]}
+        pool.deploy(app, 1, pod, annotations={START_SECONDS: "3"})
+
+    pool = Pool(cluster)
+    pool.add_node(age="old")
+    deploy("web")
+    deploy("api")
+    pool.add_node(capacity={"cpu": f"{case['free'] + case['cpu']['other']}m"})
+    pool.cordon(pool.nodes[0])
+    pool.wait_for_scheduler()
+    deploy("other")
+    return pool
+
+
 def build(cluster, case):
+    if "free" in case:
+        return build_room(cluster, case)
     pool = Pool(cluster)
     team = {"team": pool.namespace}
     pool.policy("web", wait={"atMost": "45s", "keepAvailable": True})
@@ -119,48 +166,62 @@ def watching_pods(pool, log):
 
 
 def goes_down(pool, case, folder):
-    """Drain the old node, and return whether the workload was ever without a ready pod."""
+    """Drain the old node, and return the workloads that were ever without a ready pod."""
 
     def reconcile():
         if case.get("owner") == "reverts":
             pool.call("PATCH", pool.path("deployments", "web"), {"spec": {"replicas": 1}})
 
-    def has_left(pod):
-        return pod["spec"].get("nodeName") == pool.nodes[0] and not is_healthy(pod)
+    def have_left():
+        old = [pod for pod in versions() if pod["spec"].get("nodeName") == pool.nodes[0]]
+        return {_app(pod) for pod in old} == {_app(pod) for pod in old if not is_healthy(pod)}
 
     with watching_pods(pool, folder / f"{pool.namespace}.json") as versions:
         KubectlDrain(pool.node(0), folder).wait_with(reconcile)
-        eventually(lambda: any(map(has_left, versions())), "the watch has seen the eviction")
-    ready = {}
+        eventually(have_left, "the watch has seen the evictions")
+    ready, down = defaultdict(dict), set()
     for pod in versions():
-        ready[pod["metadata"]["uid"]] = is_healthy(pod)
-        if not any(ready.values()):
-            return True
-    return False
+        ready[_app(pod)][pod["metadata"]["uid"]] = is_healthy(pod)
+        if not any(ready[_app(pod)].values()):
+            down.add(f"{pool.namespace}/Deployment/{_app(pod)}")
+    return down
+
+
+def _app(pod):
+    return pod["metadata"]["labels"]["app"]
 
 
 @pytest.mark.scaled
 def test_single_replicas_go_down_only_as_predicted(usher, tmp_path):
-    cases = draw_cases(random.Random(os.environ["USHER_TEST_SEED"]))
+    dice = random.Random(os.environ["USHER_TEST_SEED"])
+    cases = draw_cases(dice) + draw_room_cases(dice)
     with (
         without_usher("--controllers=resourcequota-controller") as cluster,
         installed(cluster, tmp_path),
         ThreadPoolExecutor(AT_ONCE) as threads,
     ):
+        for name, value in PRIORITIES.items():
+            priority = {"metadata": {"name": name}, "value": value}
+            assert cluster.api("POST", "/apis/scheduling.k8s.io/v1/priorityclasses", priority).ok
         kubeconfig = ("--kubeconfig", cluster.plane.kubeconfig())
         eventually(lambda: usher("check", *kubeconfig).exit_code == 0, "Usher is ready")
         pools = list(threads.map(lambda case: build(cluster, case), cases))
         report = json.loads(usher("check", "-l", "age=old", "-o", "json", *kubeconfig).stdout)
-        results = list(threads.map(lambda *each: goes_down(*each, tmp_path), pools, cases))
-    certain = {each["namespace"] for each in report["outages"]}
-    possible = {each.partition("/")[0] for each in report["verdict"]["mayGoDown"]} - certain
-    print(
-        f"{len(cases)} cases: {len(certain)} certain, {len(possible)} possible, {sum(results)} down"
-    )
-    wrong = [
-        (case, is_down)
-        for pool, case, is_down in zip(pools, cases, results, strict=True)
-        if pool.namespace not in possible and is_down != (pool.namespace in certain)
-    ]
-    assert wrong == []
-    assert results[:2] == [False, True]
+        results = []
+        # Too many surges at once can outlast atMost on a busy machine.
+        for start, end in pairwise([0, *range(CASES, len(cases), ROOM_AT_ONCE), None]):
+            drain = partial(goes_down, folder=tmp_path)
+            results += threads.map(drain, pools[start:end], cases[start:end])
+    certain = {"{namespace}/{kind}/{name}".format(**each) for each in report["outages"]}
+    possible = set(report["verdict"]["mayGoDown"]) - certain
+    down = set().union(*results)
+    print(f"{len(cases)} cases: {len(certain)} certain, {len(possible)} possible, {len(down)} down")
+    case_of = {pool.namespace: case for pool, case in zip(pools, cases, strict=True)}
+    wrong = {each: case_of[each.partition("/")[0]] for each in (down - possible) ^ certain}
+    assert wrong == {}
+    assert [len(each) for each in results[:2]] == [0, 1]
+    assert [len(each) for each in results[CASES : CASES + 2]] == [0, 2]
+    findings = (f for f in report["problems"] + report["notes"] if f["name"] in ROOM_FINDINGS)
+    for subject in (subject for each in findings for subject in each["subjects"]):
+        case = case_of[subject.partition("/")[0]]
+        assert case["free"] < case["cpu"]["web"] + case["cpu"]["api"], subject

@@ -37,7 +37,7 @@ def test_verdict_shows_no_limit_for_a_hold_that_cannot_be_stored():
 
     assert "Holds and grace periods take up to 4h" in verdict(HoldStorage())
     unstored = verdict(HoldStorage(is_served=False))
-    assert f"Will hang the drain: {JOB}\nThe hang has no time limit. Free capacity" in unstored
+    assert f"Will hang the drain: {JOB}\nThe hang has no time limit." in unstored
     assert "take up to" not in unstored
 
 

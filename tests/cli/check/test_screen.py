@@ -70,7 +70,7 @@ def test_report_ends_with_the_verdict(report):
         "argocd-dev/Deployment/argocd-dex-server and 51 more. "
         "The hang has no time limit. "
         "Other holds and grace periods take up to 5h one node at a time, or 4h all together. "
-        "Free capacity is not checked. 6 problems to fix."
+        "6 problems to fix."
     )
 
 

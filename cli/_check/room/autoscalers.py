@@ -1,0 +1,152 @@
+"""Read what Karpenter and cluster-autoscaler publish about the nodes that they can add.
+
+Sources: pkg/apis/v1 of Karpenter 1.14.1, and clusterstate/api and clusterstate/utils of
+cluster-autoscaler, whose status has been YAML since 1.30.
+"""
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import Any, Final, NamedTuple
+
+import yaml
+
+from cli._preflight_inputs import if_permitted, list_decoded
+from cluster.client import Cluster
+from cluster.failures import Forbidden, NotFound
+from cluster.resources import CONFIG_MAPS, Resource
+from rules.api import ApiType, Condition, ObjectMeta
+from rules.decode import DecodeError, decode, decode_model
+from rules.policies import LabelRequirement
+from rules.states import is_condition_true
+
+_NODE_POOLS: Final = Resource("karpenter.sh", "v1", "nodepools")
+_STATUS_NAME: Final = "cluster-autoscaler-status"
+_MAX_STATUS_AGE: Final = timedelta(minutes=10)
+"""A running cluster-autoscaler rewrites its status in every loop, by default every 10 seconds."""
+
+
+class _NodeClaimSpec(ApiType):
+    taints: tuple[dict[str, Any], ...] = ()
+    requirements: tuple[LabelRequirement, ...] = ()
+
+
+class _NodeClaimTemplate(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+    spec: _NodeClaimSpec = _NodeClaimSpec()
+
+
+class _NodePoolSpec(ApiType):
+    template: _NodeClaimTemplate = _NodeClaimTemplate()
+    limits: dict[str, int | str] = {}
+    replicas: int | None = None
+
+
+class _NodePoolStatus(ApiType):
+    resources: dict[str, int | str] = {}
+    conditions: tuple[Condition, ...] = ()
+
+
+class NodePool(ApiType):
+    """A pool of Karpenter."""
+
+    metadata: ObjectMeta = ObjectMeta()
+    spec: _NodePoolSpec = _NodePoolSpec()
+    status: _NodePoolStatus = _NodePoolStatus()
+
+    @property
+    def launches_nodes(self) -> bool:
+        """Whether Karpenter uses it for Pending pods. A pool with ``replicas`` has a fixed size."""
+        is_dynamic = self.spec.replicas is None and self.metadata.deletion_timestamp is None
+        return is_dynamic and is_condition_true(self.status.conditions, "Ready")
+
+
+class _Registered(ApiType):
+    total: int = 0
+
+
+class _NodeCounts(ApiType):
+    registered: _Registered = _Registered()
+
+
+class _Health(ApiType):
+    status: str = ""
+    node_counts: _NodeCounts = _NodeCounts()
+    cloud_provider_target: int = 0
+    max_size: int = 0
+
+
+class _ScaleUp(ApiType):
+    status: str = ""
+
+
+class NodeGroup(ApiType):
+    """A pool of cluster-autoscaler. Its status counts its nodes, but does not name them."""
+
+    name: str = ""
+    health: _Health = _Health()
+    scale_up: _ScaleUp = _ScaleUp()
+
+    @property
+    def size(self) -> int:
+        return self.health.node_counts.registered.total
+
+    @property
+    def spare_nodes(self) -> int:
+        """How many nodes cluster-autoscaler can add now."""
+        if self.health.status == "Unhealthy" or self.scale_up.status == "Backoff":
+            return 0
+        return max(self.health.max_size - self.health.cloud_provider_target, 0)
+
+
+class _Status(ApiType):
+    time: str = ""
+    node_groups: tuple[NodeGroup, ...] = ()
+
+
+class _ConfigMap(ApiType):
+    data: dict[str, str] = {}
+
+
+class NodeAutoscalers(NamedTuple):
+    node_pools: Sequence[NodePool] | None = ()
+    """None if the cluster does not serve them in version v1, which Karpenter 1.0 introduced."""
+    node_groups: Sequence[NodeGroup] = ()
+    doubts: Sequence[str] = ()
+    """Why an autoscaler might add nodes that are not known."""
+
+
+async def read_node_autoscalers(cluster: Cluster) -> NodeAutoscalers:
+    denials: list[Forbidden] = []
+    pools = await _list_node_pools(cluster, denials)
+    groups: list[NodeGroup] = []
+    doubts = []
+    for config_map in await if_permitted(_list_statuses(cluster), denials) or ():
+        try:
+            groups += parse_node_groups(config_map.data.get("status", ""), cluster.time.now())
+        except (yaml.YAMLError, DecodeError, ValueError):
+            doubts.append(f"the ConfigMap {_STATUS_NAME} has an unknown format")
+    doubts += [f"the permission to {each.permission} is missing" for each in denials]
+    return NodeAutoscalers(pools, groups, doubts)
+
+
+def parse_node_groups(text: str, now: datetime) -> Sequence[NodeGroup]:
+    """Return the groups in a status, or none if its cluster-autoscaler no longer runs."""
+    status = decode_model(_Status, yaml.safe_load(text))
+    day, time, offset, _zone = status.time.split()
+    is_current = now - datetime.fromisoformat(f"{day}T{time}{offset}") <= _MAX_STATUS_AGE
+    return status.node_groups if is_current else ()
+
+
+async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequence[NodePool] | None:
+    if not await cluster.serves(_NODE_POOLS):
+        return None
+    try:
+        return await if_permitted(list_decoded(cluster, _NODE_POOLS, NodePool), denials) or ()
+    except NotFound:
+        return None
+
+
+async def _list_statuses(cluster: Cluster) -> list[_ConfigMap]:
+    """cluster-autoscaler writes to its own namespace. The selector satisfies ``resourceNames``."""
+    pages = cluster.encoded_pages(CONFIG_MAPS, fields=f"metadata.name={_STATUS_NAME}")
+    return [decode(_ConfigMap, item) async for page in pages for item in page.items]

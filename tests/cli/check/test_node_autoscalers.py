@@ -1,0 +1,161 @@
+"""A pool that Karpenter or cluster-autoscaler can grow has room."""
+
+from datetime import timedelta
+
+import pytest
+import yaml
+
+from cli._check.building import build_report
+from cli._check.room.autoscalers import NodeAutoscalers, NodeGroup, NodePool, parse_node_groups
+from cli.preflight._objects import ObjectWithSpec
+from rules.decode import decode_model
+from tests.cli.check.pools import node_terms
+from tests.cli.check.realistic import claim
+from tests.cli.check.test_outages import KEEP
+from tests.cli.check.test_room import WEB, messages, needs, sized
+from tools.generate.check_scene import HOSTNAME, ZONE, apart, cluster, pdb, pod, policy, volume
+from tools.generate.status_scene import NOW
+
+IN_POOL = {"karpenter.sh/nodepool": "main"}
+READY = {"conditions": [{"type": "Ready", "status": "True"}]}
+MIG = "https://www.googleapis.com/compute/v1/projects/p/zones/z/instanceGroups/gke-c-main-1a2b-grp"
+
+
+def node_pool(status=READY, metadata=None, **spec):
+    used = {"resources": {"cpu": "4", "nodes": "1"}}
+    return {"metadata": {"name": "main"} | (metadata or {}), "spec": spec, "status": used | status}
+
+
+def karpenter(*pools):
+    return NodeAutoscalers([decode_model(NodePool, each) for each in pools])
+
+
+def node_group(name, size, max_size, scale_up="NoActivity"):
+    counts = {"nodeCounts": {"registered": {"total": size, "ready": size}}}
+    health = {"status": "Healthy", "cloudProviderTarget": size, "maxSize": max_size, **counts}
+    return {"name": name, "health": health, "scaleUp": {"status": scale_up}}
+
+
+def autoscaler_status(time, *groups):
+    written = f"{time:%Y-%m-%d %H:%M:%S}.123456789 +0000 UTC"
+    return yaml.safe_dump({"time": written, "autoscalerStatus": "Running", "nodeGroups": groups})
+
+
+def check(autoscalers, *objects, old=None, **changes):
+    old = old or sized("node-1", labels=IN_POOL | {ZONE: "a"})
+    state = cluster(old, *objects, policy(WEB, wait=KEEP), node_autoscalers=autoscalers, **changes)
+    return build_report(state, [old.metadata.name])
+
+
+def is_up(report):
+    verdict = report.verdict
+    return not (report.problems or verdict.goes_down or verdict.may_go_down or verdict.outages)
+
+
+@pytest.mark.parametrize(
+    ("pool", "grows"),
+    [
+        (node_pool(), True),
+        (node_pool(limits={"cpu": 8}), True),
+        (node_pool(limits={"cpu": "7"}), False),
+        (node_pool(limits={"nodes": 1}), False),
+        (node_pool(replicas=1), False),
+        (node_pool(status={}), False),
+        (node_pool(metadata={"deletionTimestamp": "2026-07-01T00:00:00Z"}), False),
+        (node_pool(template={"spec": {"taints": [{"key": "a", "effect": "NoSchedule"}]}}), False),
+    ],
+)
+def test_karpenter_adds_a_node_if_its_pool_allows_it(pool, grows):
+    report = check(karpenter(pool), pod(WEB, spec=needs(nodeSelector=IN_POOL)))
+    assert is_up(report) is grows
+    assert list(messages(report, "new-node")) == (["NodePool/main"] if grows else [])
+
+
+def test_surge_helps_a_pdb_on_a_node_that_karpenter_is_already_removing():
+    taints = [{"key": "karpenter.sh/disrupted", "effect": "NoSchedule"}]
+    old = sized("node-1", labels=IN_POOL, taints=taints, unschedulable=True)
+    report = check(karpenter(node_pool()), pod(WEB, spec=apart("web")), pdb(WEB, 1, 1), old=old)
+    assert is_up(report)
+    assert report.verdict.hangs == report.verdict.may_hang == ()
+
+
+def test_limit_of_a_pool_bounds_its_room():
+    pods = [pod(WEB, n, spec=needs("2")) for n in range(3)]
+    report = check(karpenter(node_pool(limits={"cpu": 8})), *pods)
+    assert "which lack 2 CPU" in messages(report, "no-room")[WEB]
+
+
+def test_node_pool_without_nodes_takes_the_pods_that_its_template_fits():
+    pool = karpenter(node_pool(template={"metadata": {"labels": {"team": "shop"}}}))
+    for team, fits in (("shop", True), ("bank", False)):
+        target = pod(WEB, spec={"nodeSelector": {"team": team}})
+        assert is_up(check(pool, target, old=sized("node-1", labels={"team": team}))) is fits
+
+
+def test_new_node_reaches_a_zonal_volume_but_no_local_one():
+    local = ObjectWithSpec(
+        spec={"nodeAffinity": {"required": node_terms(HOSTNAME, "In", "node-1")}}
+    )
+    database = "shop/StatefulSet/db"
+    for disk, down in ((volume("a"), ()), (volume("b"), (database,)), (local, (database,))):
+        target = pod(database, spec=claim("data"))
+        report = check(karpenter(node_pool()), target, volumes={("shop", "data"): disk})
+        assert report.verdict.goes_down == down
+
+
+def test_new_node_in_the_same_zone_does_not_help_surge_past_anti_affinity():
+    report = check(karpenter(node_pool()), pod(WEB, spec=apart("web", ZONE)))
+    assert report.verdict.goes_down == ()
+    assert [each.remedy for each in report.verdict.outages] == ["room"]
+
+
+def test_label_of_an_older_karpenter_counts_but_room_is_not_checked():
+    report = check(NodeAutoscalers(node_pools=None), pod(WEB))
+    assert is_up(report)
+    assert "was not checked in NodePool/main" in messages(report, "not-checked")["Free room"]
+
+
+def test_unreadable_autoscaler_is_named_only_if_a_node_is_missing():
+    hidden = NodeAutoscalers(doubts=["the permission to list nodepools is missing"])
+    report = check(hidden, pod(WEB))
+    assert report.verdict.goes_down == (WEB,)
+    assert "list nodepools" in messages(report, "not-checked")["Free room"]
+    assert check(hidden, pod(WEB), sized("node-2")).notes == ()
+
+
+@pytest.mark.parametrize(
+    ("name", "labels", "groups", "result"),
+    [
+        ("gke-c-main-1a2b-x7k2", {}, [(MIG, 1, 3), ("other", 1, 1)], "up"),
+        ("gke-c-main-1a2b-x7k2", {}, [(MIG, 1, 1)], "down"),
+        ("gke-c-main-1a2b-x7k2", {}, [(MIG, 1, 3, "Backoff")], "down"),
+        ("aks-main-123-vmss000000", {}, [("aks-main-123-vmss", 1, 2)], "up"),
+        ("ip-1", {"eks.amazonaws.com/nodegroup": "main"}, [("eks-main-5ec4", 1, 2)], "up"),
+        ("ip-1", {}, [("workers", 2, 3)], "up"),
+        ("ip-1", {}, [("workers", 2, 2)], "down"),
+        ("ip-1", {}, [("workers", 1, 3)], "unknown"),
+        ("ip-1", {}, [("workers", 1, 3), ("system", 1, 1)], "unknown"),
+        ("ip-1", {}, [("workers", 2, 2), ("empty", 0, 3)], "unknown"),
+    ],
+)
+def test_cluster_autoscaler_adds_a_node_to_a_group_below_its_maximum(name, labels, groups, result):
+    found = NodeAutoscalers((), [decode_model(NodeGroup, node_group(*each)) for each in groups])
+    control = sized("control", "0", {"node-role.kubernetes.io/control-plane": ""})
+    objects = control, sized("full", "0"), pod(WEB, node=name, spec=needs())
+    report = check(found, *objects, old=sized(name, labels=labels))
+    assert is_up(report) is (result == "up")
+    assert bool(messages(report, "not-checked")) is (result == "unknown")
+
+
+def test_cluster_autoscaler_adds_no_node_for_an_expendable_pod():
+    found = NodeAutoscalers((), [decode_model(NodeGroup, node_group("workers", 1, 3))])
+    for priority, fits in ((-10, True), (-11, False)):
+        report = check(found, pod(WEB, spec=needs(priority=priority)), old=sized("node-1"))
+        assert is_up(report) is fits
+
+
+def test_status_of_a_stopped_cluster_autoscaler_does_not_count():
+    group = node_group("workers", 1, 3)
+    (found,) = parse_node_groups(autoscaler_status(NOW, group), NOW)
+    assert (found.name, found.size, found.spare_nodes) == ("workers", 1, 2)
+    assert parse_node_groups(autoscaler_status(NOW - timedelta(minutes=11), group), NOW) == ()
