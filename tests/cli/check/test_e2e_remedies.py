@@ -666,7 +666,7 @@ def test_pods_of_an_excluded_namespace_are_protected_in_another(bed, tmp_path):
 def test_every_kind_of_problem_has_a_case():
     elsewhere = {"gate-not-answering", "gate-wrong-secret", "paused", "missing-permission"}
     elsewhere |= {"replacement-denied"}  # test_e2e_check.py
-    elsewhere |= {"broken-registration"}  # tests/chart repairs each cause
+    elsewhere |= {"broken-registration", "admission-policy-missing"}  # in tests/chart
     elsewhere |= {"leftover-annotation", "leftover-taint"}  # tests/autoscaler removes them
     elsewhere |= {"invalid-policy", "hold-not-stored", "outdated-crd"}  # test_e2e_degraded.py
     elsewhere |= {"no-remaining-node", "no-room", "stuck-pod", "node-not-ready"}  # in own tests
