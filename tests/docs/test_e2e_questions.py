@@ -169,6 +169,15 @@ def line_with(output, text):
     return line
 
 
+def test_commands_of_the_runbooks_work(terminal):
+    runbooks = page("alerts.md").partition("## Pods and nodes")[2]
+    commands = set(re.findall(r"`((?:usher|kubectl|helm) [^`]+)`", runbooks))
+    commands -= {"usher drain", "usher pause", "kubectl drain"}  # named only as causes
+    assert len(commands) >= 10
+    for command in sorted(commands):
+        terminal.run("usher check -n default" if command == "usher check" else command)
+
+
 def test_autoscaler_keeps_a_node(scene, terminal):
     answer = Answer("drain-tools.md", "Why does cluster-autoscaler not remove this node?")
     show_status, show_annotations, check = answer.blocks("sh")
@@ -292,16 +301,6 @@ def webhook_metric(cluster, name):
     with build_opener(ProxyHandler({})).open(url, timeout=60) as response:
         metrics = response.read().decode()
     return float(re.search(rf"^{name} (\S+)$", metrics, re.MULTILINE)[1])
-
-
-def test_commands_of_the_runbooks_work(terminal):
-    runbooks = page("alerts.md").partition("## Pods and nodes")[2]
-    commands = set(re.findall(r"`((?:usher|kubectl|helm) [^`]+)`", runbooks))
-    commands -= {"usher drain", "usher pause", "kubectl drain"}  # named only as causes
-    assert len(commands) >= 10
-    for command in sorted(commands - {"usher check"}):
-        terminal.run(command)
-    terminal.run("usher check -n default")  # other tests leave problems in their namespaces
 
 
 def test_alert_for_a_long_hold(cluster, scene, terminal):
