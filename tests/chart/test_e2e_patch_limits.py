@@ -136,6 +136,7 @@ def test_policy_that_is_not_in_effect_is_named_until_an_upgrade_restores_it(rele
     assert asyncio.run(named_by_metric(cluster)) == set()
 
 
+@pytest.mark.exhaustive
 def test_check_names_a_policy_that_0_7_has_lost(release, tmp_path):
     """As after a failed rollback. That chart grants the patch in Usher's main role."""
     release.helm("install", RELEASE, str(EIGHTH), *flags(ALL_PATCHES))
