@@ -163,7 +163,9 @@ chaos: setup ## 500 evictions while controller and API server are killed and res
 	$(BIN)/pytest tests/controller/test_e2e_chaos.py
 
 SCHEDULES ?= 10000
-soak: setup ## Simulate 10,000 random schedules of failures, takeovers, clock jumps and holds (SCHEDULES=…)
+REPOSITORIES ?= 2000
+soak: setup ## Random schedules of failures and holds, and GitOps repositories (SCHEDULES=…, REPOSITORIES=…)
+	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto tests/cli/gitops/test_generated_repositories.py
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
 	PYTHONHASHSEED=0 USHER_HOLD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/gate/test_hold_model.py
 

@@ -11,6 +11,8 @@ import pytest
 from click.testing import CliRunner
 
 from cli.main import main
+from tests.controlplane import NoToolchainError, binary_path
+from tests.controlplane.availability import skip_or_fail
 
 NOW = "2026-07-01T12:00:00Z"
 
@@ -41,6 +43,35 @@ def usher(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Usher:
         return Run(result.exit_code, result.stdout, result.stderr)
 
     return run
+
+
+def _only_on_path(monkeypatch, program):
+    try:
+        monkeypatch.setenv("PATH", str(binary_path(program).parent))
+    except NoToolchainError as error:
+        skip_or_fail(str(error))
+
+
+@pytest.fixture
+def kustomize(monkeypatch):
+    """The Kustomize that is part of kubectl."""
+    _only_on_path(monkeypatch, "kubectl-1.34")
+
+
+@pytest.fixture
+def standalone_kustomize(monkeypatch):
+    """Kustomize itself, which starts five times as fast as kubectl."""
+    _only_on_path(monkeypatch, "kustomize")
+
+
+@pytest.fixture
+def no_kustomize(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+
+@pytest.fixture(params=["kustomize", "no_kustomize"])
+def with_and_without_kustomize(request):
+    request.getfixturevalue(request.param)
 
 
 def measured(*arguments: str) -> list[str]:

@@ -8,9 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.controlplane import NoToolchainError, binary_path
-from tests.controlplane.availability import skip_or_fail
-
 POLICY = """\
 apiVersion: usher.dev/v1alpha1
 kind: ResponderPolicy
@@ -50,24 +47,6 @@ kind: Kustomization
 metadata: {name: apps}
 spec: {path: ./apps, postBuild: {substitute: {WAIT: 1h}}}
 """
-
-
-@pytest.fixture
-def kustomize(monkeypatch):
-    try:
-        monkeypatch.setenv("PATH", str(binary_path("kubectl-1.34").parent))
-    except NoToolchainError as error:
-        skip_or_fail(str(error))
-
-
-@pytest.fixture
-def no_kustomize(monkeypatch, tmp_path):
-    monkeypatch.setenv("PATH", str(tmp_path))
-
-
-@pytest.fixture(params=["kustomize", "no_kustomize"])
-def with_and_without_kustomize(request):
-    request.getfixturevalue(request.param)
 
 
 def write(files):
@@ -144,13 +123,14 @@ def test_incomplete_base_fails_alone_or_if_one_overlay_leaves_it(usher, kustomiz
     assert validate(usher, "test")[:2] == expected
 
 
-def test_missing_kustomize_is_a_warning(usher, no_kustomize):
+def test_error_in_a_base_stands_without_kustomize(usher, no_kustomize):
     write_base(INCOMPLETE_POLICY)
     write_overlay(POLICY_PATCH)
     code, found, report = validate(usher, ".")
-    assert (code, found) == (0, ["base/db.yaml:6 warning required-fields"])
-    assert report["summary"]["warnings"] == 2
-    assert "prod/kustomization.yaml: neither kustomize nor kubectl" in report["notices"][0]
+    assert (code, found) == (1, ["base/db.yaml:6 error required-fields"])
+    assert report["summary"]["warnings"] == 1
+    assert "prod/kustomization.yaml" in report["notices"][0]
+    assert "neither kustomize nor kubectl" in report["notices"][0]
 
 
 def test_failed_build_is_a_warning_and_the_files_are_still_validated(usher, kustomize):
@@ -320,7 +300,7 @@ def test_named_chart_template_is_left_out(usher):
 def test_variable_is_a_warning_only_if_flux_substitutes_variables(usher):
     write({"apps/db.yaml": POLICY.replace("10m", "${WAIT}")})
     assert validate(usher, "apps")[0] == 1
-    write({"flux.yaml": FLUX})
+    write({"flux.yaml": FLUX.replace("substitute: {WAIT: 1h}", "substituteFrom: [{name: a}]")})
     code, _, report = validate(usher, "apps")
     assert (code, [f["message"] for f in report["findings"]]) == (
         0,

@@ -31,6 +31,13 @@ _COREDNS = Package(
     sha256="c08a38880c25d4e5ac2be81f308530d3be55a25b7ee6cbeea67552a449273c7e",
     megabytes=14,
 )
+_KUSTOMIZE = Package(
+    name="kustomize",
+    version="5.8.1",
+    build="ha8f183a_0.conda",
+    sha256="be2209a7226f840c39efa6a794706dbabcea5638fa4c31c658b513a95d3c8856",
+    megabytes=9,
+)
 _ETCD = Package(
     name="etcd",
     version="3.4.16",
@@ -99,6 +106,7 @@ PREBUILT: Mapping[str, tuple[Package, str]] = {
     "kubectl-1.34": (_CLIENT_1_34, "kubectl"),
     # It only uses stable APIs, so it also schedules for the newer releases.
     "kube-scheduler": (_SERVER, "kube-scheduler"),
+    "kustomize": (_KUSTOMIZE, "kustomize"),
     "kubelet": (_NODE, "kubelet"),
     "kube-proxy": (_NODE, "kube-proxy"),
     "coredns": (_COREDNS, "coredns"),

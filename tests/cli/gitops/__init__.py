@@ -1,0 +1,1 @@
+"""Generated GitOps repositories, for a differential test of ``usher validate``."""

@@ -1,0 +1,57 @@
+"""``usher validate`` agrees with a generator that knows what each repository deploys."""
+
+import json
+import os
+import random
+from pathlib import Path, PurePosixPath
+
+import pytest
+
+from tests.cli.gitops.generator import generate
+
+pytestmark = pytest.mark.slow
+
+COUNT = int(os.environ.get("USHER_REPOSITORIES", "120"))
+
+
+def selections(repository, seed):
+    """Return the whole repository, a subdirectory and one file. Each has the planted value."""
+    draw = random.Random(seed)
+    visible = [name for name in repository.files if name.endswith(".yaml") and name[0] != "."]
+    file = repository.planted.file if repository.planted else draw.choice(visible)
+    return [".", str(draw.choice(PurePosixPath(file).parents[:-1])), file]
+
+
+def validate(usher, path):
+    run = usher("validate", "-o", "json", path)
+    return run.exit_code, json.loads(run.stdout)
+
+
+@pytest.mark.parametrize("seed", range(COUNT))
+def test_deployed_error_fails_and_valid_repository_passes(usher, standalone_kustomize, seed):
+    repository = generate(seed)
+    repository.write(Path.cwd())
+    planted = repository.planted
+    whole, subdirectory, file = selections(repository, seed)
+    if planted is None:
+        for path in (whole, subdirectory, file):
+            code, report = validate(usher, path)
+            assert code == 0, (path, report)
+            is_unknown = any(slot.substitution == "cluster" for slot in repository.slots)
+            if path == whole and repository.can_be_built and not is_unknown:
+                assert not [each for each in report["findings"] if each["severity"] == "warning"]
+    elif repository.is_error_deployed:
+        for path in (whole, subdirectory, file):
+            code, report = validate(usher, path)
+            errors = {each["file"] for each in report["findings"] if each["severity"] == "error"}
+            if not planted.needs_build:
+                assert (code != 0, planted.file in errors) == (True, True), (path, report)
+            elif repository.can_be_built:
+                assert code != 0, (path, report)
+            else:
+                assert code != 0 or report["summary"]["warnings"], (path, report)
+    else:
+        expected = (0,) if planted in repository.correctable else (0, 1, 2)
+        for path in (whole, file):
+            code, report = validate(usher, path)
+            assert code in expected, (path, report)
