@@ -1,9 +1,11 @@
 """Turn a manifest into an admission request, run the rules, and collect the findings."""
 
+import dataclasses
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -13,8 +15,8 @@ from cli.manifests.stored import NoSingleMatch, StoredObjects
 from cli.patching import PatchError, PatchType
 from cli.rbac.authorizer import Authorizer
 from cli.validation import checks
+from cli.validation._carried import carried_findings
 from cli.validation._effects import effect_findings, null_findings, unknown_field_finding
-from cli.validation._patch_annotations import patched_annotations
 from cli.validation._yaml_flaws import yaml_flaw_findings
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.kinds import check_kind
@@ -25,7 +27,6 @@ from cli.validation.reporting import (
     manifest_report,
 )
 from cli.validation.responder_declarations import (
-    annotations_outside_pods,
     declared_responders,
     find_misplaced,
     find_responder_like_keys,
@@ -82,6 +83,8 @@ class ValidationSettings:
     """The field manager for server-side apply."""
     fills_uids: bool = False
     """Whether the target cluster runs the mutation that fills in target UIDs."""
+    has_final_variables: bool = False
+    """Whether it is known that nothing replaces a ``${var}`` that is still in the object."""
 
     @property
     def identity_flags(self) -> list[str]:
@@ -183,17 +186,31 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
             request = _admission_request(manifest, pod, None, schema, settings)
             violations, _ = _run_rules(request, settings)
             findings += (_to_finding(manifest, each, request, settings) for each in violations)
-    annotations = [(each.path, each.value) for each in annotations_outside_pods(manifest)]
-    annotations += patched_annotations(manifest)
-    for path, annotation in annotations if not settings.subresource else ():
-        found = list(_annotation_findings(manifest, path, annotation, settings))
-        is_validated = is_validated or bool(found)
-        findings += found
+    if not settings.subresource:
+        carried = list(
+            carried_findings(
+                manifest,
+                validate_object=lambda each: _validate(
+                    each, _for_other_objects(settings), alone=False
+                ),
+                validate_annotation=partial(_annotation_findings, manifest, settings),
+                has_final_variables=settings.has_final_variables,
+            )
+        )
+        is_validated = is_validated or any(each.severity != Severity.NOTE for each in carried)
+        findings += carried
     return manifest_report(manifest, list(suppress(manifest, findings)), skipped=not is_validated)
 
 
+def _for_other_objects(settings: ValidationSettings) -> ValidationSettings:
+    """Drop what only applies to the selected objects: ``--old``, ``--namespace`` and ``--as``."""
+    return dataclasses.replace(
+        settings, operation=None, stored=_NOTHING_STORED, is_namespace_given=False, user=None
+    )
+
+
 def _annotation_findings(
-    manifest: Manifest, field: Path, annotation: str, settings: ValidationSettings
+    manifest: Manifest, settings: ValidationSettings, field: Path, annotation: str
 ) -> Iterator[Finding]:
     """Validate a responder annotation as if it were on a pod."""
     pod = decode_model(Pod, {"metadata": {"annotations": {RESPONDERS_ANNOTATION: annotation}}})

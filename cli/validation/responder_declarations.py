@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from cli.manifests.objects import Manifest, nested_value
 from cli.suggestions import did_you_mean
 from cli.validation import checks
+from cli.validation._placeholders import EXPRESSIONS_AND_VARIABLES
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
 from cluster.files.positions import Step, format_field_path
@@ -51,8 +52,7 @@ _SWITCHES: Final = (
 """What people set to "true". The surge label is left out, because the webhook also checks it."""
 _TYPO_SIMILARITY: Final = 0.85
 """The similarity that makes a key a typo. The real field ``targetResponders`` scores 0.7."""
-_is_placeholder = re.compile(r"\{\{|\$[({]|^[?*]").search
-"""Matches template variables, and the wildcard patterns of policy engines."""
+_is_placeholder = EXPRESSIONS_AND_VARIABLES.pattern.search
 _is_candidate_key = re.compile("usher|evict|respon", re.IGNORECASE).search
 
 
@@ -136,7 +136,9 @@ def _walk_responder_like_keys(value: Any, path: Path) -> Iterator[ManifestKey]:
                 yield from _walk_responder_like_keys(item, path.child(key))
 
 
-def annotations_outside_pods(manifest: Manifest) -> Iterator[ManifestKey]:
+def annotations_outside_pods(
+    manifest: Manifest, *, with_placeholders: bool = False
+) -> Iterator[ManifestKey]:
     """Find responder annotations outside pod templates, which a tool may copy to pods."""
     found = find_responder_like_keys(manifest.value)
     roots = pod_template_paths(manifest) if found else ()
@@ -147,7 +149,7 @@ def annotations_outside_pods(manifest: Manifest) -> Iterator[ManifestKey]:
             and mention.parent.lower().endswith("annotations")
             and mention.path not in in_templates
             and isinstance(mention.value, str)
-            and not _is_placeholder(mention.value)
+            and (with_placeholders or not _is_placeholder(mention.value))
         ):
             yield mention
 

@@ -1,57 +1,225 @@
-"""Find the directories that Flux and Argo CD deploy, and what they add to them."""
+"""Read what Flux and Argo CD deploy, and what they add to it.
 
+Sources: github.com/fluxcd/pkg/kustomize, GenerateManifest; Argo CD's util/kustomize, Build.
+"""
+
+import json
+import os
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from cli.manifests.objects import Manifest, nested_value, read_manifests
-from cli.validation._repository.files import read_text, real_path, repository_root
+from cli.validation._repository.files import read_text
+from cli.validation._repository.tree import Tree
+from cli.validation._repository.variables import Variables
 
-_FLUX: Final = ("kustomize.toolkit.fluxcd.io", "Kustomization")
-_ARGO_CD: Final = ("argoproj.io", "Application")
-_MAY_HAVE_APPLICATION: Final = re.compile(r"kustomize\.toolkit\.fluxcd\.io/v|argoproj\.io/v")
+KINDS: Final = ("Kustomization", "Application", "ApplicationSet")
+_FLUX: Final = "kustomize.toolkit.fluxcd.io/"
+_TEMPLATE: Final = re.compile(r"\{\{.*?\}\}|<<.*?>>|\$\{.*?\}|\$\(.*?\)|\$\w+")
+_GENERATED_PATH: Final = re.compile(r"\{\{-?\s*(path|\.path\.path)\s*-?\}\}")
+_FLUX_SETTINGS: Final = {
+    "targetNamespace": "namespace",
+    "namePrefix": "namePrefix",
+    "nameSuffix": "nameSuffix",
+}
+_ARGO_CD_SETTINGS: Final = {name: name for name in _FLUX_SETTINGS.values()}
 
 
-class Application(NamedTuple):
-    """A Flux Kustomization, or one source of an Argo CD Application."""
+class Reading(Enum):
+    """How a tool reads the directory that it deploys."""
+
+    FLUX = auto()
+    """Its kustomization, or else all files and kustomizations below it."""
+    ARGO_CD = auto()
+    """Its kustomization, or else its own files."""
+    FILES = auto()
+    FILES_RECURSIVELY = auto()
+
+
+@dataclass(frozen=True)
+class Application:
+    """One directory or file that something in ``file`` deploys."""
 
     file: Path
-    directory: Path
-    components: list[str]
-    """Relative to ``directory``."""
-    patches: list[Any]
+    place: Path
+    reading: Reading
+    is_certain: bool = True
+    """False if its path is only one that can mean this place."""
+    additions: dict[str, Any] = field(default_factory=dict)
+    """What it adds to the kustomization, in Kustomize's fields."""
+    variables: Variables | None = None
+    """None if it is unknown what the tool substitutes."""
+    include: str = ""
+    exclude: str = ""
+    """Argo CD's patterns for the files of a directory."""
+    is_template: bool = False
+    """Whether an ApplicationSet has yet to render the additions."""
 
 
-def find_applications(files: Iterable[Path]) -> Iterator[Application]:
-    for file in files:
-        text = read_text(file) or ""
-        if not _MAY_HAVE_APPLICATION.search(text):
-            continue
-        for part in read_manifests(file.name, text.encode()):
-            if isinstance(part, Manifest):
-                yield from _applications(file, part)
+def may_have_application(text: str) -> bool:
+    return _FLUX in text or "repoURL" in text or "argoproj.io/v" in text
 
 
-def _applications(file: Path, manifest: Manifest) -> Iterator[Application]:
-    kind = (manifest.group_version[0], manifest.name.kind)
-    spec = nested_value(manifest.value, "spec")
-    if kind == _FLUX:
-        sources = [spec]
-    elif kind == _ARGO_CD:
-        sources = [nested_value(spec, "source"), *_list(spec, "sources")]
-    else:
+def places_of(tree: Tree, path: str, *, is_from_root: bool = True) -> Iterator[tuple[Path, bool]]:
+    """Yield each place that a path can mean, and whether it certainly does.
+
+    A path in an artifact, or one that does not exist, may start in any subdirectory.
+    """
+    if "\0" in path:
         return
-    for source in sources:
-        path = nested_value(source, "path")
-        if isinstance(path, str) and "\0" not in path:
-            options = source if kind == _FLUX else nested_value(source, "kustomize")
-            yield Application(
-                file,
-                real_path(repository_root(file.parent) / path.lstrip("/")),
-                [each for each in _list(options, "components") if isinstance(each, str)],
-                _list(options, "patches"),
-            )
+    pattern = _TEMPLATE.sub("*", path)
+    exact = tree.resolve(path) if pattern == path else None
+    if exact is not None and is_from_root:
+        yield exact, True
+        return
+    places = tree.places_ending_in(pattern)
+    if exact is None and pattern == path and len(places) == 1 and not is_from_root:
+        exact = places[0]
+    if exact is not None:
+        yield exact, True
+    yield from ((each, False) for each in places if each != exact)
+
+
+def find_applications(
+    tree: Tree, file: Path, manifest: Manifest, parent: Variables | None = None
+) -> Iterator[Application]:
+    """Yield what a document deploys, also from nested objects and chart values.
+
+    ``parent`` is what the object that deploys this document substitutes.
+    """
+    if manifest.name.kind == "CustomResourceDefinition":
+        return
+    yield from _search(tree, file, manifest.value, parent)
+
+
+def _search(tree: Tree, file: Path, value: Any, parent: Variables | None) -> Iterator[Application]:
+    if isinstance(value, list):
+        for item in value:
+            yield from _search(tree, file, item, parent)
+    elif not isinstance(value, dict):
+        return
+    elif str(value.get("apiVersion")).startswith(_FLUX):
+        yield from _from_flux(tree, file, value.get("spec"), parent)
+    elif isinstance(value.get("generators"), list):
+        yield from _from_application_set(tree, file, value)
+    else:
+        for source in _sources(value):
+            yield from _from_argo_cd(tree, file, source)
+        yield from _search(tree, file, list(value.values()), parent)
+
+
+def _from_flux(
+    tree: Tree, file: Path, spec: Any, parent: Variables | None
+) -> Iterator[Application]:
+    path, source = nested_value(spec, "path"), nested_value(spec, "sourceRef")
+    if path is None and source is None:
+        return  # a patch for such objects
+    is_from_root = nested_value(source, "kind") in (None, "GitRepository")
+    variables = Variables.from_flux(spec, parent)
+    for place, is_certain in places_of(tree, str(path or ""), is_from_root=is_from_root):
+        additions = _additions(spec, place, _FLUX_SETTINGS)
+        if patches := _list(spec, "patchesStrategicMerge"):
+            additions["patchesStrategicMerge"] = list(map(json.dumps, patches))
+        if patches := [each for each in _list(spec, "patchesJson6902") if isinstance(each, dict)]:
+            additions["patchesJson6902"] = [
+                each | {"patch": json.dumps(each.get("patch"))} for each in patches
+            ]
+        yield Application(file, place, Reading.FLUX, is_certain, additions, variables)
+
+
+def _from_application_set(tree: Tree, file: Path, spec: dict[str, Any]) -> Iterator[Application]:
+    if re.search(r"\b(path|sources|kustomize|directory)\"?:", str(spec.get("templatePatch"))):
+        yield from _from_argo_cd(tree, file, {"path": "{{ any path }}"})
+    directories = _generated_directories(tree, spec["generators"])
+    for source in (source for each in _mappings(spec) for source in _sources(each)):
+        paths = [source["path"]]
+        if directories and (found := _GENERATED_PATH.search(source["path"])):
+            names = (each.relative_to(tree.root).as_posix() for each in directories)
+            paths = [source["path"].replace(found[0], name) for name in names]
+        for path in paths:
+            for each in _from_argo_cd(tree, file, source | {"path": path}):
+                yield replace(each, is_template="{{" in str(each.additions))
+
+
+def _generated_directories(tree: Tree, generators: list[Any]) -> list[Path]:
+    """Return what the Git directory generators find, or nothing if that may not be all."""
+    found: list[Path] = []
+    for mapping in _mappings(generators):
+        # These can also set the parameter "path".
+        if "files" in mapping or "plugin" in mapping or "path" in str(mapping.get("list")):
+            return []
+        included: set[Path] = set()
+        excluded: set[Path] = set()
+        for entry in _list(mapping, "directories"):
+            pattern = str(nested_value(entry, "path"))
+            if _TEMPLATE.search(pattern):
+                return []
+            matches = tree.directories_at(pattern)
+            (excluded if nested_value(entry, "exclude") else included).update(matches)
+        found += sorted(included - excluded)
+    return found
+
+
+def _from_argo_cd(tree: Tree, file: Path, source: dict[str, Any]) -> Iterator[Application]:
+    directory = source.get("directory")
+    reading = Reading.ARGO_CD
+    if isinstance(directory, dict) and any(directory.values()):
+        reading = Reading.FILES_RECURSIVELY if directory.get("recurse") else Reading.FILES
+    patterns = (str(nested_value(directory, name) or "") for name in ("include", "exclude"))
+    include, exclude = ("" if "{{" in each else each for each in patterns)
+    variables = None if "plugin" in source else Variables()
+    for place, is_certain in places_of(tree, source["path"]):
+        options = _with_overrides(source.get("kustomize"), place)
+        additions = _additions(options, place, _ARGO_CD_SETTINGS)
+        if isinstance(annotations := options.get("commonAnnotations"), dict):
+            additions["commonAnnotations"] = annotations
+        yield Application(file, place, reading, is_certain, additions, variables, include, exclude)
+
+
+def _with_overrides(options: Any, directory: Path) -> dict[str, Any]:
+    """Apply the file with which a directory overrides its Application's options."""
+    text = read_text(directory / ".argocd-source.yaml") or ""
+    parts = (each for each in read_manifests("source", text.encode()) if isinstance(each, Manifest))
+    merged: dict[str, Any] = {}
+    for each in (options, *(nested_value(part.value, "kustomize") for part in parts)):
+        merged |= each if isinstance(each, dict) else {}
+    return merged
+
+
+def _additions(options: Any, directory: Path, settings: dict[str, str]) -> dict[str, Any]:
+    components = [each for each in _list(options, "components") if isinstance(each, str)]
+    if nested_value(options, "ignoreMissingComponents"):
+        components = [each for each in components if _may_exist(directory, each)]
+    additions: dict[str, Any] = {"components": components, "patches": _list(options, "patches")}
+    for name, kustomize_name in settings.items():
+        value = nested_value(options, name)
+        if isinstance(value, str) and not _TEMPLATE.search(value):
+            additions[kustomize_name] = value
+    return {name: value for name, value in additions.items() if value}
+
+
+def _may_exist(directory: Path, path: str) -> bool:
+    # Unlike Path.exists(), this does not raise for an inaccessible or overlong path.
+    return bool(_TEMPLATE.search(path)) or os.path.exists(directory / path)  # noqa: PTH110
+
+
+def _sources(mapping: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield the Argo CD sources with a path. Chart values have the same shape as Applications."""
+    for source in (mapping.get("source"), *_list(mapping, "sources")):
+        if isinstance(nested_value(source, "path"), str):
+            yield source
+
+
+def _mappings(value: Any) -> Iterator[dict[str, Any]]:
+    if isinstance(value, dict):
+        yield value
+    if isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _mappings(item)
 
 
 def _list(mapping: Any, key: str) -> list[Any]:

@@ -3,18 +3,16 @@
 Source: sigs.k8s.io/kustomize, api/types/kustomization.go and api/internal/git/repospec.go.
 """
 
-import os
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, read_manifests
-from cli.validation._repository.applications import Application
-from cli.validation._repository.files import read_text, real_path
+from cli.validation._repository.files import git_root, read_text, real_path
+from cli.validation._repository.tree import kustomization_file
 
-FILE_NAMES: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _REMOTE: Final = re.compile(r"[a-z+]+:|[^/@]+@|github\.com[/:]", re.IGNORECASE)
 """Matches the start of a URL or of an SSH address."""
 _PLUGIN_FIELDS: Final = ("generators", "transformers", "validators")
@@ -30,15 +28,36 @@ _INPUT_FIELDS: Final = (
 )
 
 
-@dataclass(slots=True)
-class Kustomization:
-    """A kustomization file, and everything that it and its bases and components use."""
+class Obstacle(NamedTuple):
+    """Why a kustomization is not built."""
 
-    file: Path
+    reason: str
+    is_fault: bool = False
+    """Whether local files are broken, so that the deploying tool fails too."""
+
+
+class Patch(NamedTuple):
+    """A patch or a replacement."""
+
+    kind: str
+    """A regular expression for the kinds that it changes."""
+    text: str
+
+    def may_change(self, kind: str) -> bool:
+        try:
+            return re.fullmatch(self.kind, kind) is not None
+        except re.error:  # Go's syntax differs.
+            return True
+
+
+@dataclass(slots=True, eq=False)
+class Kustomization:
+    """A kustomization, and everything that it and its bases and components use."""
+
     directory: Path
-    """What its references are relative to."""
-    application: Application | None = None
-    """The Flux or Argo CD object in ``file``, if that acts as an overlay of ``directory``."""
+    document: dict[str, Any] = field(default_factory=dict)
+    """What to build in ``directory``, with the additions of the tool that deploys it."""
+    additions: dict[str, Any] = field(default_factory=dict)
     is_component: bool = False
     kustomizations: set[Path] = field(default_factory=set)
     """Its own file, and those of its bases and components."""
@@ -46,126 +65,197 @@ class Kustomization:
     patches: set[Path] = field(default_factory=set)
     inputs: set[Path] = field(default_factory=set)
     """Files that are not applied as objects, such as those of a configMapGenerator."""
-    patched_kinds: set[str] = field(default_factory=set)
-    obstacle: str = ""
-    """Why it may not be built offline, or ""."""
+    bases: list["Kustomization"] = field(default_factory=list)
+    """The direct bases of itself and of its components."""
+    own_files: set[Path] = field(default_factory=set)
+    """The files that it and its components use directly."""
+    own_patches: list[Patch] = field(default_factory=list)
+    """The patches of itself and of its components."""
+    copies_values: bool = False
+    """Whether it has replacements, by which any of its files can change any object."""
+    obstacle: Obstacle | None = None
 
     @property
     def files(self) -> set[Path]:
         return self.kustomizations | self.resources | self.patches | self.inputs
 
+    @property
+    def all_patches(self) -> Iterator[Patch]:
+        yield from self.own_patches
+        for base in self.bases:
+            yield from base.all_patches
 
-def kustomization_file(directory: Path) -> Path | None:
-    # Unlike Path.is_file(), this does not raise for an inaccessible or overlong path.
-    return next((directory / name for name in FILE_NAMES if os.path.isfile(directory / name)), None)  # noqa: PTH113
-
-
-def read_kustomizations(
-    files: Iterable[Path], applications: Iterable[Application] = ()
-) -> list[Kustomization]:
-    """Read kustomization files. Return those that are deployed, or that no other one uses."""
-    reader = _Reader()
-    found = [reader.read(file) for file in sorted(set(files))]
-    deployed_unchanged = set()
-    for application in applications:
-        if application.components or application.patches:
-            found.append(reader.read_application(application))
-        else:
-            deployed_unchanged.add(kustomization_file(application.directory))
-    used = {file for each in found for file in each.kustomizations if file != each.file}
-    return [each for each in found if each.file not in used or each.file in deployed_unchanged]
+    def block(self, reason: str, *, is_fault: bool = False) -> None:
+        if self.obstacle is None or (is_fault and not self.obstacle.is_fault):
+            self.obstacle = Obstacle(reason, is_fault)
 
 
-class _Reader:
+class Reader:
+    """Reads each kustomization file once."""
+
     def __init__(self) -> None:
         self._read: dict[Path, Kustomization] = {}
         self._unfinished: set[Path] = set()
 
     def read(self, file: Path) -> Kustomization:
-        if file in self._read:
-            return self._read[file]
-        found = self._read[file] = Kustomization(file, file.parent, kustomizations={file})
-        self._unfinished.add(file)
-        for document in _parse(found, read_text(file), file.name):
-            found.is_component = document.get("kind") == "Component"
-            self._add_resources(found, document)
-            _add_patches_and_inputs(found, document)
-            _add_plugins(found, document)
-        self._unfinished.remove(file)
+        if file not in self._read:
+            found = self._read[file] = Kustomization(file.parent)
+            self._unfinished.add(file)
+            found.kustomizations.add(file)
+            for document in _parse(found, read_text(file), file.name):
+                self._add_document(found, document)
+            self._unfinished.remove(file)
+        return self._read[file]
+
+    def read_with(self, directory: Path, additions: dict[str, Any]) -> Kustomization:
+        """Read a directory's kustomization, if any, after a tool has added to it."""
+        found = Kustomization(directory, additions=additions)
+        document: dict[str, Any] = {}
+        if file := kustomization_file(directory):
+            found.kustomizations.add(file)
+            document = next(_parse(found, read_text(file), file.name), {})
+        self._add_document(found, with_additions(document, additions))
         return found
 
-    def read_application(self, application: Application) -> Kustomization:
-        file = application.file
-        found = Kustomization(file, application.directory, application, kustomizations={file})
-        self._add_resources(found, {"resources": ["."], "components": application.components})
-        _add_patches_and_inputs(found, {"patches": application.patches})
-        return found
+    def _add_document(self, found: Kustomization, document: dict[str, Any]) -> None:
+        found.document = found.document or document  # Kustomize reads only the first.
+        found.is_component = document.get("kind") == "Component"
+        _add_patches_and_inputs(found, document)
+        self._add_plugins(found, document)
+        paths = list(_local_paths(found, _entries(document, "resources", "bases", "components")))
+        found.resources.update(path for path in paths if kustomization_file(path) is None)
+        found.own_files |= found.files
+        for path in paths:
+            if base := self._read_directory(found, path):
+                _add_base(found, base)
 
-    def _add_resources(self, found: Kustomization, document: Any) -> None:
-        for path in _local_paths(found, _entries(document, "resources", "bases", "components")):
-            file = kustomization_file(path)
-            if file is None:
-                found.resources.add(path)
-            elif file in self._unfinished:
-                found.obstacle = "its bases form a cycle"
-            else:
-                base = self.read(file)
-                found.kustomizations |= base.kustomizations
-                found.resources |= base.resources
-                found.patches |= base.patches
-                found.inputs |= base.inputs
-                found.patched_kinds |= base.patched_kinds
-                found.obstacle = found.obstacle or base.obstacle
+    def _read_directory(self, user: Kustomization, path: Path) -> Kustomization | None:
+        file = kustomization_file(path)
+        if file in self._unfinished:
+            user.block("its bases form a cycle", is_fault=True)
+            return None
+        return self.read(file) if file else None
+
+    def _add_plugins(self, found: Kustomization, document: Any) -> None:
+        """Add the configurations of generators, transformers and validators."""
+        entries = _entries(document, *_PLUGIN_FIELDS)
+        files: set[Path] = set()
+        for path in _local_paths(found, entries):
+            collection = self._read_directory(found, path)
+            if collection is None:
+                files.add(path)
+                continue
+            files |= collection.resources
+            found.kustomizations |= collection.kustomizations
+            found.inputs |= collection.patches | collection.inputs
+            if collection.obstacle:
+                found.block(collection.obstacle.reason, is_fault=collection.obstacle.is_fault)
+            if any(collection.all_patches):  # They could add a remote reference.
+                found.block("it patches the configuration of a plugin")
+        found.inputs |= files
+        inline = [entry for entry in entries if _is_inline(entry)]
+        for text in [*inline, *map(read_text, sorted(files))]:
+            for plugin in _parse(found, text, "a plugin's configuration"):
+                kind = plugin.get("kind")
+                if plugin.get("apiVersion") != "builtin" or kind == "HelmChartInflationGenerator":
+                    found.block(f"it needs the plugin {kind}")
+                _add_patches_and_inputs(found, plugin)
+
+
+def with_additions(document: dict[str, Any], additions: dict[str, Any]) -> dict[str, Any]:
+    """Append to the lists of a kustomization, merge into its maps, and replace other fields."""
+    merged = dict(document)
+    for name, added in additions.items():
+        key = next((key for key in merged if key.casefold() == name.casefold()), name)
+        present = merged.get(key)
+        if isinstance(added, list) and isinstance(present, list):
+            merged[key] = present + added
+        elif isinstance(added, dict) and isinstance(present, dict):
+            merged[key] = present | added
+        else:
+            merged[key] = added
+    return merged
+
+
+def _add_base(found: Kustomization, base: Kustomization) -> None:
+    found.kustomizations |= base.kustomizations
+    found.resources |= base.resources
+    found.patches |= base.patches
+    found.inputs |= base.inputs
+    if base.obstacle:
+        found.block(base.obstacle.reason, is_fault=base.obstacle.is_fault)
+    if base.is_component:
+        found.bases += base.bases
+        found.own_files |= base.own_files
+        found.own_patches += base.own_patches
+        found.copies_values |= base.copies_values
+    else:
+        found.bases.append(base)
 
 
 def _add_patches_and_inputs(found: Kustomization, document: Any) -> None:
     """Add the files that a kustomization, or the configuration of a built-in plugin, names."""
-    patches = [document, *_entries(document, "patches", "patchesJson6902")]
-    merge_patches = _entries(document, "patchesStrategicMerge", "paths", "patches")
-    files = set(_local_paths(found, [*_fields(patches, "path"), *merge_patches]))
-    found.patches |= files
-    for text in [*_fields(patches, "patch"), *merge_patches, *map(read_text, files)]:
-        if isinstance(text, str):
-            parts = read_manifests("patch", text.encode())
-            found.patched_kinds |= {part.name.kind for part in parts if isinstance(part, Manifest)}
-    replacements = _entries(document, "replacements")
-    targets = [*_fields(patches, "target"), *_fields(_fields(replacements, "targets"), "select")]
-    found.patched_kinds |= set(map(str, _fields(targets, "kind")))
+    for entry in [document, *_entries(document, "patches", "patchesJson6902")]:
+        _add_patch(found, entry)
+    for entry in _entries(document, "patchesStrategicMerge", "paths", "patches"):
+        _add_patch(found, {"patch" if _is_inline(entry) else "path": entry})
+    for entry in _entries(document, "replacements"):
+        _add_replacement(found, entry)
+    found.copies_values |= bool(_entries(document, "vars"))
 
-    generators = _entries(document, "configMapGenerator", "secretGenerator", "helmCharts")
+    charts = _entries(document, "helmCharts", "helmChartInflationGenerator")
+    if charts:
+        found.block("it needs Helm")
+    generators = [*_entries(document, "configMapGenerator", "secretGenerator"), *charts]
     inputs = [
         *_fields([document, *generators], *_INPUT_FIELDS),
-        *_fields([*replacements, *_entries(document, "openapi")], "path"),
+        *_fields(_entries(document, "openapi"), "path"),
     ]
     # A generator's file may be given as KEY=FILE.
-    keyed = [each.partition("=")[2] for each in inputs if isinstance(each, str) and "=" in each]
-    found.inputs.update(_local_paths(found, [*inputs, *keyed]))
+    paths = [each.split("=", 1)[-1] for each in inputs if isinstance(each, str)]
+    found.inputs.update(_local_paths(found, paths))
 
 
-def _add_plugins(found: Kustomization, document: Any) -> None:
-    """Add the configurations of generators, transformers and validators, inline or in files."""
-    entries = _entries(document, *_PLUGIN_FIELDS)
-    files = list(_local_paths(found, entries))
-    found.inputs.update(files)
-    inline = [entry for entry in entries if _is_inline(entry)]
-    for text in [*inline, *map(read_text, files)]:
-        for plugin in _parse(found, text, "a plugin's configuration"):
-            if plugin.get("apiVersion") != "builtin":
-                found.obstacle = f"it needs the plugin {plugin.get('kind')}"
-            _add_patches_and_inputs(found, plugin)
+def _add_patch(found: Kustomization, entry: Any) -> None:
+    """Add a patch that is given inline or by its path."""
+    files = list(_local_paths(found, _entries(entry, "path")))
+    found.patches.update(files)
+    for text in [*map(str, _entries(entry, "patch")), *(read_text(each) or "" for each in files)]:
+        kinds = list(map(_kind_pattern, _entries(entry, "target")))
+        if not kinds:
+            parts = read_manifests("patch", text.encode())
+            kinds = [re.escape(part.name.kind) for part in parts if isinstance(part, Manifest)]
+        found.own_patches += [Patch(kind, text) for kind in kinds]
+
+
+def _add_replacement(found: Kustomization, entry: Any) -> None:
+    found.copies_values = True
+    replacements = [entry]
+    for file in _local_paths(found, _entries(entry, "path")):
+        found.inputs.add(file)
+        for part in read_manifests(file.name, (read_text(file) or "").encode()):
+            value = part.value if isinstance(part, Manifest) else []
+            replacements += value if isinstance(value, list) else [value]
+    for target in _fields(replacements, "targets"):
+        patterns = map(_kind_pattern, _entries(target, "select"))
+        found.own_patches += [Patch(kind, str(target)) for kind in patterns]
+
+
+def _kind_pattern(selector: Any) -> str:
+    return next(map(str, _entries(selector, "kind")), "") or ".*"
 
 
 def _parse(found: Kustomization, text: str | None, name: str) -> Iterator[dict[str, Any]]:
     """Yield the mappings in ``text``. Anything else could hide a remote reference."""
     if text is None:
-        found.obstacle = f"{name} is not a readable file"
+        found.block(f"{name} is not a readable file", is_fault=True)
         return
     for part in read_manifests(name, text.encode()):
         if not isinstance(part, Manifest) or not isinstance(part.value, dict):
-            found.obstacle = f"{name} is not a valid YAML object"
+            found.block(f"{name} is not a valid YAML object", is_fault=True)
             continue
         if part.problems:
-            found.obstacle = f"{name}: {part.problems[0].message}"
+            found.block(f"{name}: {part.problems[0].message}")
         yield part.value
 
 
@@ -184,17 +274,29 @@ def _fields(mappings: Iterable[Any], *names: str) -> list[Any]:
 
 
 def _is_inline(entry: Any) -> bool:
+    """Whether an entry is YAML or JSON itself, and not the path of a file."""
     if not isinstance(entry, str):
         return False
-    return "\n" in entry.strip() or entry.lstrip().startswith("{")
+    return "\n" in entry.strip() or bool(re.match(r"\s*\{(?!\{)", entry))
 
 
 def _local_paths(found: Kustomization, entries: Iterable[Any]) -> Iterator[Path]:
-    """Yield the absolute paths among ``entries``. A remote one prevents the build."""
+    """Yield the paths in the repository among ``entries``. Any other prevents the build."""
     for entry in entries:
         if not isinstance(entry, str) or "\0" in entry:
             continue
         if _REMOTE.match(entry) and not re.search(r":\s", entry.partition("/")[0]):
-            found.obstacle = f"it needs {entry} from the network"
-        elif not _is_inline(entry):
-            yield real_path(found.directory / entry)
+            found.block(f"it needs {entry} from the network")
+        elif _is_inline(entry):
+            continue
+        elif "${" in entry or "{{" in entry:
+            found.block(f"the path {entry} has a variable")
+        elif _is_in_repository(path := real_path(found.directory / entry), found.directory):
+            yield path
+        else:
+            found.block(f"{entry} is outside the repository", is_fault=True)
+
+
+def _is_in_repository(path: Path, directory: Path) -> bool:
+    root = None if path.is_relative_to(directory) else git_root(directory)
+    return root is None or path.is_relative_to(root)

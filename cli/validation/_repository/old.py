@@ -5,20 +5,18 @@ from pathlib import Path
 
 from cli.manifests.sources import Source
 from cli.manifests.stored import StoredObject, StoredObjects
-from cli.validation._repository.build import BuildError, build
+from cli.validation._repository.build import Builder, BuildError
 from cli.validation._repository.files import real_path
-from cli.validation._repository.kustomizations import (
-    Kustomization,
-    kustomization_file,
-    read_kustomizations,
-)
-from cli.validation._repository.selection import find_kustomizations, source_path
+from cli.validation._repository.kustomizations import Reader
+from cli.validation._repository.selection import source_paths
+from cli.validation._repository.targets import Target
+from cli.validation._repository.tree import kustomization_file
 from cli.validation._repository.unparsable import is_unparsable_and_unused
 from cli.validation.admission import report_malformed
 
 
 def old_build(
-    kustomization: Kustomization, folders: Sequence[Path], old: str | None
+    target: Target, folders: Sequence[Path], old: str | None, builder: Builder
 ) -> StoredObjects | None:
     """Build the kustomization that has the same place in ``old`` as this one has in ``folders``.
 
@@ -26,18 +24,23 @@ def old_build(
     """
     if old is None:
         return None
-    directory = kustomization.directory
+    directory = target.kustomization.directory
     for folder in filter(directory.is_relative_to, folders):
-        file = kustomization_file(real_path(old) / directory.relative_to(folder))
-        if file is None:
+        previous = real_path(old) / directory.relative_to(folder)
+        # The object that deploys it is assumed to be unchanged.
+        additions = dict(target.kustomization.additions)
+        if target.is_generated:
+            listed = additions["resources"]
+            additions["resources"] = [each for each in listed if (previous / each).exists()]
+        if not (kustomization_file(previous) or additions.get("resources")):
             continue
-        applications = []
-        if kustomization.application is not None:  # It is assumed to be unchanged.
-            applications.append(kustomization.application._replace(directory=file.parent))
         try:
-            manifests = build(read_kustomizations([file], applications)[-1])
+            built = builder.build(Reader().read_with(previous, additions))
         except BuildError as error:
-            raise BuildError(f"in --old, {error}") from None
+            raise BuildError(f"in --old, {error}", is_fault=error.obstacle.is_fault) from None
+        manifests = [each.manifest for each in built]
+        if target.variables is not None:
+            manifests = list(map(target.variables.substitute, manifests))
         objects = [StoredObject(each, not report_malformed(each).findings) for each in manifests]
         return StoredObjects(objects, is_file=False)
     return None
@@ -45,10 +48,12 @@ def old_build(
 
 def without_fragments(sources: Sequence[Source]) -> list[Source]:
     """Drop the files in an ``--old`` directory that hold no whole objects, such as patches."""
-    paths = [source_path(source) for source in sources]
+    paths = list(source_paths(sources))
+    reader = Reader()
     fragments: set[Path] = set()
     resources: set[Path] = set()
-    for kustomization in find_kustomizations(paths, named=set()):
+    for file in filter(None, map(kustomization_file, {path.parent for path in paths})):
+        kustomization = reader.read(file)
         fragments |= kustomization.patches | kustomization.inputs
         resources |= kustomization.resources
     return [

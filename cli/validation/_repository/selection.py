@@ -1,55 +1,130 @@
-"""Find the kustomizations that use the files on the command line."""
+"""Find the targets that use the files on the command line, and which of their files to report."""
 
-from collections.abc import Sequence
+import os
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import lru_cache
 from pathlib import Path
 
-from cli.manifests.sources import Source
-from cli.validation._repository.applications import find_applications
-from cli.validation._repository.files import files_below, real_path, repository_root
-from cli.validation._repository.kustomizations import (
-    FILE_NAMES,
-    Kustomization,
+from cli.manifests.sources import STANDARD_INPUT, Source
+from cli.validation._repository.build import Builder
+from cli.validation._repository.discovery import Discovery
+from cli.validation._repository.files import real_path
+from cli.validation._repository.kustomizations import Kustomization, Reader
+from cli.validation._repository.targets import Target, as_it_is
+from cli.validation._repository.tree import (
+    KUSTOMIZATION_NAMES,
+    Tree,
     kustomization_file,
-    read_kustomizations,
+    search_root,
 )
 
 
-def source_path(source: Source) -> Path:
-    """Return the path by which kustomizations know a file."""
-    path = Path(source.path)
-    if path.name in FILE_NAMES:  # Its references are relative to the link, not to its target.
-        return real_path(path.parent) / path.name
-    return real_path(source.path)
+def source_paths(sources: Iterable[Source]) -> Iterator[Path]:
+    """Yield the paths by which kustomizations know these files."""
+    real_folder: Callable[[str], Path] = lru_cache(maxsize=None)(real_path)
+    for source in sources:
+        folder, name = os.path.split(source.path)
+        # A kustomization's references are relative to a link, not to its target.
+        is_link = name not in KUSTOMIZATION_NAMES and os.path.islink(source.path)  # noqa: PTH114
+        yield real_path(source.path) if is_link else real_folder(folder) / name
 
 
-def find_kustomizations(selected: Sequence[Path], named: set[Path]) -> list[Kustomization]:
-    """Return the outermost kustomizations that use a selected file.
+class Selection:
+    """The files and directories on the command line, and the repositories around them."""
 
-    A directory is validated by itself. A ``named`` file, as pre-commit passes it, may be completed
-    by an overlay anywhere in its repository.
-    """
-    candidates = list(selected)
-    for root in {root for file in named if (root := _kustomize_repository(file))}:
-        candidates += files_below(root)
-    folders = {file.parent for file in candidates}
-    files = [file for folder in folders if (file := kustomization_file(folder))]
-    if not files:
-        return []
-    applications = [
-        each
-        for each in find_applications(sorted(set(candidates)))
-        if kustomization_file(each.directory) in files
-    ]
-    wanted = set(selected)
+    def __init__(self, files: Iterable[Path], arguments: Sequence[str]) -> None:
+        self.files = set(files)
+        places = [real_path(each) for each in arguments if each != STANDARD_INPUT]
+        self.folders = [each for each in places if each.is_dir()]
+        self._parents = {each.parent for each in places if each.is_file()}
+        self._reader = Reader()
+        self._deployers = set(self.files)
+        """The files whose applications are selected, also through the objects that deploy them."""
+
+    def targets(self, builder: Builder) -> list[Target]:
+        """Return the targets that use a selected file, or that a selected file deploys."""
+        found: list[Target] = []
+        for root in self._roots():
+            found += Discovery(Tree(root), self._reader).targets(builder)
+        found = _without_fragments(_without_submodule_bases(found))
+        found += self._without_overlays(found)
+        while deployers := self._deployers_in_scope(found) - self._deployers:
+            self._deployers |= deployers
+        return [each for each in found if self.scope(each)]
+
+    def scope(self, target: Target) -> set[Path]:
+        """Return the files of a target that are selected, or that a selected file can change."""
+        has_additions = target.file == target.deployer and not target.is_as_written
+        if target.deployer in self._deployers and (target.is_certain or has_additions):
+            return target.kustomization.files
+        return self._scope(target.kustomization)
+
+    def is_own(self, target: Target) -> bool:
+        """Whether a target is selected itself, and not only an overlay of selected files."""
+        found = target.kustomization
+        has_own_file = not self.files.isdisjoint({target.file, *found.own_files})
+        return has_own_file or self.contains(found.directory)
+
+    def contains(self, directory: Path) -> bool:
+        return any(map(directory.is_relative_to, self.folders))
+
+    def _scope(self, found: Kustomization) -> set[Path]:
+        causes = found.own_files - found.resources - found.inputs
+        if not self.files.isdisjoint(found.files if found.copies_values else causes):
+            return found.files
+        return (found.files & self.files).union(*map(self._scope, found.bases))
+
+    def _deployers_in_scope(self, targets: Sequence[Target]) -> set[Path]:
+        deployers = {each.deployer for each in targets if each.deployer}
+        return {file for each in targets for file in self.scope(each) & deployers}
+
+    def _roots(self) -> list[Path]:
+        """Return the directories to search. Outside any project, that is only what is selected."""
+        roots = {search_root(each) or each for each in self.folders}
+        inner = {file.parent for file in self.files if file.name in KUSTOMIZATION_NAMES}
+        for folder in self._parents | inner:
+            if root := search_root(folder):
+                roots.add(root)
+            elif kustomization_file(folder) and not self.contains(folder):
+                roots.add(folder)
+        return sorted(roots)
+
+    def _without_overlays(self, targets: Sequence[Target]) -> Iterator[Target]:
+        """Yield the outermost kustomizations of the selected directories, without overlays."""
+        inside = [each for each in targets if self.contains(each.kustomization.directory)]
+        used = {
+            file for each in inside if each.is_certain for file in each.kustomization.kustomizations
+        }
+        files = {file for each in targets for file in each.kustomization.kustomizations} - used
+        found = {file: self._reader.read(file) for file in files if self.contains(file.parent)}
+        bases = {base for file, each in found.items() for base in each.kustomizations - {file}}
+        for file in sorted(found.keys() - bases):
+            if not found[file].is_component:
+                yield from as_it_is(file, found[file], targets)
+
+
+def _without_submodule_bases(targets: Sequence[Target]) -> list[Target]:
+    """Drop the kustomizations that seem unused in their own repository, but that another uses."""
+    used: set[Path] = set()
+    for each in targets:
+        if each.is_certain:
+            used |= each.kustomization.kustomizations - {each.file}
+    return [each for each in targets if each.deployer or each.file not in used]
+
+
+def _without_fragments(targets: Sequence[Target]) -> list[Target]:
+    """Take patches and inputs out of the directories that only may be deployed as written."""
+    fragments: set[Path] = set()
+    for each in targets:
+        fragments |= each.kustomization.files - each.kustomization.resources
     return [
-        each
-        for each in read_kustomizations(files, applications)
-        if not each.files.isdisjoint(wanted)
+        replace(each, kustomization=_without(each.kustomization, fragments))
+        if each.is_as_written and not each.is_certain
+        else each
+        for each in targets
     ]
 
 
-def _kustomize_repository(file: Path) -> Path | None:
-    """Return the root of a file's repository, if there is a kustomization above the file."""
-    root = repository_root(file.parent)
-    folders = (folder for folder in file.parents if folder.is_relative_to(root))
-    return root if any(map(kustomization_file, folders)) else None
+def _without(found: Kustomization, files: set[Path]) -> Kustomization:
+    return replace(found, resources=found.resources - files)

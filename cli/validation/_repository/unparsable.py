@@ -5,8 +5,9 @@ from pathlib import Path
 from typing import Final
 
 from cli.manifests.objects import Manifest, read_manifests
-from cli.validation._repository.files import is_chart_template, mentions_usher, read_text
-from cli.validation._repository.kustomizations import kustomization_file
+from cli.validation._embedded import mentions_usher
+from cli.validation._repository.files import is_chart_template, read_text
+from cli.validation._repository.tree import kustomization_file
 
 _OBJECT: Final = re.compile(r"""(^|[{,])[ \t"']*(apiVersion|kind)["']?\s*:""", re.MULTILINE)
 _TEMPLATE: Final = re.compile(r"\{[{%]")

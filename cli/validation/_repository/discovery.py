@@ -1,0 +1,107 @@
+"""Find all targets of a repository. Overlays can change the objects that deploy other overlays."""
+
+import re
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Final
+
+from cli.manifests.objects import Manifest, read_manifests
+from cli.validation._repository import applications, hints
+from cli.validation._repository.applications import Application, find_applications
+from cli.validation._repository.build import Builder, BuildError
+from cli.validation._repository.files import read_text, real_path
+from cli.validation._repository.kustomizations import Patch, Reader
+from cli.validation._repository.targets import Target, find_targets
+from cli.validation._repository.tree import MANIFEST_SUFFIXES, Tree
+from cli.validation._repository.variables import Variables
+
+_MAX_NESTING: Final = 6
+"""How many levels of applications that deploy applications are followed."""
+_sets_path = re.compile(r"[/.]path\b|\A(?!.*\bop\"?:).*\bpath\"?:", re.DOTALL).search
+"""Matches a JSON pointer, the field of a replacement, and a key in a merge patch."""
+
+
+class Discovery:
+    """The targets below one root."""
+
+    def __init__(self, tree: Tree, reader: Reader) -> None:
+        self._tree = tree
+        self._reader = reader
+        self._kustomizations = list(tree.kustomization_files())
+        self._manifests: dict[Path, list[Manifest]] = {}
+        """The files that may have applications."""
+        self._hints: list[Application] = []
+        for folder, name in tree.files():
+            if name.endswith((*MANIFEST_SUFFIXES, ".tpl", *hints.SCRIPT_ENDINGS)):
+                self._read(folder, name)
+
+    def targets(self, builder: Builder) -> list[Target]:
+        found = [each for file in self._manifests for each in self._as_written(file)]
+        targets = self._targets_of(found)
+        for _ in range(_MAX_NESTING):
+            previous, found = found, self._as_deployed(targets, builder)
+            if found == previous:
+                break
+            targets = self._targets_of(found)
+        return targets
+
+    def _read(self, folder: Path, name: str) -> None:
+        text = read_text(f"{folder}/{name}") or ""
+        if hints.may_have_hint(text):
+            self._hints += hints.find_hints(self._tree, folder / name, text)
+        if name.endswith(hints.SCRIPT_ENDINGS) or not applications.may_have_application(text):
+            return
+        file = real_path(folder / name)
+        parts = list(read_manifests(name, text.encode()))
+        manifests = [each for each in parts if isinstance(each, Manifest)]
+        self._manifests[file] = manifests
+        if len(manifests) < len(parts) or any(each.problems for each in manifests):
+            self._hints += hints.from_path_fields(self._tree, file, text)
+
+    def _targets_of(self, found: Iterable[Application]) -> list[Target]:
+        return find_targets(self._tree, self._reader, self._kustomizations, [*found, *self._hints])
+
+    def _as_written(self, file: Path, variables: Variables | None = None) -> Iterator[Application]:
+        for manifest in self._manifests[file]:
+            yield from self._applications(file, manifest, variables)
+
+    def _applications(
+        self, file: Path, manifest: Manifest, variables: Variables | None
+    ) -> Iterator[Application]:
+        if variables is None or not variables.applies_to(manifest):
+            return find_applications(self._tree, file, manifest)
+        return find_applications(self._tree, file, variables.substitute(manifest), variables)
+
+    def _as_deployed(self, targets: Iterable[Target], builder: Builder) -> list[Application]:
+        """Return the applications as the targets deploy them, and the others as written."""
+        found: list[Application] = []
+        unused = set(self._manifests)
+        for target in targets:
+            files = self._manifests.keys() & target.kustomization.resources
+            if files and target.is_certain:
+                found += self._deployed_by(target, sorted(files), builder)
+                unused -= target.kustomization.files - target.kustomization.inputs
+        found += (each for file in sorted(unused) for each in self._as_written(file))
+        return list({repr(each): each for each in sorted(found, key=repr)}.values())
+
+    def _deployed_by(
+        self, target: Target, files: list[Path], builder: Builder
+    ) -> Iterator[Application]:
+        patches = list(filter(_changes_applications, target.kustomization.all_patches))
+        try:
+            built = builder.build(target.kustomization) if patches else None
+        except BuildError:
+            built = None
+        if built is not None:
+            for manifest, origin in built:
+                if origin in self._manifests or manifest.name.kind in applications.KINDS:
+                    yield from self._applications(origin or target.file, manifest, target.variables)
+            return
+        for file in files:
+            yield from self._as_written(file, target.variables)
+        if any(_sets_path(patch.text) for patch in patches):
+            yield from hints.anything(self._tree, target.file)
+
+
+def _changes_applications(patch: Patch) -> bool:
+    return any(patch.may_change(kind) for kind in applications.KINDS)

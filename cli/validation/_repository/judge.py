@@ -1,0 +1,247 @@
+"""Judge each target: validate its files and its build, and collect what counts."""
+
+import os
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import lru_cache
+from pathlib import Path
+
+from cli.manifests.sources import search
+from cli.settings.validate import ValidateOptions
+from cli.validation._embedded import mentions_usher
+from cli.validation._repository.build import Builder, BuildError
+from cli.validation._repository.documents import File, Role, validate_as_applied
+from cli.validation._repository.files import read_text
+from cli.validation._repository.old import old_build
+from cli.validation._repository.selection import Selection
+from cli.validation._repository.targets import Target
+from cli.validation._repository.tree import MANIFEST_SUFFIXES
+from cli.validation._repository.unbuilt import Unbuilt, leaves_usher_unjudged
+from cli.validation._repository.verdicts import (
+    BuiltReport,
+    Comparison,
+    Written,
+    counts_in_role,
+    most_severe,
+)
+from cli.validation.admission import ValidationSettings, _for_other_objects
+from cli.validation.findings import DocumentReport, Finding, Severity
+
+
+class Judge:
+    """Collects the verdicts of all targets. For each finding, the most severe one counts."""
+
+    def __init__(
+        self,
+        selection: Selection,
+        file_at: Callable[[Path], File],
+        options: ValidateOptions,
+        settings: ValidationSettings,
+    ) -> None:
+        self._selection = selection
+        self._file_at = file_at
+        self._options = options
+        self._settings = settings
+        self._plain_settings = _for_other_objects(settings)
+        """For the overlays that are not selected."""
+        self._has_options = bool(options.old or options.user or settings.is_namespace_given)
+        self._builder = Builder()
+        self._text: Callable[[Path], str | None] = lru_cache(maxsize=None)(read_text)
+        self._judged: set[Path] = set()
+        self._verdicts: dict[Path, dict[tuple[int, Finding], list[Finding]]] = {}
+        """The verdicts on each finding, by file and by the index of its document."""
+        self._built: defaultdict[Path, dict[DocumentReport, None]] = defaultdict(dict)
+        self.roles: defaultdict[Path, set[Role]] = defaultdict(set)
+        """How kustomizations use each file that one lists."""
+        self.unbuilt = Unbuilt()
+
+    def judge_all(self) -> None:
+        for target in self._selection.targets(self._builder):
+            self._judge(target, self._selection.scope(target))
+
+    @property
+    def files_with_results(self) -> set[Path]:
+        return {*self._verdicts, *self._built}
+
+    def documents(self, path: Path) -> Iterator[DocumentReport]:
+        """Yield a file's documents with the findings that count, and then the objects it builds."""
+        verdicts = self._verdicts.get(path, {})
+        is_as_written = path in self._selection.files and path not in self._judged
+        for index, (_, report) in enumerate(self._file_at(path).checked()):
+            if is_as_written:
+                yield report
+                continue
+            findings = [most_severe(each) for key, each in verdicts.items() if key[0] == index]
+            findings.sort(key=lambda finding: (finding.line, finding.column))
+            yield replace(report, findings=tuple(findings))
+        yield from self._built.get(path, ())
+
+    def _judge(self, target: Target, scope: set[Path]) -> None:
+        roles = self._roles(target)
+        written = [
+            each for path in scope & roles.keys() for each in self._written(path, target, roles)
+        ]
+        # A build takes up to seconds, and most kustomizations have nothing for it to decide.
+        has_findings = any(each.path in self._selection.files for each in written)
+        mentions = any(map(self._mentions_usher, roles)) or mentions_usher(
+            str(target.kustomization.additions)
+        )
+        if target.is_as_written or not (has_findings or mentions):
+            self._keep(target, [each for each in written if self._matters_alone(each.path)])
+        elif target.kustomization.is_component:
+            self.unbuilt.add_unused_component(self._file_at(target.file).source.name)
+            self._keep(target, written)
+        else:
+            try:
+                built = self._build(target)
+            except BuildError as error:
+                self._judge_without_build(target, scope, written, error)
+            else:
+                self._judge_with_build(target, scope, roles, built)
+
+    def _roles(self, target: Target) -> dict[Path, Role]:
+        """Return the role of each readable file, and note that the file has been judged."""
+        found = target.kustomization
+        roles = (
+            dict.fromkeys(found.inputs, Role.INPUT)
+            | dict.fromkeys(found.patches, Role.PATCH)
+            | dict.fromkeys(found.kustomizations, Role.KUSTOMIZATION)
+            | dict.fromkeys(found.resources, Role.RESOURCE)
+        )
+        roles = {path: roles[path] for path in sorted(roles) if self._text(path) is not None}
+        self._judged.update(roles)
+        if not target.is_as_written:
+            for path, role in roles.items():
+                self.roles[path].add(role)
+        return roles
+
+    def _written(self, path: Path, target: Target, roles: dict[Path, Role]) -> Iterator[Written]:
+        role = roles[path]
+        is_readable = path in self._selection.files or path.name.endswith(MANIFEST_SUFFIXES)
+        if role == Role.INPUT and not (is_readable and self._mentions_usher(path)):
+            return
+        for index, source in enumerate(self._file_at(path).checked(role, target.variables)):
+            for finding in source.report.findings:
+                if counts_in_role(finding, source, role):
+                    yield Written(path, role, index, finding)
+
+    def _build(self, target: Target) -> list[BuiltReport]:
+        """Validate what a target applies. Raises BuildError."""
+        built = self._builder.build(target.kustomization)
+        settings = self._plain_settings
+        if self._selection.is_own(target):
+            stored = old_build(target, self._selection.folders, self._options.old, self._builder)
+            settings = replace(self._settings, stored=stored or self._settings.stored)
+        return [
+            BuiltReport(
+                validate_as_applied(manifest, settings=settings, variables=target.variables), origin
+            )
+            for manifest, origin in built
+        ]
+
+    def _judge_without_build(
+        self, target: Target, scope: set[Path], written: Sequence[Written], error: BuildError
+    ) -> None:
+        """Let the errors in a kustomization's own files stand, and judge each base by itself."""
+        found = target.kustomization
+        reason, is_fault = error.obstacle
+        missing = [each for each in found.resources | found.patches if self._text(each) is None]
+        if missing and not is_fault:
+            reason, is_fault = f"{min(missing).name} is not a readable file", True
+        # A kustomization that was only generated or guessed here says nothing about the files.
+        is_broken = is_fault and target.is_certain and not target.is_generated
+        texts = (self._text(path) or "" for path in found.resources)
+        is_warning = (is_broken and self._selection.is_own(target)) or leaves_usher_unjudged(
+            found, texts
+        )
+        if not self._is_excluded(target.file):
+            self.unbuilt.add(self._file_at(target.file).source.name, reason, is_warning=is_warning)
+        self._keep(target, [each for each in written if each.path in found.own_files])
+        for base in target.base_targets():
+            if base_scope := scope & base.kustomization.files:
+                self._judge(base, base_scope)
+
+    def _judge_with_build(
+        self, target: Target, scope: set[Path], roles: dict[Path, Role], built: list[BuiltReport]
+    ) -> None:
+        in_scope = [each for each in built if each.origin in scope or each.origin not in roles]
+        # Any file can be the cause of a finding in the build, but reading them all takes time.
+        has_findings = any(each.report.findings for each in built)
+        paths = roles.keys() if has_findings else scope & roles.keys()
+        written = [each for path in paths for each in self._written(path, target, roles)]
+        in_deployer = list(self._written_in_deployer(target))
+        comparison = Comparison(built, [*written, *in_deployer])
+        for each in written:
+            if each.path in scope:
+                verdict = comparison.verdict(each)
+                self._add(
+                    target, each, each.finding if self._needs_options(each, target) else verdict
+                )
+        for report, origin in in_scope:
+            introduced = []
+            for finding in report.findings:
+                causes = comparison.causes(finding, origin)
+                self._keep(target, causes)
+                if not causes and self._is_reported(target.file, finding, target):
+                    # The build has no lines that a user could open.
+                    introduced.append(replace(finding, line=1, column=1))
+            if introduced or self._is_only_in_build(report, origin, target):
+                self._built[target.file][replace(report, findings=tuple(introduced))] = None
+
+    def _written_in_deployer(self, target: Target) -> Iterator[Written]:
+        """Yield the findings in the patches of the object that deploys a target."""
+        if target.kustomization.additions:
+            for index, (_, report) in enumerate(self._file_at(target.file).checked()):
+                for finding in report.findings:
+                    yield Written(target.file, Role.KUSTOMIZATION, index, finding)
+
+    def _needs_options(self, written: Written, target: Target) -> bool:
+        """Whether a finding comes from --old, --namespace or --as, which a build did not repeat."""
+        is_repeated = self._selection.contains(target.kustomization.directory)
+        if is_repeated or written.role != Role.RESOURCE or not self._has_options:
+            return False
+        file = self._file_at(written.path)
+        checked = file.checked_with(self._plain_settings, written.role, target.variables)
+        return written.finding not in checked[written.document].report.findings
+
+    def _is_only_in_build(
+        self, report: DocumentReport, origin: Path | None, target: Target
+    ) -> bool:
+        """Whether an object was validated in a selected build, but skipped in its file."""
+        if report.skipped or target.file not in self._selection.files:
+            return False
+        if origin not in self._selection.files or origin is None:
+            return True
+        return all(each.report.skipped for each in self._file_at(origin).checked())
+
+    def _keep(self, target: Target, written: Sequence[Written]) -> None:
+        for each in written:
+            self._add(target, each, each.finding)
+
+    def _add(self, target: Target, written: Written, verdict: Finding | None) -> None:
+        if verdict is not None and self._is_reported(written.path, verdict, target):
+            in_file = self._verdicts.setdefault(written.path, {})
+            in_file.setdefault((written.document, written.finding), []).append(verdict)
+
+    def _is_reported(self, path: Path, finding: Finding, target: Target) -> bool:
+        """A file that is not selected shows only its errors, unless its kustomization is."""
+        selected = self._selection.files
+        if path in selected:
+            return True
+        is_error = finding.severity == Severity.ERROR and finding.suppressed is None
+        is_listed = target.file in selected and not target.kustomization.additions
+        return (is_error or (is_listed and not target.is_as_written)) and not self._is_excluded(
+            path
+        )
+
+    def _is_excluded(self, path: Path) -> bool:
+        if path in self._selection.files:
+            return False
+        return not search([os.path.relpath(path)], self._options.exclude).files
+
+    def _matters_alone(self, path: Path) -> bool:
+        return path in self._selection.files or self._mentions_usher(path)
+
+    def _mentions_usher(self, path: Path) -> bool:
+        return mentions_usher(self._text(path) or "")

@@ -1,0 +1,135 @@
+"""List the ways in which a repository's files reach a cluster."""
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+from cli.manifests.objects import Manifest, read_manifests
+from cli.validation._repository.applications import Application, Reading
+from cli.validation._repository.files import read_text, real_path
+from cli.validation._repository.kustomizations import Kustomization, Reader
+from cli.validation._repository.tree import Tree, kustomization_file
+from cli.validation._repository.variables import Variables
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """A kustomization that is built and applied, or some files that are applied as written."""
+
+    file: Path
+    """Where to report an error that only the build has."""
+    kustomization: Kustomization
+    deployer: Path | None = None
+    """The file that says that it is deployed, if any."""
+    variables: Variables | None = None
+    is_certain: bool = True
+    is_generated: bool = False
+    """Whether Flux would write the kustomization, from the files that it finds."""
+
+    @property
+    def is_as_written(self) -> bool:
+        return not (self.kustomization.document or self.kustomization.kustomizations)
+
+    def base_targets(self) -> Iterator["Target"]:
+        """Yield what can still be judged if the whole cannot be built."""
+        for base in self.kustomization.bases:
+            if file := kustomization_file(base.directory):
+                yield Target(file, base, self.deployer, self.variables, self.is_certain)
+
+
+def find_targets(
+    tree: Tree, reader: Reader, kustomizations: Iterable[Path], applications: Iterable[Application]
+) -> list[Target]:
+    """Return what the applications deploy, and each kustomization that nothing else uses."""
+    read = {file: reader.read(file) for file in kustomizations}
+    deployed = [target for each in applications for target in _targets_of(each, tree, reader)]
+    used = {file for own, each in read.items() for file in each.kustomizations if file != own}
+    for target in deployed:
+        if target.is_certain:
+            used |= target.kustomization.kustomizations
+    unused = [file for file in read if file not in used]
+    return deployed + [each for file in unused for each in as_it_is(file, read[file], deployed)]
+
+
+def as_it_is(file: Path, found: Kustomization, targets: Iterable[Target]) -> list[Target]:
+    """Return a kustomization without its overlays, but with the variables that they substitute."""
+    users = (each for each in targets if file in each.kustomization.kustomizations)
+    variables = dict.fromkeys(each.variables for each in users if each.variables is not None)
+    return [Target(file, found, variables=each) for each in variables or [None]]
+
+
+def _targets_of(application: Application, tree: Tree, reader: Reader) -> Iterator[Target]:
+    place, reading = application.place, application.reading
+    file = kustomization_file(place)
+    if place.is_file():
+        yield _as_written(application, [place])
+    elif file and reading in (Reading.FLUX, Reading.ARGO_CD):
+        if reader.read(file).is_component and not application.is_certain:
+            return
+        if application.additions:
+            changed = reader.read_with(place, application.additions)
+            if application.is_template:
+                changed.block("its ApplicationSet must render it first")
+            yield _target(application, application.file, changed)
+        else:
+            yield _target(application, file, reader.read(file))
+    elif reading == Reading.FLUX:
+        yield from _generated_by_flux(application, tree, reader)
+    else:
+        files = tree.manifests_in(place, is_recursive=reading == Reading.FILES_RECURSIVELY)
+        yield _as_written(application, [each for each in files if _is_included(each, application)])
+
+
+def _generated_by_flux(application: Application, tree: Tree, reader: Reader) -> Iterator[Target]:
+    """Yield what Flux deploys from a directory without a kustomization."""
+    files: list[Path] = []
+    bases: list[Path] = []
+    for path in tree.scan_like_flux(application.place):
+        file = kustomization_file(path)
+        if file is None:
+            files.append(path)
+        elif not reader.read(file).is_component:
+            bases.append(file)
+    if not application.additions:  # The parts do not affect each other.
+        yield _as_written(application, files)
+        yield from (_target(application, file, reader.read(file)) for file in bases)
+        return
+    # Flux fails for any other file, so its source must ignore them.
+    paths = [*filter(_has_only_objects, files), *(file.parent for file in bases)]
+    resources = [f"./{path.relative_to(application.place).as_posix()}" for path in sorted(paths)]
+    found = reader.read_with(application.place, {"resources": resources} | application.additions)
+    yield replace(_target(application, application.file, found), is_generated=True)
+
+
+def _target(application: Application, file: Path, kustomization: Kustomization) -> Target:
+    return Target(
+        file, kustomization, application.file, application.variables, application.is_certain
+    )
+
+
+def _as_written(application: Application, files: Iterable[Path]) -> Target:
+    found = Kustomization(application.place, resources=set(map(real_path, files)))
+    return _target(application, application.file, found)
+
+
+def _has_only_objects(file: Path) -> bool:
+    parts = read_manifests(file.name, (read_text(file) or "").encode())
+    return all(isinstance(part, Manifest) and part.name.kind and part.name.name for part in parts)
+
+
+def _is_included(file: Path, application: Application) -> bool:
+    path = file.relative_to(application.place).as_posix()
+    if application.exclude and _matches(path, application.exclude):
+        return False
+    return not application.include or _matches(path, application.include)
+
+
+def _matches(path: str, pattern: str) -> bool:
+    """Match as Argo CD does: ``*`` also matches slashes, and ``{a,b}`` lists alternatives."""
+    group = re.search(r"\{([^{}]*)\}", pattern)
+    if group is None:
+        return fnmatchcase(path, pattern)
+    before, after = pattern[: group.start()], pattern[group.end() :]
+    return any(_matches(path, before + each + after) for each in group[1].split(","))

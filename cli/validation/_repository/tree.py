@@ -1,0 +1,104 @@
+"""List a repository's files once, and find the places that a path in a manifest can mean."""
+
+import os
+import posixpath
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Final
+
+from cli.validation._repository.files import git_root, real_path
+
+KUSTOMIZATION_NAMES: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+MANIFEST_SUFFIXES: Final = (".yaml", ".yml", ".json")
+_SKIPPED_FOLDERS: Final = (".git", "node_modules")
+
+
+def kustomization_file(directory: Path) -> Path | None:
+    # Unlike Path.is_file(), this does not raise for an inaccessible or overlong path.
+    files = (directory / name for name in KUSTOMIZATION_NAMES)
+    return next(filter(os.path.isfile, files), None)
+
+
+def search_root(directory: Path) -> Path | None:
+    """Return the Git work tree around a directory, or else the current directory if that is."""
+    if root := git_root(directory):
+        return root
+    current = Path.cwd()
+    is_project = current not in (current.parent, Path(os.path.expanduser("~")))  # noqa: PTH111
+    return current if is_project and directory.is_relative_to(current) else None
+
+
+class Tree:
+    """The files below a root, also in hidden directories, but not in other repositories."""
+
+    def __init__(self, root: Path) -> None:
+        self.root = root
+        self._names: dict[Path, list[str]] = {}
+        self._folders: dict[Path, list[str]] = {}
+        for parent, folders, names in os.walk(root):
+            folders[:] = sorted(each for each in folders if _is_searched(Path(parent, each)))
+            self._names[Path(parent)] = sorted(names)
+            self._folders[Path(parent)] = folders
+
+    def files(self) -> Iterator[tuple[Path, str]]:
+        """Yield the directory and the name of each file."""
+        return ((folder, name) for folder, names in self._names.items() for name in names)
+
+    def kustomization_files(self) -> Iterator[Path]:
+        for folder, names in self._names.items():
+            if name := next((each for each in KUSTOMIZATION_NAMES if each in names), None):
+                yield folder / name
+
+    def resolve(self, path: str) -> Path | None:
+        """Return the existing place that a path from the root names. It cannot lead outside."""
+        found = real_path(self.root / posixpath.normpath(f"/{path}").lstrip("/"))
+        return found if found.is_relative_to(self.root) and os.path.exists(found) else None  # noqa: PTH110
+
+    def directories_at(self, pattern: str) -> list[Path]:
+        """Return the directories that match from the root, where ``*`` does not match a slash."""
+        parts = posixpath.normpath(f"/{pattern}").lstrip("/").split("/")
+        return [
+            folder
+            for folder in self._names
+            if len(found := folder.relative_to(self.root).parts) == len(parts)
+            and all(map(fnmatchcase, found, parts))
+        ]
+
+    def places_ending_in(self, pattern: str) -> list[Path]:
+        """Return the directories and manifests whose path can end so, where ``*`` is any text."""
+        end = posixpath.normpath(f"/{pattern}").lstrip("/")
+        places = list(self._names)
+        if end.endswith(MANIFEST_SUFFIXES):
+            places = [folder / name for folder, name in self.files()]
+        start = len(str(self.root))
+        # The dot lets a leading variable stand for the root itself.
+        return [
+            place
+            for place in places
+            if not end or fnmatchcase(f"/.{place.as_posix()[start:]}", f"*/{end}")
+        ]
+
+    def manifests_in(self, directory: Path, *, is_recursive: bool) -> Iterator[Path]:
+        names = self._names.get(directory, ())
+        yield from (directory / name for name in names if name.endswith(MANIFEST_SUFFIXES))
+        for name in self._folders.get(directory, ()) if is_recursive else ():
+            yield from self.manifests_in(directory / name, is_recursive=True)
+
+    def scan_like_flux(self, directory: Path) -> Iterator[Path]:
+        """Yield the YAML files and the kustomizations' directories that Flux would include.
+
+        Source: github.com/fluxcd/pkg/kustomize, scanManifests.
+        """
+        names = self._names.get(directory, ())
+        if any(name in names for name in KUSTOMIZATION_NAMES):
+            yield directory
+            return
+        yield from (directory / name for name in names if name.endswith((".yaml", ".yml")))
+        for name in self._folders.get(directory, ()):
+            yield from self.scan_like_flux(directory / name)
+
+
+def _is_searched(folder: Path) -> bool:
+    markers = (folder / ".git", folder / "pyvenv.cfg")
+    return folder.name not in _SKIPPED_FOLDERS and not any(map(os.path.exists, markers))

@@ -1,0 +1,46 @@
+"""Tell the user which kustomizations were not built, and whether that matters."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from cli.validation._embedded import mentions_usher
+from cli.validation._repository.kustomizations import Kustomization, Patch
+from cli.validation.findings import Notice
+from rules.api import Pod
+from rules.decode import KIND_SCHEMAS
+from rules.texts import printable
+
+_OWN_KINDS: Final = [kind for (_, _, kind), each in KIND_SCHEMAS.items() if each.model is not Pod]
+
+
+class Unbuilt:
+    def __init__(self) -> None:
+        self._names: defaultdict[tuple[str, bool], dict[str, None]] = defaultdict(dict)
+        self._components: list[str] = []
+
+    def add(self, name: str, reason: str, *, is_warning: bool) -> None:
+        self._names[reason, is_warning][name] = None
+
+    def add_unused_component(self, name: str) -> None:
+        self._components.append(name)
+
+    def notices(self) -> Iterator[Notice]:
+        for (reason, is_warning), names in self._names.items():
+            message = f"not built, so patches were not applied: {', '.join(names)}: {reason}"
+            yield Notice(printable(message), is_warning)
+        if self._components:
+            unused = ", ".join(self._components)
+            yield Notice(f"not built, because nothing here uses these components: {unused}")
+
+
+def leaves_usher_unjudged(found: Kustomization, texts: Iterable[str]) -> bool:
+    """Whether a kustomization patches Usher's objects or fields. ``texts`` are its files."""
+    whole = "\n".join(texts)
+    return any(_changes_usher(patch, whole) for patch in found.own_patches)
+
+
+def _changes_usher(patch: Patch, whole: str) -> bool:
+    if mentions_usher(patch.text) or patch.kind in _OWN_KINDS:
+        return True
+    return any(patch.may_change(kind) and kind in whole for kind in _OWN_KINDS)
