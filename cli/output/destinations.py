@@ -101,6 +101,7 @@ def write_report(report: Report, destinations: Iterable[Destination], *, quiet: 
 
 def _write_file(path: str, lines: Iterable[str]) -> None:
     try:
+        Path(path).parent.mkdir(parents=True, exist_ok=True)
         Path(path).write_text("".join(f"{click.unstyle(line)}\n" for line in lines), "utf-8")
     except OSError as error:
         raise InputError(f"{path}: could not be written: {error.strerror}") from None

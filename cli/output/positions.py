@@ -1,8 +1,10 @@
 """Choose the file position at which to show a finding."""
 
+import os
 from pathlib import Path
 from typing import NamedTuple
 
+from cli.validation._repository.files import git_root
 from cli.validation.findings import DocumentReport, FileReport, Finding
 
 
@@ -29,3 +31,14 @@ def finding_position(file: FileReport, document: DocumentReport, finding: Findin
         if document.template and Path(template).is_file():
             return FilePosition(template, 1, 1)
     return FilePosition(file.name, finding.line, finding.column)
+
+
+def _from_repository_root(position: FilePosition) -> FilePosition:
+    """Name a file from the root of its Git repository, where code hosts look for it."""
+    root = git_root(Path.cwd())
+    if root is None or not os.path.isfile(position.file):  # noqa: PTH113 - it does not raise
+        return position
+    path = Path(os.path.abspath(position.file))  # noqa: PTH100 - links must not be resolved
+    if not path.is_relative_to(root):
+        return position
+    return position._replace(file=path.relative_to(root).as_posix())

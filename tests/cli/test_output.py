@@ -15,6 +15,7 @@ import xmlschema
 
 from cli.reference import rule_docs
 from tests.cli.conftest import NOW, Usher
+from tests.cli.test_repositories import INVALID_DEPLOYMENT, write
 
 SCHEMAS: Final = Path(__file__).parent / "schemas"
 ROOT: Final = Path(__file__).parents[2]
@@ -237,9 +238,9 @@ def test_several_reports_of_one_run(usher: Usher) -> None:
     assert summary == "1 file, 1 document: 0 errors, 1 warning, 0 skipped"
     assert ET.parse("usher.xml").getroot().attrib["tests"] == "1"
     assert json.loads(Path("a.json").read_bytes())["summary"]["warnings"] == 1
-    failed = usher("validate", "-o", "json=missing/a.json", "file.yaml")
+    failed = usher("validate", "-o", "json=a.json/b.json", "file.yaml")
     assert failed.exit_code == 2
-    assert "missing/a.json: could not be written: No such file or directory" in failed.stderr
+    assert "a.json/b.json: could not be written: " in failed.stderr
 
 
 def test_quiet_runs_write_findings_only(usher: Usher) -> None:
@@ -343,3 +344,18 @@ def test_colours_on_a_terminal_only_and_never_with_no_color(tmp_path: Path, ushe
     assert b"[prefixed-keys]" in plain
     assert b"\x1b[31m" not in plain
     assert b"\x1b[1m" not in _on_a_terminal("explain", "max-items", env={"NO_COLOR": "1"})
+
+
+def test_github_and_sarif_name_files_from_the_root_of_the_repository(usher, monkeypatch):
+    write({".git/HEAD": "", "deploy/k8s/db.yaml": INVALID_DEPLOYMENT})
+    monkeypatch.chdir("deploy")
+    run = usher("validate", "-o", "github", "-o", "sarif=out.sarif", "-o", "text=out.txt", "k8s")
+    assert "file=deploy/k8s/db.yaml," in run.stdout
+    assert '"uri": "deploy/k8s/db.yaml"' in Path("out.sarif").read_text("utf-8")
+    assert Path("out.txt").read_text("utf-8").startswith("k8s/db.yaml:")
+
+
+def test_report_creates_its_directory(usher):
+    run = usher("validate", "-o", "sarif=reports/ci/a.sarif", "-", stdin=INVALID_DEPLOYMENT)
+    assert run.exit_code == 1
+    assert "prefixed-keys" in Path("reports/ci/a.sarif").read_text("utf-8")
