@@ -21,6 +21,12 @@ ALLOWED_SKIPS: Final = {
     "chart/test_e2e_held_pods.py::test_upgrade_during_a_drain_ends_no_keep_available_hold_early": (
         "It runs an earlier release too."
     ),
+    "compat/test_exit_codes.py::test_only_the_listed_exit_codes_differ": (
+        "It runs earlier releases too."
+    ),
+    "compat/test_e2e_exit_codes.py::test_only_the_listed_exit_codes_differ_on_a_cluster": (
+        "It runs earlier releases too."
+    ),
     "examples/test_e2e_in_pod.py::test_example_runs_on_its_service_account[3.13]": (
         "CI does not install Python 3.13. The same test always runs on the current Python."
     ),

@@ -1,0 +1,71 @@
+"""The commands that scripts run on a cluster exit as they did in the last two releases."""
+
+import json
+
+import pytest
+
+from rules.api import RESPONDERS_ANNOTATION
+from tests.chart.registration import grant
+from tests.cli.check.bed import VALUES, Workload, started, without_usher
+from tests.compat.exit_codes import (
+    ROOT,
+    Difference,
+    differences,
+    exit_codes,
+    upgrade_note,
+)
+from tests.e2e.waiting import eventually
+from tests.gate.scene import FIRST
+
+pytestmark = pytest.mark.e2e
+
+DIFFERENCES = [
+    Difference("check: denied replacement", "a20ca2d8", 0, 1, "Denied replacements"),
+    Difference("drain: denied replacement", "773fa55d", 1, 0, "Denied replacements"),
+    Difference("evict: denied replacement", "773fa55d", 1, 0, "Denied replacements"),
+]
+
+
+def with_denied_replacement(workload):
+    """Give a ReplicaSet a reserved priority, as was possible before Usher was installed."""
+    workload.deploy().patch(workload.path("deployments", "web"), {"spec": {"paused": True}})
+    path = f"/apis/apps/v1/namespaces/{workload.namespace}/replicasets"
+    (replica_set,) = workload.call("GET", path).body["items"]
+    annotations = {RESPONDERS_ANNOTATION: json.dumps([{"name": FIRST, "priority": 500}])}
+    change = {"spec": {"template": {"metadata": {"annotations": annotations}}}}
+    workload.patch(f"{path}/{replica_set['metadata']['name']}", change)
+    return workload
+
+
+@pytest.fixture(scope="module")
+def commands(tmp_path_factory):
+    with without_usher() as cluster:
+        cluster.install_definitions()
+        grant(cluster, VALUES)
+        denied = with_denied_replacement(Workload(cluster))
+        with started(cluster, tmp_path_factory.mktemp("usher")):
+            workloads = {
+                "unprotected": Workload(cluster).deploy(),
+                "held": Workload(cluster).deploy().policy(wait={"atMost": "5m"}),
+                "closed PDB": Workload(cluster).deploy(replicas=2).budget(minAvailable=2),
+                "denied replacement": denied,
+            }
+            kubeconfig = ["--kubeconfig", cluster.plane.kubeconfig()]
+            found = []
+            for scene, workload in workloads.items():
+                namespace = ["-n", workload.namespace]
+                lines = (
+                    ["check", *namespace],
+                    ["audit", *namespace],
+                    ["drain", workload.name, "--dry-run=server"],
+                    ["evict", *sorted(workload.originals), *namespace, "--dry-run=server"],
+                )
+                found += [(f"{each[0]}: {scene}", ROOT, [*each, *kubeconfig]) for each in lines]
+            healthy = [found[0][1:]]
+            eventually(lambda: exit_codes(ROOT, healthy) == [0], "the gate is in effect")
+            yield found
+
+
+def test_only_the_listed_exit_codes_differ_on_a_cluster(commands, tmp_path):
+    assert differences(commands, tmp_path) == {each[:4] for each in DIFFERENCES}
+    assert all("wrong" in upgrade_note(each) for each in DIFFERENCES)

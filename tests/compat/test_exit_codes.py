@@ -1,0 +1,165 @@
+"""The manual's commands for CI exit as they did in the last two releases, or a note says why."""
+
+import json
+import re
+import shlex
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.cli.conftest import NOW
+from tests.cli.gitops import objects
+from tests.cli.gitops.generator import FLUX_CRD
+from tests.cli.test_repositories import (
+    DEPLOYMENT,
+    INCOMPLETE_POLICY,
+    INVALID,
+    INVALID_DEPLOYMENT,
+    POLICY,
+    POLICY_PATCH,
+    VALID,
+    inline_patch,
+)
+from tests.cli.test_validate import REQUEST
+from tests.compat import RELEASED
+from tests.compat.exit_codes import (
+    LAST_TWO,
+    ROOT,
+    Difference,
+    differences,
+    exit_codes,
+    upgrade_note,
+)
+from tests.controlplane import NoToolchainError, binary_path
+from tests.controlplane.availability import skip_or_fail
+
+pytestmark = pytest.mark.slow
+
+PAGE = (ROOT / "docs/validate-and-audit.md").read_text("utf-8")
+VALID_DEPLOYMENT = INVALID_DEPLOYMENT.replace(INVALID, VALID)
+WITH_VARIABLE = VALID_DEPLOYMENT.replace("db.acme.io", "${DOMAIN}")
+LISTED = "resources: [db.yaml]\n"
+REMOTE = f"resources: [db.yaml, {objects.URL}]\n"
+VALUES = f"podAnnotations: {{usher.dev/eviction-responders: {INVALID}}}\n"
+REMOVAL = inline_patch("ResponderPolicy", "- {op: remove, path: /spec/wait/atMost}")
+CORRECTED = {
+    "base/db.yaml": INVALID_DEPLOYMENT,
+    "base/kustomization.yaml": LISTED,
+    "prod/patch.yaml": VALID_DEPLOYMENT,
+    "prod/kustomization.yaml": "resources: [../base]\npatches: [{path: patch.yaml}]",
+}
+
+
+def flux(path, **spec):
+    return json.dumps(objects.flux("apps", f"manifests/{path}", **spec))
+
+
+SCENES = {
+    "valid files": {"db.yaml": VALID_DEPLOYMENT, "policy.yaml": POLICY},
+    "invalid file": {"db.yaml": INVALID_DEPLOYMENT},
+    "unparsable file": {"db.yaml": DEPLOYMENT + "a: ["},
+    "unknown field": {"db.yaml": VALID_DEPLOYMENT.replace('"priority', '"a": 1, "priority')},
+    "remote base": {"db.yaml": VALID_DEPLOYMENT, "kustomization.yaml": REMOTE},
+    "Helm chart": {"db.yaml": POLICY, "kustomization.yaml": LISTED + "helmCharts: [{name: a}]"},
+    "unbuilt patch of a policy": {"db.yaml": POLICY, "kustomization.yaml": REMOTE + REMOVAL},
+    "unbuilt completion": {
+        "db.yaml": INCOMPLETE_POLICY,
+        "kustomization.yaml": REMOTE + inline_patch("ResponderPolicy", POLICY_PATCH),
+    },
+    "error in an overlay": {"db.yaml": POLICY, "kustomization.yaml": LISTED + REMOVAL},
+    "corrected base": CORRECTED,
+    "deployed base": CORRECTED | {"flux.yaml": flux("")},
+    "known variable": {
+        "app/db.yaml": WITH_VARIABLE,
+        "flux.yaml": flux("app", postBuild={"substitute": {"DOMAIN": "acme.io"}}),
+    },
+    "variable that nothing substitutes": {
+        "app/db.yaml": WITH_VARIABLE,
+        "flux.yaml": flux("app"),
+        "crd.yaml": json.dumps(FLUX_CRD),
+    },
+    "values in a string": {
+        "app.yaml": json.dumps(objects.application("db", chart="db", helm={"values": VALUES}))
+    },
+    "generator input": {
+        "pod.yaml": INVALID_DEPLOYMENT,
+        "kustomization.yaml": "configMapGenerator: [{name: a, files: [pod.yaml]}]",
+    },
+}
+"""The files in ``manifests/``, beside a valid drain.yaml."""
+
+V0_6, V0_7 = "a20ca2d8", "773fa55d"
+DIFFERENCES = [
+    Difference("unbuilt patch of a policy", V0_6, 0, 1, "`usher validate`"),
+    Difference("error in an overlay", V0_6, 0, 1, "`usher validate`"),
+    Difference("corrected base", V0_6, 1, 0, "`usher validate`"),
+    Difference("corrected base", V0_6, 2, 0, "`usher validate`"),  # with --old
+    Difference("deployed base", V0_6, 2, 0, "`usher validate`"),  # with --old, which has the error
+    Difference("generator input", V0_6, 0, 1, "Chart values and generators' inputs"),  # with --old
+    Difference("known variable", V0_6, 1, 0, "Flux's variables"),
+    Difference("values in a string", V0_6, 0, 1, "Chart values and generators' inputs"),
+    Difference("remote base", V0_7, 1, 0, "Missing builds"),
+    Difference("Helm chart", V0_7, 1, 0, "Missing builds"),
+    Difference("unbuilt completion", V0_7, 0, 1, "Missing builds"),
+    Difference("deployed base", V0_7, 0, 1, "Errors in bases and overlays"),
+    Difference("known variable", V0_7, 1, 0, "Flux's variables"),
+    Difference("variable that nothing substitutes", V0_7, 0, 1, "Flux's variables"),
+    Difference("values in a string", V0_7, 0, 1, "Chart values and generators' inputs"),
+    Difference("generator input", V0_7, 0, 1, "Chart values and generators' inputs"),
+]
+
+
+def documented_commands():
+    """Return the commands on the page that need no cluster and no pipe."""
+    command = r"(?:validate |test |replay --diff recording)[^|\n]*"
+    lines = re.findall(rf"^(?: *- (?:run: )?)?usher ({command})$", PAGE, re.MULTILINE)
+    return [shlex.split(line) for line in lines]
+
+
+def write_scene(folder, files):
+    """Write a checkout, the previous version beside it, and what the page's commands read."""
+    work = folder / "work"
+    for name, text in (files | {"drain.yaml": REQUEST}).items():
+        (work / "manifests" / name).parent.mkdir(parents=True, exist_ok=True)
+        (work / "manifests" / name).write_text(text, encoding="utf-8")
+    (work / ".git").mkdir()
+    shutil.copytree(work, folder / "base")
+    (work / "old.yaml").write_text(REQUEST, encoding="utf-8")
+    cases = re.search(r"^# cases.yaml\n(.*?)^```", PAGE, re.DOTALL | re.MULTILINE)
+    (work / "cases.yaml").write_text(cases[1], encoding="utf-8")
+    shutil.copy(RELEASED / LAST_TWO[0] / "recording.jsonl", work)
+    return work
+
+
+@pytest.fixture
+def commands(tmp_path, monkeypatch):
+    try:
+        monkeypatch.setenv("PATH", str(binary_path("kustomize").parent), prepend=":")
+    except NoToolchainError as error:
+        skip_or_fail(str(error))
+    monkeypatch.setenv("USHER_NOW", NOW)
+    found = []
+    for number, (scene, files) in enumerate(SCENES.items()):
+        work = write_scene(tmp_path / str(number), files)
+        as_pre_commit = ["validate", "--strict", *(Path("manifests", name) for name in files)]
+        with_warnings = ["validate", "--fail-on-warnings", "manifests/"]
+        documented = [each for each in documented_commands() if number == 0 or "manifests/" in each]
+        found += [(scene, work, each) for each in (*documented, as_pre_commit, with_warnings)]
+    return found
+
+
+def test_documented_commands_pass_for_valid_files(commands):
+    jobs = [job for scene, *job in commands if scene == "valid files"]
+    assert {words[0] for _, words in jobs} == {"validate", "test", "replay"}
+    assert any("sarif=usher.sarif" in words for _, words in jobs)
+    assert set(exit_codes(ROOT, jobs)) == {0}
+
+
+def test_only_the_listed_exit_codes_differ(commands, tmp_path):
+    assert differences(commands, tmp_path) == {each[:4] for each in DIFFERENCES}
+
+
+@pytest.mark.parametrize("difference", DIFFERENCES, ids=str)
+def test_upgrade_note_calls_the_old_exit_code_wrong(difference):
+    assert "wrong" in upgrade_note(difference)
