@@ -58,7 +58,7 @@ class _Followed:
     time: datetime = ZERO
     autoscaler_time: datetime = ZERO
     """When its autoscaler was last read."""
-    is_reusable: bool = True
+    is_reusable: bool = False
     is_outdated: bool = False
     watched: dict[str, ReplicaPod | None] = field(default_factory=dict)
     """By UID, the pods that the watch has reported since the read began. None is a deletion."""
@@ -103,10 +103,10 @@ class DeploymentObserver:
         if followed := self._followed.get(item):
             followed.is_outdated = True
 
-    def prevent_reuse(self, item: WorkItem) -> None:
-        """Make the next write need a new read."""
+    def allow_reuse(self, item: WorkItem) -> None:
+        """Let the next writes share the new read, which has passed all checks."""
         if followed := self._followed.get(item):
-            followed.is_reusable = False
+            followed.is_reusable = True
 
     def forget(self, item: WorkItem) -> None:
         self._followed.pop(item, None)

@@ -485,8 +485,9 @@ class SurgeReconciler:
             for each in waiters
         ]
         is_protected = has_pdb(observed.pods.values(), observed.pdbs) or held
-        if is_uncached and (is_protected or any(turn.hold for turn in turns)):
-            self._observer.prevent_reuse(item)
+        needs_own_reads = is_uncached and (is_protected or any(turn.hold for turn in turns))
+        if seen.basis is Basis.NEW_READ and not needs_own_reads:
+            self._observer.allow_reuse(item)
         turns = [each for each in turns if not await self._stop_at_limit(item, each, observed)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         interference = self._interference.setdefault(item, Interference())

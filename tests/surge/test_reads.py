@@ -2,9 +2,11 @@
 
 import asyncio
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 
+from cluster.failures import Unreachable
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, PODS
 from controller.surge.model import ReplicaOverride, Surge
@@ -97,6 +99,15 @@ async def test_scale_down_reads_again_after_an_event_or_a_slow_write(world, news
     await leader.work()
     scaling = 2  # the world reads the object that it writes
     assert (world.replicas("web"), world.requests - reads[0] > scaling) == (1, True)
+
+
+async def test_retry_does_not_reuse_a_read_whose_checks_have_failed(world):
+    leader = await starting_replacement(world)
+    leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
+    leader.reconciler._read_margins = AsyncMock(side_effect=Unreachable("connection refused"))
+    await leader.work()
+    await leader.work()
+    assert world.replicas("web") == 2
 
 
 async def test_turn_does_not_end_because_the_watch_has_not_reported_its_pod():
