@@ -30,7 +30,12 @@ def grant(cluster: Cluster, values: Values) -> None:
     ``values`` are those of the chart, beside its defaults.
     """
     cluster.plane.kubectl("create", "namespace", NAMESPACE, check=True)
-    rights = [each for each in render(values | _ACCOUNT).objects if each["kind"] in _RIGHTS]
+    objects = render(values | _ACCOUNT).objects
+    rights = [each for each in objects if each["kind"] in _RIGHTS]
+    # usher check fails for a role without the admission policy of the same name that limits it.
+    names = {each["metadata"]["name"] for each in rights}
+    policies = (each for each in objects if each["kind"].startswith("ValidatingAdmissionPolicy"))
+    rights += [each for each in policies if each["metadata"]["name"] in names]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": rights})
     # Validation would have the API server write its OpenAPI documents first, which takes seconds.
     cluster.plane.kubectl("create", "--validate=false", "-f", "-", stdin=text, check=True)
