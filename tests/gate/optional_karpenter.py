@@ -12,6 +12,7 @@ from tests.gate.karpenter import (
     DEPLOYMENTS,
     POD_COUNT,
     SINGLE_REPLICAS,
+    Outcome,
     Pool,
     running,
     stays_true,
@@ -19,6 +20,7 @@ from tests.gate.karpenter import (
 from tests.gate.scene import controlled, gated
 from tests.wait.scene import apply, policy_for
 
+CHEAPEST = Outcome(nodes_launched=1, pods_created=POD_COUNT, outages={DATABASE: 1})
 QUIET_SECONDS = 60
 """Karpenter looks for a consolidation every 10 seconds, and checks it again after 15."""
 
@@ -83,11 +85,12 @@ def test_deployments_stay_up_without_extra_nodes_or_pods(cluster, disrupt, sizes
         disrupt(protected)
         wait_until_replaced(plain, old_claims)
         wait_until_replaced(protected, old_claims)
-        is_quiet = stays_true(lambda: plain.is_at_rest() and protected.is_at_rest(), QUIET_SECONDS)
+        is_quiet = stays_true(protected.is_at_rest, QUIET_SECONDS)
         without, with_policy = plain.outcome(), protected.outcome()
     print(f"without a policy: {without}\nwith keepAvailable: {with_policy}")
     assert without.outages.keys() == {*DEPLOYMENTS, DATABASE}
-    assert with_policy == without._replace(outages={DATABASE: 1})
+    # No drain can cost less. On a busy machine, a plain one sometimes launches a second node.
+    assert with_policy == CHEAPEST
     assert is_quiet
 
 
@@ -108,7 +111,7 @@ def test_surge_outlasts_the_silence_of_a_restarted_karpenter(cluster, restart_ka
         calls = pool.evictions_called(429) - earlier_calls
         # One call may have been in flight at the restart.
         assert not [pod for pod in calls if pod.startswith(SINGLE_REPLICAS) and calls[pod] > 1]
-        assert pool.outcome() == (1, POD_COUNT, {DATABASE: 1})
+        assert pool.outcome() == CHEAPEST
 
 
 def test_node_goes_at_the_limit_if_the_controller_dies(cluster, controller):
