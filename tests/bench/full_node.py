@@ -98,7 +98,7 @@ def cluster_with_usher(folder):
             for kind, resource in _POLICY_KINDS.items():
                 for each in chart.all(kind):
                     answer = cluster.api("POST", f"{REGISTRATION}/{resource}", each)
-                    assert answer.ok, answer.message
+                    assert answer.ok or answer.code == 409, answer.message  # came with its role
             yield cluster
 
 

@@ -1,11 +1,9 @@
 """Surge under an imitation of KEDA, with the real HPA controller and the chart's RBAC."""
 
-import json
 from contextlib import ExitStack
 
 import pytest
 
-from tests.chart.rendering import render
 from tests.controller.program import Program, Users, reasons, running
 from tests.controller.rights import CONTROLLER
 from tests.controlplane import Mode
@@ -31,10 +29,6 @@ def cluster():
         path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
         assert cluster.api("POST", path, keda.DEFINITION).ok
         eventually(lambda: cluster.api("GET", f"/apis/{keda.API_VERSION}/scaledobjects").ok, "CRD")
-        account = {"serviceAccount": {"name": CONTROLLER.rpartition(":")[2]}}
-        for each in render(VALUES | account).objects:
-            if "Policy" in each["kind"] and each["metadata"]["name"].endswith("-scaledobjects"):
-                cluster.plane.kubectl("create", "-f", "-", stdin=json.dumps(each), check=True)
         yield cluster
 
 

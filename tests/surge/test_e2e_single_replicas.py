@@ -1,7 +1,5 @@
 """Surge does no harm to the single replicas that ``keepAvailable`` gives it without being asked."""
 
-import json
-
 import pytest
 
 from controller.surge._scale_up_delay import SCALE_UP_DELAY
@@ -101,9 +99,6 @@ def cluster(tmp_path_factory):
         Scheduler(cluster).running(),
         controlled(cluster, tmp_path_factory.mktemp("controller"), *flags),
     ):
-        for each in chart.objects:
-            if "Policy" in each["kind"] and each["metadata"]["name"].endswith("-deployments"):
-                cluster.plane.kubectl("create", "-f", "-", stdin=json.dumps(each), check=True)
         yield cluster
 
 

@@ -62,7 +62,10 @@ def install(plane: ControlPlane, stack: ExitStack) -> None:
     for configuration in configurations:
         for hook in configuration["webhooks"]:
             hook["clientConfig"]["caBundle"] = base64.b64encode(plane.ca_file.read_bytes()).decode()
-    _create(plane, configurations)
+    # usher check fails for a permission without the admission policy that limits it.
+    policies = [each for each in objects if each["kind"].startswith("ValidatingAdmissionPolicy")]
+    limits = [each for each in policies if each["metadata"]["name"] == "usher-only-bundles"]
+    _create(plane, configurations + limits)
 
 
 def start_module(
