@@ -12,6 +12,9 @@ from tests.cli.gitops.generator import generate
 pytestmark = pytest.mark.slow
 
 COUNT = int(os.environ.get("USHER_REPOSITORIES", "120"))
+RARE = (314, 515, 688, 845)
+"""A patch after an added component, Flux's patch without a kustomization, and a base that Flux's
+parent directory or an ApplicationSet deploys. The first seeds have none of these."""
 
 
 def selections(repository, seed):
@@ -27,7 +30,7 @@ def validate(usher, path):
     return run.exit_code, json.loads(run.stdout)
 
 
-@pytest.mark.parametrize("seed", range(COUNT))
+@pytest.mark.parametrize("seed", sorted({*range(COUNT), *RARE}))
 def test_deployed_error_fails_and_valid_repository_passes(usher, standalone_kustomize, seed):
     repository = generate(seed)
     repository.write(Path.cwd())
