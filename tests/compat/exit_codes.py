@@ -69,7 +69,8 @@ def exit_codes(source, commands):
         text=True,
         check=True,
     )
-    assert "Traceback" not in done.stderr, done.stderr
+    sys.stderr.write(done.stderr)  # pytest shows it if the test fails
+    assert "Traceback" not in done.stderr
     return json.loads(done.stdout)
 
 
