@@ -38,8 +38,8 @@ AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / hold_availability_schedules.PER
 SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / hold_availability_schedules.PER_CLUSTER))
 
 
-def availability_model_reports(message, theme=""):
-    results = (hold_availability_model.run(seed, theme=theme) for seed in AVAILABILITY_SEEDS)
+def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
+    results = (hold_availability_model.run(seed, theme=theme) for seed in seeds)
     return any(message in each for result in results for each in result.violations)
 
 
@@ -94,7 +94,8 @@ def test_model_notices_if_no_pod_goes_last(monkeypatch, message):
 
 def test_model_notices_if_time_with_room_counts_toward_the_limit(monkeypatch):
     monkeypatch.setattr(product_availability, "_BRIEF_ROOM", timedelta.max)
-    assert availability_model_reports(hold_availability_judges.SKIPPED_TURN)
+    seeds = (75, *AVAILABILITY_SEEDS)  # few scenes resume a drain at the right moment
+    assert availability_model_reports(hold_availability_judges.SKIPPED_TURN, seeds=seeds)
 
 
 def test_model_notices_if_a_broken_pod_keeps_its_place(monkeypatch):
