@@ -171,6 +171,12 @@ def test_stored_place_stays_while_it_is_close_unless_the_pod_waits_for_it(
     assert place == (AFTER_JOB if is_kept else LastPlace("shop/zebra", at(minutes)))
 
 
+def test_stored_place_stays_while_a_provisional_limit_only_moves_on():
+    other = job()._replace(limit=at(65), is_provisional=True)
+    assert plan(ALONE, other, hold=last(ALONE)) == AFTER_JOB
+    assert plan(ALONE, other._replace(is_provisional=False), hold=last(ALONE)).limit_time == at(65)
+
+
 def test_close_place_is_renewed_before_it_passes():
     place = LastPlace("shop/other", at(0) + 20 * SECOND)
     other = job()._replace(limit=at(1))
