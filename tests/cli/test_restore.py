@@ -317,7 +317,10 @@ def test_every_flag_that_the_page_names_exists() -> None:
     known = {"--raw", "--feature-gates", "--runtime-config", "--force-conflicts"}  # of others
     known |= {  # of Velero
         "--from-backup",
-        "--exclude-namespaces",
+        "--include-namespaces",
+        "--include-resources",
+        "--include-cluster-resources",
+        "--wait",
         "--exclude-resources",
         "--existing-resource-policy",
     }
