@@ -12,7 +12,7 @@ from cli.validation._repository.build import Builder, BuildError
 from cli.validation._repository.files import read_text, real_path
 from cli.validation._repository.kustomizations import Patch, Reader
 from cli.validation._repository.targets import Target, find_targets
-from cli.validation._repository.tree import MANIFEST_SUFFIXES, Tree
+from cli.validation._repository.tree import KUSTOMIZATION_NAMES, MANIFEST_SUFFIXES, Tree
 from cli.validation._repository.variables import Variables
 
 _MAX_NESTING: Final = 6
@@ -47,6 +47,8 @@ class Discovery:
 
     def _read(self, folder: Path, name: str) -> None:
         text = read_text(f"{folder}/{name}") or ""
+        if name in KUSTOMIZATION_NAMES:
+            self._hints += hints.from_remote_bases(self._tree, folder / name, text)
         if hints.may_have_hint(text):
             self._hints += hints.find_hints(self._tree, folder / name, text)
         if name.endswith(hints.SCRIPT_ENDINGS) or not applications.may_have_application(text):

@@ -16,6 +16,9 @@ _ARGUMENT: Final = re.compile(
 )
 _PATH_FIELD: Final = re.compile(r"""\b(?:path|dir|subPath)["']?:[ ]*""" + _WORD)
 _LIST_ITEM: Final = re.compile(r"^\s*- +" + _WORD + r"""["']?\s*$""", re.MULTILINE)
+_REMOTE_BASE: Final = re.compile(
+    r"""(?:(?<=\w)//|github\.com[/:][\w.-]+/[\w.-]+/+)(?P<path>[^\s"',?\]]+)"""
+)
 _OTHER_TOOLS: Final = (
     "skaffold/",
     "fleet.cattle.io/",
@@ -38,6 +41,12 @@ def find_hints(tree: Tree, file: Path, text: str) -> Iterator[Application]:
         yield from from_path_fields(tree, file, text)
         for item in _LIST_ITEM.finditer(text):
             yield from _may_deploy(tree, file, item["path"], Reading.FLUX)
+
+
+def from_remote_bases(tree: Tree, file: Path, text: str) -> Iterator[Application]:
+    """Yield what a kustomization's remote bases may deploy, as their URL may be this repository."""
+    for found in _REMOTE_BASE.finditer(re.sub(r"#.*", "", text)):
+        yield from _may_deploy(tree, file, found["path"], Reading.ARGO_CD)
 
 
 def anything(tree: Tree, file: Path) -> Iterator[Application]:

@@ -86,6 +86,9 @@ MAY_DEPLOY_THE_BASE = {
     "script": {"deploy.sh": 'kubectl --context a apply \\\n  -k "${ROOT}/apps/web/base"\n'},
     "workflow": {".github/a.yaml": "run: kustomize build apps/web/base | kubectl apply -f -\n"},
     "skaffold": {"skaffold.yaml": "apiVersion: skaffold/v4\npaths:\n  - apps/web/base\n"},
+    "remote-base": {
+        "x/kustomization.yaml": f"resources: ['{objects.URL}//apps/web/base?ref=main']"
+    },
     "unbuilt-overlay": {"x/kustomization.yaml": f"resources: [../apps/web/base, {objects.URL}]"},
 }
 DEPLOY_ONLY_THE_OVERLAY = {
