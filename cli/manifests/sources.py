@@ -39,7 +39,7 @@ class Source:
         if self.failure is not None:
             raise self.failure
         if self.path != STANDARD_INPUT:
-            with Path(self.path).open("rb") as file:
+            with open(self.path, "rb") as file:  # noqa: PTH123 - faster for many small files
                 yield file
         elif sys.stdin is None:  # standard input is closed
             raise OSError(errno.EBADF, "it is closed")
@@ -152,8 +152,8 @@ def _search_directory(directory: str, excluded: Sequence[str]) -> tuple[list[Sou
     return [found[path] for path in sorted(found)], sorted(left_out)
 
 
-def _matches_any_glob(path: str, patterns: Iterable[str]) -> bool:
-    plain = Path(path).as_posix()
+def _matches_any_glob(path: str, patterns: Sequence[str]) -> bool:
+    plain = Path(path).as_posix() if patterns else path
     return any(
         fnmatchcase(plain, pattern) or fnmatchcase(plain, f"*/{pattern}")
         for pattern in (given.rstrip("/").removeprefix("./") for given in patterns)

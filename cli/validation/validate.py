@@ -1,6 +1,8 @@
 """Validate the manifests named on the command line, and write the report."""
 
-from collections.abc import Sequence
+import gc
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
 import click
 
@@ -43,11 +45,23 @@ def validate(options: ValidateOptions) -> int:
     stored = _read_old_objects(options.old, report, only_files=only_files)
     settings = _validation_settings(options, report, stored, sources.files)
     is_only = only_files and len(sources.files) == 1
-    RepositoryRun(sources.files, options, settings, is_only=is_only).add_to(report)
+    with _rare_garbage_collection():
+        RepositoryRun(sources.files, options, settings, is_only=is_only).add_to(report)
     _log_skipped_objects(report, options)
     report.notices += notices(report, settings.identity_flags, expects_objects=not only_files)
     write_report(report, options.output, quiet=options.quiet)
     return report.exit_code
+
+
+@contextmanager
+def _rare_garbage_collection() -> Iterator[None]:
+    """A run keeps all that it parses, so frequent collections would only cost time."""
+    thresholds = gc.get_threshold()
+    gc.set_threshold(200_000)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
 
 
 def _validation_settings(

@@ -85,14 +85,15 @@ class RepositoryRun:
         return self._selected.get(path) or Source(os.path.relpath(path))
 
     def _file_at(self, path: Path) -> File:
-        if path not in self._files:
-            self._files[path] = File(
+        file = self._files.get(path)
+        if file is None:
+            file = self._files[path] = File(
                 self._source(path),
                 self._settings,
                 is_only=self._is_only and path in self._selected,
                 is_deployment=self._is_deployment,
             )
-        return self._files[path]
+        return file
 
     def _reason_to_leave_out(self, path: Path, documents: Sequence[DocumentReport]) -> str:
         has_findings = any(document.findings for document in documents)
