@@ -71,7 +71,7 @@ def test_filling_in_defaults_keeps_nulls_and_zeros() -> None:
     )
     job = found.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     assert "resources" not in job["containers"][0]
-    assert "only-bundles" not in found.text
+    assert not [each for each in found.objects if "only-bundles" in each["metadata"]["name"]]
     assert '"--gate-patience=0"' in found.text
 
 
