@@ -223,6 +223,8 @@ def test_the_agent_can_write_a_bundle_but_bring_no_configuration_back(
     rights = [
         chart.one("ClusterRole", "usher"),
         chart.one("ClusterRoleBinding", "usher"),
+        chart.one("ClusterRole", "usher-only-bundles"),
+        chart.one("ClusterRoleBinding", "usher-only-bundles"),
         configuration,
     ]
     for document in rights:
