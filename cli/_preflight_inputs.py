@@ -32,11 +32,11 @@ from controller.surge.deployments import AutoscalerObject, DeploymentObject
 from rules._hold.decoding import decode_hold
 from rules._hold.node import DELETED_NODE, NodeState, node_state
 from rules._hold.record import EvictionHold
+from rules._warnings.empty_fields import StoredPolicy, read_stored_policy
 from rules.api import ApiType
 from rules.decode import DecodeError, decode
 from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
-from rules.policy._empty_fields import StoredPolicy, read_stored_policy
 
 _T = TypeVar("_T")
 _ModelT = TypeVar("_ModelT", bound=ApiType)

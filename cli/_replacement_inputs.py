@@ -23,7 +23,7 @@ from cluster._registration.webhooks import Webhook, WebhookConfiguration
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.resources import VALIDATING_CONFIGURATIONS
-from rules._pod_admission import PodAdmission, read_pod_admission
+from rules._admission.prediction import PodAdmission, read_pod_admission
 from rules.policies import selector_matches
 
 _ANY_POD: Final = (Webhook(POD_WEBHOOK),)

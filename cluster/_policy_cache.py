@@ -19,10 +19,10 @@ from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from cluster.store import Change, Index, Store
+from rules._warnings.empty_fields import StoredPolicy, read_stored_policy
 from rules.api import ApiType
 from rules.decode import Encoded, decode, decode_model
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy, selector_matches
-from rules.policy._empty_fields import StoredPolicy, read_stored_policy
 
 _MAX_NAMESPACES: Final = 256
 _FALLBACK_SECONDS: Final = 2.0

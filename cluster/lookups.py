@@ -19,7 +19,8 @@ from cluster.resources import (
     Resource,
 )
 from cluster.server_time import ServerTime
-from rules._availability import is_service
+from rules._disruption.availability import is_service
+from rules._disruption.readiness import PodCondition, is_ready
 from rules._hold.annotations import WAIT_ANNOTATIONS
 from rules._hold.conditions import (
     ContainerSpec,
@@ -27,7 +28,6 @@ from rules._hold.conditions import (
     ServingPod,
     StatusWithInitContainers,
 )
-from rules._readiness import PodCondition, is_ready
 from rules.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,

@@ -26,12 +26,12 @@ from cluster.store import Store
 from controller.add_on import AddOn
 from controller.eviction.caches import PodCacheEntry, unpack_pod
 from controller.eviction.ownership import MANAGER
-from rules._selector_index import SelectorIndex
+from rules._disruption.selector_index import SelectorIndex
+from rules._warnings.empty_fields import StoredPolicy
+from rules._warnings.installation import Installation
+from rules._warnings.policy_status import SelectedPods, plan_status
 from rules.api import TERMINAL_PHASES, ObjectMeta, Pod, PodSpec
 from rules.policies import POLICY_API_VERSION, AnyPolicy, PolicyStatus, policy_selects_pod
-from rules.policy._empty_fields import StoredPolicy
-from rules.policy._installation import Installation
-from rules.policy._status import SelectedPods, plan_status
 from rules.responders import responders_of
 
 COUNT_SECONDS: Final = 60.0

@@ -23,8 +23,8 @@ from controller.surge.add_on import SurgeAddOn
 from controller.surge.reconciler import SurgeSettings
 from controller.wait._availability import AvailabilityAddOn
 from controller.wait.add_on import WaitAddOn
+from rules._warnings.installation import Installation
 from rules.mutation import ApiMode
-from rules.policy._installation import Installation
 
 
 @dataclass(frozen=True)

@@ -20,9 +20,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
-from rules._availability import WORKERS_KIND
-from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
-from rules._pdb_outlook import (
+from rules._disruption.availability import WORKERS_KIND
+from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
+from rules._disruption.pdb_outlook import (
     UNBLOCK_ANNOTATION,
     evictable_when_unready,
     is_healthy,

@@ -9,6 +9,7 @@ from typing import Any, Final
 from msgspec import Struct
 
 from rules import catalog
+from rules._warnings.installation import Installation
 from rules.api import Eviction, Pod, PodSpec
 from rules.callers import classify_caller
 from rules.changes import changed_fields
@@ -16,7 +17,6 @@ from rules.facts import NO_FACTS, USER_LOOKUP, Facts, Lookup
 from rules.field import FieldError, Path
 from rules.field_validation import ConstraintViolation, fields_of, validate_fields
 from rules.pod.responder_lists import responder_lists
-from rules.policy._installation import Installation
 from rules.reports import pair_responder_reports
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule

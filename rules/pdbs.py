@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import field
 
-from rules._pdb_counts import describe_counts
+from rules._disruption.pdb_counts import describe_counts
 from rules.api import TERMINAL_PHASES, ApiType, Condition, Int64, OwnerReference
 from rules.policies import LabelSelector, selector_matches
 from rules.states import condition_of

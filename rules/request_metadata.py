@@ -8,8 +8,12 @@ from datetime import datetime, timedelta
 from hashlib import sha256
 from typing import Any, Final
 
+from rules._disruption.slot_requests import (
+    PREEMPTION_ANNOTATION,
+    REFUSAL_ANNOTATIONS,
+    SLOTS_ANNOTATION,
+)
 from rules._hold.old_format import HELD_LABEL, HOLD_ANNOTATIONS
-from rules._slot_requests import PREEMPTION_ANNOTATION, REFUSAL_ANNOTATIONS, SLOTS_ANNOTATION
 from rules.api import EvictionRequest, Intent
 from rules.formats import MAX_LABEL_BYTES
 from rules.times import parse_time

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from rules._pod_admission import describe_pod_admission
+from rules._admission.prediction import describe_pod_admission
 from rules.api import ApiType
 from rules.decode import read
 from rules.delete_options import DeleteOptions

@@ -4,7 +4,7 @@ from typing import Final, NamedTuple
 
 from cluster.event import Event, pod_reference
 from cluster.recorder import Record
-from rules._kept_responders import keep_stored_responders
+from rules._admission.kept_responders import keep_stored_responders
 from rules.api import PodReference
 from rules.evaluate import Policy
 from rules.mutate import MutationResult

@@ -5,19 +5,19 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from rules._workload_warnings import pod_warnings
-from rules.api import ApiType, ObjectMeta, Pod
-from rules.decode import DecodeError, read
-from rules.evaluate import Policy, Verdict, Violation
-from rules.policies import AnyPolicy
-from rules.policy._empty_fields import find_empty_fields
-from rules.policy._warnings import (
+from rules._warnings.empty_fields import find_empty_fields
+from rules._warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
     FieldWarning,
     policy_warnings,
     surge_label_warnings,
 )
+from rules._warnings.workloads import pod_warnings
+from rules.api import ApiType, ObjectMeta, Pod
+from rules.decode import DecodeError, read
+from rules.evaluate import Policy, Verdict, Violation
+from rules.policies import AnyPolicy
 from rules.rule import DenialReason, Enforcement
 from webhook.review import Review
 

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 
 import structlog
 
-from rules._reapplied import Reapplication, with_own_count
+from rules._admission.reapplied import Reapplication, with_own_count
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.facts import NO_FACTS, Facts, Lookup
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun

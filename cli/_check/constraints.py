@@ -5,7 +5,7 @@ from typing import Any, Final, NamedTuple
 
 from cli._check.state import ClusterState
 from cli.preflight.pods import DrainedPod
-from rules._selector_index import SelectorIndex
+from rules._disruption.selector_index import SelectorIndex
 from rules._selector_text import format_selector
 from rules.api import ApiType
 from rules.decode import decode_model

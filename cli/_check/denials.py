@@ -8,7 +8,7 @@ from cli._check.report import Outcome, worst_outcome
 from cli.preflight._index import pdb_key
 from cli.preflight.check import PreflightContext
 from cluster.key import Key
-from rules._pdb_outlook import is_healthy
+from rules._disruption.pdb_outlook import is_healthy
 
 
 def with_spent_pdbs(

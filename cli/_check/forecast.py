@@ -28,8 +28,8 @@ from cli.preflight.check import AcceptedRisks, PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import check_pod
 from cluster.key import Key
-from rules._selector_index import SelectorIndex
-from rules._surge import SurgeObstacle
+from rules._disruption.selector_index import SelectorIndex
+from rules._disruption.surge import SurgeObstacle
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,8 +9,8 @@ from cli._check.report import Outage, OutageRemedy, Outcome
 from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight._workloads import can_add_replica
 from cluster.key import Key
-from rules._availability import Protection, can_surge, opts_out_of_surge
-from rules._surge import ObstacleReason
+from rules._disruption.availability import Protection, can_surge, opts_out_of_surge
+from rules._disruption.surge import ObstacleReason
 
 _LACKS_ROOM: Final = (ObstacleReason.QUOTA, ObstacleReason.PLACEMENT)
 

@@ -8,7 +8,7 @@ from cli._check.state import ClusterState
 from cli._check.strandings import Stranding
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
-from rules._availability import is_service
+from rules._disruption.availability import is_service
 
 
 def replicas_by_workload(state: ClusterState) -> dict[Key, list[DrainedPod]]:

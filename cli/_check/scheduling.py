@@ -22,7 +22,7 @@ from cli._check.constraints import (
     extended_resources,
 )
 from cli.preflight._objects import ObjectWithSpec
-from rules._tolerations import compare_integers, tolerates
+from rules._disruption.tolerations import compare_integers, tolerates
 from rules.policies import LabelRequirement, LabelSelector, selector_matches
 
 PER_NODE_KEYS: Final = (NODE_NAME, "kubernetes.io/hostname")

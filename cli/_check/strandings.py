@@ -18,9 +18,9 @@ from cli._check.unready import Predecessors
 from cli.preflight._index import pdb_index, pdb_key, selecting_pdbs
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
-from rules._availability import can_surge
-from rules._pdb_outlook import is_healthy
-from rules._selector_index import SelectorIndex
+from rules._disruption.availability import can_surge
+from rules._disruption.pdb_outlook import is_healthy
+from rules._disruption.selector_index import SelectorIndex
 from rules.pdbs import BudgetStatus, DisruptionBudget, allows_unhealthy_eviction, pdbs_for_pod
 
 _DEFAULT_SCHEDULER: Final = ("", "default-scheduler")

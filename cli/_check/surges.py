@@ -10,7 +10,7 @@ from cli._check.strandings import Stranding
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
-from rules._surge import Shortfall, SurgeObstacle, find_surge_obstacle
+from rules._disruption.surge import Shortfall, SurgeObstacle, find_surge_obstacle
 from rules.policies import SURGE_RESPONDER
 
 

@@ -12,7 +12,7 @@ from cli._check.strandings import Stranding
 from cli.preflight._operators import known_operator
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
-from rules._pdb_outlook import is_healthy
+from rules._disruption.pdb_outlook import is_healthy
 
 
 class StuckSwitchover(NamedTuple):

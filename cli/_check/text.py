@@ -19,7 +19,7 @@ from cli._check.report import (
     Verdict,
     WorkloadReport,
 )
-from rules._availability import SURGE_LABEL
+from rules._disruption.availability import SURGE_LABEL
 from rules.texts import pluralize, printable
 from rules.times import format_duration
 

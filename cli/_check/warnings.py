@@ -6,12 +6,12 @@ from typing import NamedTuple
 
 from cli._check.pods import PodForecast
 from cli._check.state import POD_WEBHOOKS, ClusterState
-from rules._workload_warnings import pod_warnings
+from rules._warnings.installation import Installation
+from rules._warnings.policies import FieldWarning, policy_warnings, responder_warnings
+from rules._warnings.policy_status import validation_errors
+from rules._warnings.workloads import pod_warnings
 from rules.field import Path
 from rules.policies import AnyPolicy
-from rules.policy._installation import Installation
-from rules.policy._status import validation_errors
-from rules.policy._warnings import FieldWarning, policy_warnings, responder_warnings
 
 
 class SubjectWarning(NamedTuple):

@@ -16,7 +16,7 @@ from cli.status.live import StatusCache
 from cluster.client import Cluster
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.planning._expired_requests import has_missed_deadline
-from rules._slot_requests import SLOTS_ANNOTATION
+from rules._disruption.slot_requests import SLOTS_ANNOTATION
 from rules.api import EvictionRequest, Intent
 from rules.pdbs import pdbs_for_pod
 from rules.request_metadata import (

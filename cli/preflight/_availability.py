@@ -7,7 +7,7 @@ from typing import Final
 
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules._availability import (
+from rules._disruption.availability import (
     Protection,
     choose_protection,
     counts_as_replica,

@@ -13,8 +13,8 @@ from cli.preflight._workloads import WorkloadObjects, with_workloads
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
+from rules._disruption.pdb_outlook import is_healthy, is_primary, recount
 from rules._hold.responders import may_disrupt
-from rules._pdb_outlook import is_healthy, is_primary, recount
 from rules.pdbs import DisruptionBudget
 
 UNSCHEDULABLE: Final = "cannot be scheduled: "

@@ -9,8 +9,8 @@ from cli.preflight.check import PreflightContext, _DeniedReplacement
 from cli.preflight.pods import DrainedPod
 from cluster._registration.webhooks import Webhook
 from cluster.key import Key
-from rules._pod_admission import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
-from rules._selector_index import SelectorIndex
+from rules._admission.prediction import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
+from rules._disruption.selector_index import SelectorIndex
 from rules.api import MIRROR_ANNOTATION
 from rules.catalog import GUARDS
 from rules.mutation import ApiMode

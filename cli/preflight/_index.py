@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from cluster.key import Key
-from rules._selector_index import SelectorIndex
+from rules._disruption.selector_index import SelectorIndex
 from rules.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
 
 

@@ -10,7 +10,7 @@ from cli.preflight._waits import PodWait, selecting_policies
 from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.results import PreflightFinding, PreflightResult
 from cluster.key import Key
-from rules._availability import Protection
+from rules._disruption.availability import Protection
 from rules.policies import WAIT_RESPONDER
 from rules.times import format_duration
 

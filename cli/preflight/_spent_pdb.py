@@ -6,8 +6,8 @@ from cli.preflight._operators import UNKNOWN_OPERATOR, UNKNOWN_PRIMARY, Operator
 from cli.preflight._waits import gets_surge
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules._availability import can_surge
-from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
+from rules._disruption.availability import can_surge
+from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules.disruption_slots import EvictionCandidate, find_blocker
 from rules.pdbs import DisruptionBudget, find_pdb_denial
 from rules.policies import SURGE_RESPONDER

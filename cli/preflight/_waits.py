@@ -7,7 +7,7 @@ from typing import NamedTuple
 from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules._availability import Protection
+from rules._disruption.availability import Protection
 from rules._hold.clock import reset_clocks
 from rules._hold.conditions import WaitingPod
 from rules._hold.limits import WaitDecision, longest_wait

@@ -24,8 +24,8 @@ from controller.surge.deployments import (
 )
 from controller.surge.model import Deployment, PodToReplace
 from controller.surge.plan import plan
-from rules._availability import can_surge, opts_out_of_surge
-from rules._surge import Claim, SurgeFacts, find_surge_obstacle
+from rules._disruption.availability import can_surge, opts_out_of_surge
+from rules._disruption.surge import Claim, SurgeFacts, find_surge_obstacle
 from rules.api import ObjectMeta
 from rules.decode import decode_model
 

@@ -9,9 +9,9 @@ from typing import NamedTuple
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
+from rules._disruption.surge import SurgeFacts
 from rules._hold.node import NodeState
 from rules._hold.record import EvictionHold
-from rules._surge import SurgeFacts
 from rules.mutation import ApiMode
 from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import AnyPolicy

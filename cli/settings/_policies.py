@@ -7,7 +7,7 @@ from cli.durations import Duration
 from cli.settings.model import Option, Options
 from rules._hold.limits import DEFAULT_WAIT_LIMIT
 from rules._hold.node import RECLAIM_TAINTS
-from rules.policy._installation import Installation
+from rules._warnings.installation import Installation
 
 
 class ResponderPolicyOptions(Options):

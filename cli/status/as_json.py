@@ -8,7 +8,7 @@ from cli.status.changes import StatusChange
 from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from controller.evictor.planning import blocking_pdb_name
-from rules._pdb_counts import clarify_counts
+from rules._disruption.pdb_counts import clarify_counts
 from rules.api import EvictionRequest
 from rules.request_metadata import CALLER_ANNOTATION, deadline_of, last_eviction_call_time
 from rules.times import ZERO, format_time

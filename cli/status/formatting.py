@@ -9,7 +9,7 @@ from cli.status._upstream_evictor import AWAITING_EVICTOR
 from cli.status.leadership import Leadership
 from cli.status.overview import Phase, PodEviction
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
-from rules._pdb_counts import clarify_counts
+from rules._disruption.pdb_counts import clarify_counts
 from rules.api import EVICTOR, EvictionRequest
 from rules.policies import WAIT_RESPONDER
 from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX

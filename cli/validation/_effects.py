@@ -7,18 +7,18 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.validation import checks
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
-from rules._workload_warnings import pod_warnings
-from rules.api import Pod
-from rules.field import Path
-from rules.policies import POLICY_GROUP, AnyPolicy
-from rules.policy._empty_fields import find_empty_fields
-from rules.policy._slips import EMPTY_SELECTOR_EFFECTS, HOLDS_ALL, SELECTOR_PARTS
-from rules.policy._warnings import (
+from rules._warnings.empty_fields import find_empty_fields
+from rules._warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
     policy_warnings,
     surge_label_warnings,
 )
+from rules._warnings.slips import EMPTY_SELECTOR_EFFECTS, HOLDS_ALL, SELECTOR_PARTS
+from rules._warnings.workloads import pod_warnings
+from rules.api import Pod
+from rules.field import Path
+from rules.policies import POLICY_GROUP, AnyPolicy
 from rules.policy.wait import WAIT_FIELD
 from rules.request import ValidatedObject
 

@@ -6,7 +6,7 @@ The webhook also warns about the latter.
 
 from typing import Any, Final
 
-from rules.policy import _warnings
+from rules._warnings import policies as policy_warnings
 from rules.rule import Enforcement, Rule
 
 READABLE_FILE: Final = "readable-file"
@@ -17,7 +17,7 @@ KNOWN_FIELDS: Final = "known-fields"
 STORED_OBJECT: Final = "stored-object"
 FITTING_PATCH: Final = "fitting-patch"
 GIVEN_NAMESPACE: Final = "given-namespace"
-EFFECTIVE_RESPONDERS: Final = _warnings.EFFECTIVE_RESPONDERS
+EFFECTIVE_RESPONDERS: Final = policy_warnings.EFFECTIVE_RESPONDERS
 SOUND_RBAC: Final = "sound-rbac"
 
 _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
@@ -126,7 +126,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         """,
         Enforcement.WARN,
     ),
-    _warnings.EFFECTIVE_POLICY: (
+    policy_warnings.EFFECTIVE_POLICY: (
         """A policy should be able to do what it says.
 
         It should have wait or responders, spell built-in responders correctly, give surge the

@@ -16,14 +16,14 @@ from cli.validation._placeholders import EXPRESSIONS_AND_VARIABLES
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
 from cluster.files.positions import Step, format_field_path
+from rules._disruption.pdb_outlook import UNBLOCK_ANNOTATION
 from rules._hold.autoscaler import OWNER_ANNOTATION
 from rules._hold.record import RELEASE_ANNOTATION
-from rules._pdb_outlook import UNBLOCK_ANNOTATION
+from rules._warnings.policies import NOT_A_SWITCH_VALUE, SWITCH_VALUES
 from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.decode import DecodeError, load
 from rules.field import Path
 from rules.pod.responder_lists import annotation_path
-from rules.policy._warnings import NOT_A_SWITCH_VALUE, SWITCH_VALUES
 from rules.request_metadata import (
     ANNOTATION_PREFIX,
     CACHED_ANNOTATIONS,

@@ -13,9 +13,9 @@ from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import Finding
 from cli.validation.reporting import field_warning
+from rules._warnings.policies import EFFECTIVE_POLICY
 from rules.catalog import GUARDS
 from rules.field import Path
-from rules.policy._warnings import EFFECTIVE_POLICY
 from rules.texts import printable
 
 PREFIX: Final = "ignore.usher.dev/"

@@ -23,7 +23,7 @@ from rules._hold.autoscaler import (
 )
 from rules._hold.phases import HoldInputs
 from rules._hold.record import EvictionHold
-from rules.policy._installation import Installation
+from rules._warnings.installation import Installation
 
 _LEFTOVERS: Final = WorkItem("autoscaler-leftovers", Key("", "autoscaler-leftovers"), "")
 _NODE: Final = "autoscaler-node"

@@ -25,9 +25,9 @@ from controller.eviction.planning.snapshot import (
     TargetPodSpec,
     TargetPodStatus,
 )
-from rules._availability import is_service
+from rules._disruption.availability import is_service
+from rules._disruption.readiness import PodCondition, is_ready
 from rules._hold.requests import has_old_hold
-from rules._readiness import PodCondition, is_ready
 from rules.api import (
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,

@@ -3,8 +3,8 @@
 from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
+from rules._disruption.pdb_outlook import is_healthy
 from rules._hold.responders import has_disruption_started
-from rules._pdb_outlook import is_healthy
 from rules.api import Eviction
 from rules.pdbs import pdb_selects_pod, pdbs_for_pod
 

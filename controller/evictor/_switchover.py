@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
-from rules._pdb_outlook import is_healthy
+from rules._disruption.pdb_outlook import is_healthy
 from rules.disruption_slots import workload_of
 from rules.pdbs import UNGUARDED_PHASES, DisruptionBudget, pdb_selects_pod
 

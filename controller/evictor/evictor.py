@@ -44,7 +44,7 @@ from controller.evictor.planning import (
     status_admission_request,
 )
 from controller.metrics import Metrics
-from rules._pdb_counts import clarify_counts
+from rules._disruption.pdb_counts import clarify_counts
 from rules.api import Eviction, PodReference
 from rules.delete_options import DeleteOptions, requested_options
 from rules.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod

@@ -22,9 +22,9 @@ from controller.gate.queue_inputs import (
     to_eviction_candidate,
 )
 from controller.gate.queue_planning import GatedPod, QueueSnapshot
+from rules._disruption.pdb_outlook import is_healthy, is_primary
+from rules._disruption.slot_requests import refusal_count
 from rules._hold.limits import NOT_HELD, WaitDecision
-from rules._pdb_outlook import is_healthy, is_primary
-from rules._slot_requests import refusal_count
 from rules.api import Eviction, EvictionRequest
 from rules.disruption_slots import EvictionCandidate
 from rules.node_drain import NodeDrainState

@@ -18,12 +18,8 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
-from rules._hold.clock import LONGEST_SILENCE
-from rules._hold.drain import drain_of_request, give_up_cause
-from rules._hold.limits import NOT_HELD, WaitDecision
-from rules._hold.old_format import HOLD_ANNOTATIONS
-from rules._pdb_outlook import needs_always_allow
-from rules._slot_requests import (
+from rules._disruption.pdb_outlook import needs_always_allow
+from rules._disruption.slot_requests import (
     PREEMPTION_ANNOTATION,
     REFUSAL_ANNOTATIONS,
     REFUSAL_TIME_ANNOTATION,
@@ -31,6 +27,10 @@ from rules._slot_requests import (
     is_backing_off,
     refusal_count,
 )
+from rules._hold.clock import LONGEST_SILENCE
+from rules._hold.drain import drain_of_request, give_up_cause
+from rules._hold.limits import NOT_HELD, WaitDecision
+from rules._hold.old_format import HOLD_ANNOTATIONS
 from rules.api import EvictionRequest, Intent
 from rules.disruption_slots import EvictionBlocker, EvictionCandidate, find_blocker
 from rules.node_drain import NodeDrainState

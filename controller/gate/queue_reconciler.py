@@ -25,8 +25,8 @@ from controller.gate.queue_planning import (
     dequeue_request,
     plan_queue_updates,
 )
+from rules._disruption.slot_requests import SLOTS_ANNOTATION
 from rules._hold.drain import WithdrawalCause
-from rules._slot_requests import SLOTS_ANNOTATION
 from rules.api import EvictionRequest, PodReference
 from rules.pdbs import DisruptionBudget
 from rules.request_metadata import (

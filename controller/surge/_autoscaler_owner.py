@@ -16,7 +16,7 @@ from controller.surge._keda import (
 )
 from controller.surge.deployments import MetadataOnlyObject
 from controller.surge.model import FailureReason, ReplacementProblem, Surge
-from rules._surge import SurgeFacts, find_surge_obstacle
+from rules._disruption.surge import SurgeFacts, find_surge_obstacle
 from rules.decode import decode
 
 

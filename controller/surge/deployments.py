@@ -13,8 +13,8 @@ from msgspec import field
 from controller.surge import model
 from controller.surge._handover import STARTING
 from controller.surge.model import FailureReason, ReplacementProblem
+from rules._disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules._selector_text import format_selector
-from rules._surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules.api import (
     TERMINAL_PHASES,
     ApiType,

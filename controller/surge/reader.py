@@ -36,7 +36,7 @@ from controller.surge.deployments import (
     unsupported_owner_problem,
 )
 from controller.surge.model import ReplacementProblem
-from rules._surge import Claim, SurgeFacts, find_surge_obstacle
+from rules._disruption.surge import Claim, SurgeFacts, find_surge_obstacle
 from rules.api import OwnerReference
 from rules.decode import decode
 from rules.node_drain import NodeDrainState, node_drain_state

@@ -25,7 +25,7 @@ from controller.wait._workloads import (
     template_of,
     workload_key,
 )
-from rules._availability import Protection, opts_out_of_surge
+from rules._disruption.availability import Protection, opts_out_of_surge
 from rules._hold.availability import (
     WorkloadAnswer,
     availability_limit,

@@ -5,7 +5,12 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from controller.wait._turns import WorkloadState, WorkloadTurn
-from rules._availability import Protection, choose_protection, max_unavailable, replaces_early
+from rules._disruption.availability import (
+    Protection,
+    choose_protection,
+    max_unavailable,
+    replaces_early,
+)
 from rules._hold.availability import WorkloadAnswer
 from rules._hold.record import CLOCK_ERROR
 

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules._availability import Protection
+from rules._disruption.availability import Protection
 from rules._hold.clock import note_conditions, reset_clocks, without_clocks
 from rules._hold.conditions import NO_TURN, policy_waits
 from rules._hold.phases import HoldInputs, decide_hold, note_inputs

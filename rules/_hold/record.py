@@ -10,7 +10,7 @@ from typing import Annotated, Any, Final
 
 from msgspec.structs import replace
 
-from rules._availability import Protection
+from rules._disruption.availability import Protection
 from rules.api import ApiType, Int32, ObjectMeta, PodReference, Time
 from rules.constraints import Immutable, Required
 from rules.policies import POLICY_API_VERSION

@@ -2,9 +2,9 @@
 
 from typing import Final
 
+from rules._warnings.policy_status import EFFECTIVE
 from rules.api import ConditionType, Intent, ResponderState
 from rules.crd.type_hints import Schema
-from rules.policy._status import EFFECTIVE
 
 
 def _column(

@@ -36,7 +36,7 @@ Example:
 
 from collections.abc import Iterator
 
-from rules._slot_requests import SLOTS_ANNOTATION
+from rules._disruption.slot_requests import SLOTS_ANNOTATION
 from rules.api import EvictionRequest
 from rules.facts import Lookup, requester_permission
 from rules.field import FieldError, Path, forbidden

@@ -10,8 +10,8 @@ from datetime import timedelta
 
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.gate.queue_planning import GatedPod, QueueAction, QueueSnapshot, plan_queue_updates
-from rules._pdb_outlook import recount
-from rules._slot_requests import SLOTS_ANNOTATION, refusal_count
+from rules._disruption.pdb_outlook import recount
+from rules._disruption.slot_requests import SLOTS_ANNOTATION, refusal_count
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.decode import decode_model
 from rules.disruption_slots import EvictionCandidate

@@ -10,7 +10,7 @@ from functools import partial
 import pytest
 
 from controller.surge.registration import NAME as SURGE
-from rules._pdb_outlook import UNBLOCK_ANNOTATION
+from rules._disruption.pdb_outlook import UNBLOCK_ANNOTATION
 from rules.progress import DEFERRED_MESSAGE
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually

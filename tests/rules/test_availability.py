@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._availability import (
+from rules._disruption.availability import (
     Protection,
     can_surge,
     choose_protection,
@@ -11,6 +11,7 @@ from rules._availability import (
     max_unavailable,
     opts_out_of_surge,
 )
+from rules._disruption.readiness import PodCondition, is_ready
 from rules._hold.availability import (
     WorkloadAnswer,
     availability_limit,
@@ -24,7 +25,6 @@ from rules._hold.node import DELETED_NODE
 from rules._hold.phases import Attempt, Step, decide_hold, record_attempt
 from rules._hold.record import Phase, WorkloadStatus
 from rules._hold.review import Observation, review_hold
-from rules._readiness import PodCondition, is_ready
 from rules.api import OwnerReference, Pod
 from rules.decode import decode_model
 from rules.disruption_slots import workload_of

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._pdb_counts import clarify_counts
+from rules._disruption.pdb_counts import clarify_counts
 from rules.decode import decode_model
 from rules.pdbs import (
     MOST_DISRUPTED,

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from rules._slot_requests import SLOTS_ANNOTATION
+from rules._disruption.slot_requests import SLOTS_ANNOTATION
 from rules.api import EvictionRequest
 from rules.callers import Caller
 from rules.decode import decode_model

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._availability import Protection
+from rules._disruption.availability import Protection
 from rules._hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
 from rules._hold.availability import WorkloadAnswer, record_answer, wants_turn
 from rules._hold.node import DELETED_NODE, NodeState

@@ -2,10 +2,10 @@
 
 import pytest
 
+from rules._disruption.slot_requests import SLOTS_ANNOTATION
 from rules._hold.old_format import HELD_LABEL, WAIT_REASON_ANNOTATION, WAIT_START_ANNOTATION
 from rules._hold.record import Clocks
 from rules._hold.requests import awaits_responders, first_hold
-from rules._slot_requests import SLOTS_ANNOTATION
 from rules.api import (
     EVICTOR,
     Eviction,

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules._kept_responders import keep_stored_responders
+from rules._admission.kept_responders import keep_stored_responders
 from rules.evaluate import Policy, evaluate
 from rules.mutate import UNCHANGED
 from rules.patch import render

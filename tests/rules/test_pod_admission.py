@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rules._pod_admission import (
+from rules._admission.prediction import (
     STRICTEST,
     NewPod,
     PodAdmission,
@@ -12,11 +12,11 @@ from rules._pod_admission import (
     predict_denial,
     read_pod_admission,
 )
+from rules._warnings.installation import Installation
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate
 from rules.policies import ResponderPolicy
-from rules.policy._installation import Installation
 from rules.rule import Enforcement
 from tests.cases import load_cases
 from tests.rules.revising import policy, request

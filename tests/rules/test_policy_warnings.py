@@ -11,7 +11,12 @@ from msgspec.structs import replace
 from rules._durations import policy_duration
 from rules._hold.conditions import WaitingPod, policy_waits
 from rules._hold.record import ConditionKind
-from rules._workload_warnings import pod_warnings
+from rules._warnings.empty_fields import find_empty_fields, read_stored_policy
+from rules._warnings.installation import Installation
+from rules._warnings.policies import policy_warnings, surge_label_warnings
+from rules._warnings.policy_status import SelectedPods, plan_status
+from rules._warnings.window_gaps import longest_gap
+from rules._warnings.workloads import pod_warnings
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.field import Path
@@ -23,11 +28,6 @@ from rules.policies import (
     MaintenanceWindow,
     ResponderPolicy,
 )
-from rules.policy._empty_fields import find_empty_fields, read_stored_policy
-from rules.policy._installation import Installation
-from rules.policy._status import SelectedPods, plan_status
-from rules.policy._warnings import policy_warnings, surge_label_warnings
-from rules.policy._window_gaps import longest_gap
 from rules.policy.wait import validate_wait
 
 NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules._reapplied import OWN_RESPONDERS, Reapplication, with_own_count
+from rules._admission.reapplied import OWN_RESPONDERS, Reapplication, with_own_count
 from rules.evaluate import evaluate
 from rules.facts import NO_FACTS
 from rules.mutate import UNCHANGED, MutationPolicy

@@ -3,8 +3,13 @@
 import pytest
 from msgspec.structs import replace
 
-from rules._pdb_outlook import UNBLOCK_ANNOTATION, is_primary, needs_always_allow, recount
-from rules._slot_requests import is_backing_off, refusal_count
+from rules._disruption.pdb_outlook import (
+    UNBLOCK_ANNOTATION,
+    is_primary,
+    needs_always_allow,
+    recount,
+)
+from rules._disruption.slot_requests import is_backing_off, refusal_count
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
 from rules.decode import decode_model
 from rules.delete_options import DeleteOptions, encode_options, requested_options

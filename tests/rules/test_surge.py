@@ -2,7 +2,13 @@
 
 import pytest
 
-from rules._surge import Claim, ObstacleReason, Shortfall, SurgeFacts, find_surge_obstacle
+from rules._disruption.surge import (
+    Claim,
+    ObstacleReason,
+    Shortfall,
+    SurgeFacts,
+    find_surge_obstacle,
+)
 from rules.api import ObjectMeta, OwnerReference
 
 NFS = Claim("data", ["ReadWriteOnce"], is_attached=False)

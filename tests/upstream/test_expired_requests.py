@@ -13,7 +13,7 @@ from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.restoration import plan_restoration
 from controller.gate.planning import IDLE_TIMEOUT, plan_gate_request
 from controller.node_health.planning.plan import REQUESTER, request_name
-from rules._slot_requests import SLOTS_ANNOTATION
+from rules._disruption.slot_requests import SLOTS_ANNOTATION
 from rules.api import API_VERSION, EvictionRequest
 from rules.decode import decode_model
 from rules.request_metadata import (

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from rules._warnings.policies import EFFECTIVE_POLICY
 from rules.catalog import RULES
 from rules.facts import LivePod, Permission, PodLookup
-from rules.policy._warnings import EFFECTIVE_POLICY
 from rules.request import User
 from rules.rule import DenialReason
 from tests.cases import Case, load_cases

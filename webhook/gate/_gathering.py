@@ -24,7 +24,7 @@ from cluster.client import Cluster
 from cluster.facts import ClusterLookupError
 from cluster.failures import ClusterFailure, Forbidden
 from cluster.key import Key
-from rules._availability import SURGE
+from rules._disruption.availability import SURGE
 from rules._hold.clock import reset_clocks
 from rules._hold.conditions import is_at_work, waiting_pod
 from rules._hold.node import NodeState

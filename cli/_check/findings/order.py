@@ -15,7 +15,7 @@ from cli._check.report import Outcome
 from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight._order import GOES_LAST, describe_last_place, is_held_for_itself
 from cluster.key import Key
-from rules._availability import Protection
+from rules._disruption.availability import Protection
 from rules.times import format_duration
 
 _HELD_FIRST: Final = "cordon the node, and run 'usher evict' for the held pods before you drain it"

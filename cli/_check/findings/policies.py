@@ -8,7 +8,7 @@ from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.warnings import policy_name
 from rules._hold.conditions import policy_waits
-from rules.policy._status import validation_errors
+from rules._warnings.policy_status import validation_errors
 
 _WARNINGS: Final = {
     "empty-field": "A field of a policy is false or empty, so it has no effect.",
@@ -22,7 +22,7 @@ _WARNINGS: Final = {
     "wait-shorter-than-gap": "A policy's atMost can run out before its next window opens.",
     "invalid-label": "The value of the label usher.dev/surge selects nothing.",
 }
-"""The reasons in rules/policy/_warnings.py that are problems, with their meanings."""
+"""The reasons in rules/_warnings/policies.py that are problems, with their meanings."""
 
 
 def _warnings(name: str, forecast: Forecast) -> Iterator[Occurrence]:

@@ -13,7 +13,7 @@ from cli.preflight.catalog import REASONS
 from cli.preflight.check import PreflightCheck
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightFinding
-from rules._workload_warnings import pod_warnings
+from rules._warnings.workloads import pod_warnings
 from rules.field import Path
 
 

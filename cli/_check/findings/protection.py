@@ -8,11 +8,11 @@ from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, has_finding
 from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._check.warnings import policy_name
-from rules._availability import SURGE_LABEL
+from rules._disruption.availability import SURGE_LABEL
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
+from rules._warnings.policy_status import validation_errors
 from rules.api import MAX_POD_RESPONDERS
 from rules.policies import SURGE_RESPONDER, AnyPolicy
-from rules.policy._status import validation_errors
 
 _VALUES: Final = {
     DO_NOT_DISRUPT: ("false", "'true', or a duration in h, m or s, such as 24h"),

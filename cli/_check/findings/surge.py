@@ -5,8 +5,8 @@ from typing import Final
 
 from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
-from rules._availability import can_surge
-from rules._surge import ObstacleReason, SurgeFacts, find_surge_obstacle
+from rules._disruption.availability import can_surge
+from rules._disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules.policies import SURGE_RESPONDER
 
 _REMEDIES: Final = {

@@ -13,9 +13,9 @@ Refused: {maxUnavailable: 1} for one replica with a responder
 from cli.preflight._operators import remedy_for_pdb
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
+from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
+from rules._disruption.pdb_outlook import needs_always_allow
 from rules._hold.responders import may_disrupt
-from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
-from rules._pdb_outlook import needs_always_allow
 from rules.pdbs import find_pdb_denial
 
 

@@ -28,9 +28,9 @@ from cli.preflight._spent_pdb import (
 from cli.preflight._workloads import can_add_replica
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules._availability import is_service, opts_out_of_surge
-from rules._pdb_counts import ALWAYS_ALLOW_REMEDY
-from rules._pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
+from rules._disruption.availability import is_service, opts_out_of_surge
+from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
+from rules._disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from rules.pdbs import DisruptionBudget
 
 

@@ -13,9 +13,9 @@ from typing import Final, NamedTuple
 from cli.validation import checks
 from cli.validation._repository.documents import Checked, Role
 from cli.validation.findings import DocumentReport, Finding, Severity
+from rules._warnings.policies import EFFECTIVE_POLICY
 from rules.api import Pod
 from rules.field import ErrorType
-from rules.policy._warnings import EFFECTIVE_POLICY
 
 _SYNTAX_CHECKS: Final = (checks.READABLE_FILE, checks.JSON_VALUES)
 

@@ -14,7 +14,7 @@ from controller.eviction.planning.deadline import skip_retry_after_deadline
 from controller.eviction.planning.request import plan_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS
-from rules._slot_requests import SLOTS_ANNOTATION
+from rules._disruption.slot_requests import SLOTS_ANNOTATION
 from rules.api import ConditionType, Eviction, EvictionRequest, Intent
 from rules.current_eviction import relevant_eviction
 from rules.request_metadata import (

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
-from rules._availability import SURGE, can_surge
+from rules._disruption.availability import SURGE, can_surge
 from rules.api import MAX_POD_RESPONDERS, MAX_PRIORITY, EvictionResponder, PodReference
 from rules.current_eviction import has_ended
 from rules.policies import WAIT_RESPONDER, AnyPolicy

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 from cluster.key import Key
 from controller.eviction.planning.request import is_done
 from controller.node_health.planning.zones import HEALTH_TAINTS, NO_EXECUTE, Health, Node
-from rules._tolerations import tolerates
+from rules._disruption.tolerations import tolerates
 from rules.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,

@@ -11,7 +11,7 @@ from cli._check.as_json import report_json
 from cli._check.building import build_report
 from cli._replacement_inputs import with_denied_replacements
 from cli.preflight.results import check_pod
-from rules._pod_admission import describe_pod_admission
+from rules._admission.prediction import describe_pod_admission
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
 from rules.rule import Enforcement

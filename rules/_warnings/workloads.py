@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
+from rules._warnings.policies import FieldWarning, responder_warnings, surge_value_warnings
 from rules.api import Pod
 from rules.field import Path
 from rules.pod.responder_lists import responder_lists
 from rules.policies import SURGE_RESPONDER
-from rules.policy._warnings import FieldWarning, responder_warnings, surge_value_warnings
 
 
 def pod_warnings(pod: Pod, root: Path) -> Iterator[FieldWarning]:

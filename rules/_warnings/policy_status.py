@@ -4,12 +4,12 @@ from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 from typing import Final, NamedTuple
 
+from rules._warnings.installation import Installation
+from rules._warnings.policies import excluded_namespace_warning, policy_warnings
 from rules.api import Condition, ConditionStatus
 from rules.field import Path
 from rules.field_validation import validate_fields
 from rules.policies import AnyPolicy, PolicyStatus
-from rules.policy._installation import Installation
-from rules.policy._warnings import excluded_namespace_warning, policy_warnings
 from rules.policy.selectors import validate_selector
 from rules.policy.wait import validate_wait
 from rules.states import condition_of

@@ -8,8 +8,11 @@ from datetime import timedelta
 from difflib import get_close_matches
 from typing import Any, Final
 
-from rules._availability import SURGE_LABEL
+from rules._disruption.availability import SURGE_LABEL
 from rules._durations import policy_duration
+from rules._warnings.installation import Installation
+from rules._warnings.slips import find_slips
+from rules._warnings.window_gaps import longest_gap
 from rules.api import EvictionResponder, TargetResponder
 from rules.field import ErrorType, FieldError, Path, format_value
 from rules.policies import (
@@ -20,9 +23,6 @@ from rules.policies import (
     Operator,
     WaitSpec,
 )
-from rules.policy._installation import Installation
-from rules.policy._slips import find_slips
-from rules.policy._window_gaps import longest_gap
 from rules.policy.wait import WAIT_FIELD, validate_wait
 from rules.states import sort_responders
 from rules.times import format_duration
@@ -65,7 +65,7 @@ def policy_warnings(
 ) -> Iterator[FieldWarning]:
     """Yield the reasons why ``policy`` does nothing, does harm, or protects less than it says.
 
-    ``empty_fields`` is what :func:`rules.policy._empty_fields.find_empty_fields` returns for it.
+    ``empty_fields`` is what :func:`rules._warnings.empty_fields.find_empty_fields` returns for it.
     """
     spec = policy.spec
     if not spec.responders and spec.wait is None:

@@ -1,0 +1,1 @@
+"""What limits the disruption of a workload: PDBs, slots, surge, readiness and tolerations."""

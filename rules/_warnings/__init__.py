@@ -1,0 +1,1 @@
+"""Warnings about valid policies and workloads, and the policy status that repeats them."""
