@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from cli._check.state import GATE_WEBHOOKS
+from cli._check.reading.state import GATE_WEBHOOKS
 from cli._preflight_inputs import if_permitted, list_decoded
 from cli.preflight._denials import (
     POD_WEBHOOK,

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from cli._check.pods import PodForecast
-from cli._check.report import Outcome, worst_outcome
+from cli._check.report.model import Outcome, worst_outcome
 from cli.preflight._index import pdb_key
 from cli.preflight.check import PreflightContext
 from cluster.key import Key

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
 
 
 class Occurrence(NamedTuple):

@@ -8,15 +8,15 @@ from datetime import timedelta
 from cli._check.denials import with_spent_pdbs
 from cli._check.platforms import Platform, find_skips, platforms_of
 from cli._check.pods import PodForecast, forecast_pod, has_finding
+from cli._check.reading.state import ClusterState
 from cli._check.replicas import node_bound_workloads, replicas_by_workload
-from cli._check.report import Outcome, worst_outcome
+from cli._check.report.model import Outcome, worst_outcome
 from cli._check.room.estimate import Victim
 from cli._check.room.pools import Pool
-from cli._check.state import ClusterState
+from cli._check.scheduling.surges import find_obstacles
+from cli._check.scheduling.switchovers import StuckSwitchover, find_stuck_switchovers
 from cli._check.stops import Stop, find_stops
 from cli._check.strandings import Stranding, find_strandings
-from cli._check.surges import find_obstacles
-from cli._check.switchovers import StuckSwitchover, find_stuck_switchovers
 from cli._check.unready import Recoveries
 from cli._check.warnings import SubjectWarning, find_warnings
 from cli._check.webhooks import Deadlock, EvictionWebhook, eviction_webhooks, find_deadlocks

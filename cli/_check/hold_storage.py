@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from cli._check.quotas import ResourceQuota
+from cli._check.scheduling.quotas import ResourceQuota
 from cluster.resources import Resource
 
 QUOTAS: Final = Resource("", "v1", "resourcequotas")

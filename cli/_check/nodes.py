@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import NamedTuple
 
 from cli._check.pods import PodForecast
-from cli._check.report import NodeReport, Outcome, worst_outcome
+from cli._check.report.model import NodeReport, Outcome, worst_outcome
 from cli._check.stops import Stop
 from rules._disruption.pdb_outlook import evictable_when_unready
 from rules._hold.responders import may_disrupt

@@ -5,7 +5,7 @@ from typing import Final
 
 from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, is_kept_by_pdb
-from cli._check.report import Outage, OutageRemedy, Outcome
+from cli._check.report.model import Outage, OutageRemedy, Outcome
 from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight._workloads import can_add_replica
 from cluster.key import Key

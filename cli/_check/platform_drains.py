@@ -11,7 +11,7 @@ from cli._check.forecast import Forecast, pods_with_context
 from cli._check.nodes import pods_by_node
 from cli._check.platforms import Platform, find_skips
 from cli._check.pods import PodForecast, forecast_pod
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import check_pod
 

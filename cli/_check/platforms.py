@@ -9,8 +9,8 @@ from datetime import timedelta
 from enum import Enum
 from typing import Final, NamedTuple
 
-from cli._check.constraints import tolerations_of
-from cli._check.scheduling import Taint, is_tolerated
+from cli._check.scheduling.constraints import tolerations_of
+from cli._check.scheduling.filters import Taint, is_tolerated
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight.pods import DrainedPod
 

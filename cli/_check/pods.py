@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 from msgspec import structs
 
 from cli._check.hold_storage import StorageFault
-from cli._check.report import Outcome, Protection
-from cli._check.state import GATE_WEBHOOKS, ClusterState
+from cli._check.reading.state import GATE_WEBHOOKS, ClusterState
+from cli._check.report.model import Outcome, Protection
 from cli._check.unready import Recoveries
 from cli.preflight._waits import gets_surge, selecting_policies
 from cli.preflight.check import DrainEffect, PreflightContext

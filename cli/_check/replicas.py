@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Mapping
 
 from cli._check.blue_green import is_preview
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
 from cli._check.strandings import Stranding
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from cli._check.pods import stays_on_node
-from cli._check.report import Outcome
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
+from cli._check.report.model import Outcome
 from cli.preflight.pods import DrainedPod
 from rules.disruption_slots import STUCK_TIME
 

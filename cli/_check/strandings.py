@@ -4,16 +4,16 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from cli._check.constraints import Constraints
-from cli._check.needs import NodeNeed
-from cli._check.per_node import PerNodePods
-from cli._check.placement import Placement
 from cli._check.pods import stays_on_node, subject_of
-from cli._check.replacements import Drain, Shortage
-from cli._check.report import Outcome
+from cli._check.reading.state import ClusterState
+from cli._check.report.model import Outcome
 from cli._check.room.estimate import Room, Victim
 from cli._check.room.pools import Pool
-from cli._check.state import ClusterState
+from cli._check.scheduling.constraints import Constraints
+from cli._check.scheduling.needs import NodeNeed
+from cli._check.scheduling.per_node import PerNodePods
+from cli._check.scheduling.placement import Placement
+from cli._check.scheduling.replacements import Drain, Shortage
 from cli._check.unready import Predecessors
 from cli.preflight._index import pdb_index, pdb_key, selecting_pdbs
 from cli.preflight.pods import DrainedPod

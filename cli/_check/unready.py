@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
 from cli.preflight._index import pdb_index, pdb_key, selecting_pdbs
 from cli.preflight._operators import known_operator
 from cli.preflight._spent_pdb import is_always_closed

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from cli._check.pods import PodForecast
-from cli._check.state import POD_WEBHOOKS, ClusterState
+from cli._check.reading.state import POD_WEBHOOKS, ClusterState
 from rules._warnings.installation import Installation
 from rules._warnings.policies import FieldWarning, policy_warnings, responder_warnings
 from rules._warnings.policy_status import validation_errors

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from cli._check.pods import PodForecast, is_kept_by_pdb, stays_on_node
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
 from cli.preflight._availability import keeps_available
 from cli.preflight.pods import DrainedPod
 from cluster._registration.webhooks import Webhook, WebhookRule

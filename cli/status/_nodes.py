@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import partial
 
 from cli._check.hold_storage import QUOTAS, find_full_quotas
-from cli._check.quotas import ResourceQuota
+from cli._check.scheduling.quotas import ResourceQuota
 from cli._preflight_inputs import complete_context, explain_denials
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from cli._check.building import build_report
+from cli._check.report.building import build_report
 from cli.preflight._waits import predict_wait
 from cli.preflight.pods import DrainedPod
 from cluster.lookups import LookupClient

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from cli._check.building import build_report
+from cli._check.report.building import build_report
 from cli._upstream import find_ungated_namespaces, why_upstream_is_unknown
 from cli.drain.printer import DrainPrinter
 from cli.drain.spec import DrainSpec

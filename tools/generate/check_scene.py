@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from cli._check.building import build_report
-from cli._check.report import Report
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
+from cli._check.report.building import build_report
+from cli._check.report.model import Report
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod

@@ -6,7 +6,7 @@ from typing import Final
 from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.pods import stays_on_node, subject_of
-from cli._check.replacements import Shortage
+from cli._check.scheduling.replacements import Shortage
 from cli._check.strandings import has_default_scheduler
 from cli._check.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cluster._registration.probe import Probe

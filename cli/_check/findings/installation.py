@@ -5,7 +5,7 @@ from typing import Final
 
 from cli._check.finding import Finding, Occurrence, cluster_where
 from cli._check.forecast import Forecast
-from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
+from cli._check.reading.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._missing_api import MISSING_API
 from cli.preflight._upstream import TURN_OFF
 from cli.status.formatting import describe_leader

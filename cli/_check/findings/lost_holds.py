@@ -7,7 +7,7 @@ from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.platforms import KARPENTER, find_skips
 from cli._check.pods import PodForecast
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
 from cli.preflight._objects import ObjectWithSpec
 
 _SPOT_LABELS: Final = {

@@ -11,7 +11,7 @@ from cli._check.hold_storage import APPLY_CRDS
 from cli._check.platform_drains import NodeDrain, node_drains
 from cli._check.pods import PodForecast, is_kept_by_pdb
 from cli._check.replicas import node_bound_workloads
-from cli._check.report import Outcome
+from cli._check.report.model import Outcome
 from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight._order import GOES_LAST, describe_last_place, is_held_for_itself
 from cluster.key import Key

@@ -6,7 +6,7 @@ from typing import Final
 from cli._check.finding import Finding, Occurrence, pods_where
 from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, has_finding
-from cli._check.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
+from cli._check.reading.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._check.warnings import policy_name
 from rules._disruption.availability import SURGE_LABEL
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations

@@ -5,10 +5,10 @@ from typing import Final
 
 from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
-from cli._check.needs import NodeNeed
 from cli._check.pods import subject_of
-from cli._check.replacements import Shortage
-from cli._check.switchovers import StuckSwitchover
+from cli._check.scheduling.needs import NodeNeed
+from cli._check.scheduling.replacements import Shortage
+from cli._check.scheduling.switchovers import StuckSwitchover
 from cli.preflight._closed_pdbs import UNSCHEDULABLE
 from cli.preflight._operators import Operator, known_operator
 from cli.preflight._spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY

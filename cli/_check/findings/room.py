@@ -8,8 +8,8 @@ from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.nodes import longest_drain, pods_by_node
 from cli._check.pods import PodForecast, subject_of
-from cli._check.replacements import Shortage
-from cli._check.report import Outcome
+from cli._check.report.model import Outcome
+from cli._check.scheduling.replacements import Shortage
 from cli.preflight._availability import keeps_available
 from rules.times import format_duration
 

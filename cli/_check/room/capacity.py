@@ -8,10 +8,10 @@ from decimal import Decimal
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from cli._check.constraints import NodeRules
-from cli._check.placement import Placement
-from cli._check.quotas import parse_quantity, usage
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
+from cli._check.scheduling.constraints import NodeRules
+from cli._check.scheduling.placement import Placement
+from cli._check.scheduling.quotas import parse_quantity, usage
 from cli.preflight.pods import DrainedPod
 
 _COMMON: Final = ("cpu", "memory", "pods")

@@ -8,13 +8,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from cli._check.constraints import Constraints, NodeRules
-from cli._check.placement import Placement
-from cli._check.replacements import Drain
+from cli._check.reading.state import ClusterState
 from cli._check.room.capacity import Amounts, Capacity, total
 from cli._check.room.preemption import Preemption, has_room_for_all
 from cli._check.room.trial import Shape, Trial
-from cli._check.state import ClusterState
+from cli._check.scheduling.constraints import Constraints, NodeRules
+from cli._check.scheduling.placement import Placement
+from cli._check.scheduling.replacements import Drain
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
 

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
-from cli._check.quotas import parse_quantity
 from cli._check.room.autoscalers import NodeAutoscalers, NodeGroup, NodePool
-from cli._check.scheduling import PER_NODE_KEYS, Node, Taint, read_node, read_taints
+from cli._check.scheduling.filters import PER_NODE_KEYS, Node, Taint, read_node, read_taints
+from cli._check.scheduling.quotas import parse_quantity
 from cli.preflight._objects import ObjectWithSpec
 
 _NODE_POOL_LABEL: Final = "karpenter.sh/nodepool"

@@ -8,9 +8,9 @@ from collections.abc import Collection, Iterable, Sequence
 from functools import cache
 from typing import NamedTuple
 
-from cli._check.constraints import NodeRules
-from cli._check.placement import Placement
 from cli._check.room.capacity import Amounts, Capacity, fits, total
+from cli._check.scheduling.constraints import NodeRules
+from cli._check.scheduling.placement import Placement
 from cli.preflight.pods import DrainedPod
 from rules.api import MIRROR_ANNOTATION
 

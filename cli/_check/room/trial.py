@@ -4,12 +4,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from heapq import heappop, heappush, heapreplace
 
-from cli._check.constraints import Constraints
-from cli._check.placement import Placement
-from cli._check.replacements import Drain
 from cli._check.room.capacity import Amounts, Capacity, fits, subtract
 from cli._check.room.pools import Pool
-from cli._check.scheduling import filter_by_pods
+from cli._check.scheduling.constraints import Constraints
+from cli._check.scheduling.filters import filter_by_pods
+from cli._check.scheduling.placement import Placement
+from cli._check.scheduling.replacements import Drain
 from cli.preflight.pods import DrainedPod
 
 

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._check.as_json import report_json
-from cli._check.building import build_report
+from cli._check.report.as_json import report_json
+from cli._check.report.building import build_report
 from cli._replacement_inputs import with_denied_replacements
 from cli.preflight.results import check_pod
 from rules._admission.prediction import describe_pod_admission

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli._check.building import build_report
+from cli._check.report.building import build_report
 from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._objects import ObjectWithSpec
 from cli.status._remaining import remaining_pods

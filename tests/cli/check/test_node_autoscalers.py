@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 import yaml
 
-from cli._check.building import build_report
+from cli._check.report.building import build_report
 from cli._check.room.autoscalers import NodeAutoscalers, NodeGroup, NodePool, parse_node_groups
 from cli.preflight._objects import ObjectWithSpec
 from rules.decode import decode_model

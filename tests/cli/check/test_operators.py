@@ -4,8 +4,8 @@ import pytest
 import yaml
 from msgspec import structs
 
-from cli._check.building import build_report
-from cli._check.text import render
+from cli._check.report.building import build_report
+from cli._check.report.text import render
 from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._objects import ObjectWithSpec
 from cli.status._remaining import remaining_pods

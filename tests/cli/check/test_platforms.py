@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from cli._check.as_json import report_json
-from cli._check.building import build_report
-from cli._check.text import render
+from cli._check.report.as_json import report_json
+from cli._check.report.building import build_report
+from cli._check.report.text import render
 from cli.preflight._objects import ObjectWithSpec
 from cli.status.leadership import read_leader_status
 from rules.decode import decode_model

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cli._check.building import build_report
-from cli._check.registration import _agent_flags, _host_names
+from cli._check.reading.registration import _agent_flags, _host_names
+from cli._check.report.building import build_report
 from cli.preflight._objects import ObjectWithSpec
 from cluster._registration.faults import Cause, Registration, Service, find_faults
 from cluster._registration.probe import GateAnswer

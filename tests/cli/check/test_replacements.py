@@ -3,7 +3,7 @@
 import pytest
 from msgspec import structs
 
-from cli._check.building import build_report
+from cli._check.report.building import build_report
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._workloads import volumes_by_claim
 from rules.decode import decode_model

@@ -12,10 +12,10 @@ import pytest
 from rich.console import Console
 
 from cli._check import findings
-from cli._check.as_json import report_json
-from cli._check.building import build_report
 from cli._check.catalog import FINDINGS
-from cli._check.text import render
+from cli._check.report.as_json import report_json
+from cli._check.report.building import build_report
+from cli._check.report.text import render
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.catalog import REASONS
 from cli.status.leadership import Leadership, read_leader_status

@@ -3,8 +3,8 @@
 from collections.abc import Collection, Iterable, Iterator
 from typing import Final, NamedTuple
 
-from cli._check.constraints import NodeRules, NodeSelector
-from cli._check.scheduling import PER_NODE_KEYS, Node, Occupancy, Rejection
+from cli._check.scheduling.constraints import NodeRules, NodeSelector
+from cli._check.scheduling.filters import PER_NODE_KEYS, Node, Occupancy, Rejection
 from rules._selector_text import format_selector
 from rules.policies import LabelRequirement, LabelSelector
 

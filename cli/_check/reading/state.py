@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from cli._check.hold_storage import HoldStorage
-from cli._check.quotas import ResourceQuota
 from cli._check.room.autoscalers import NodeAutoscalers
+from cli._check.scheduling.quotas import ResourceQuota
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._workloads import WorkloadObjects
 from cli.preflight.check import PreflightContext

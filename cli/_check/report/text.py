@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from rich.text import Text
 
 from cli._check.catalog import FINDINGS
-from cli._check.report import (
+from cli._check.report.model import (
     NodeReport,
     OutageRemedy,
     Outcome,

@@ -4,8 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from cli._check.pods import stays_on_node
-from cli._check.quotas import ResourceQuota, usage
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
+from cli._check.scheduling.quotas import ResourceQuota, usage
 from cli._check.strandings import Stranding
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod

@@ -10,10 +10,17 @@ from cli._check.findings.installation import describe_installation
 from cli._check.forecast import Forecast, forecast_drain
 from cli._check.nodes import node_report, pods_by_node
 from cli._check.pods import PodForecast
-from cli._check.report import NodeReport, Outcome, Problem, Report, WorkloadReport, worst_outcome
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
+from cli._check.report.model import (
+    NodeReport,
+    Outcome,
+    Problem,
+    Report,
+    WorkloadReport,
+    worst_outcome,
+)
+from cli._check.report.verdict import build_verdict
 from cli._check.stops import Stop
-from cli._check.verdict import build_verdict
 
 _RowT = TypeVar("_RowT", WorkloadReport, NodeReport)
 

@@ -9,7 +9,9 @@ from functools import cache
 from typing import NamedTuple
 from zlib import crc32
 
-from cli._check.constraints import (
+from cli._check.reading.state import ClusterState
+from cli._check.room.pools import NewNode, Pool, find_pools
+from cli._check.scheduling.constraints import (
     NODE_NAME,
     NodeRules,
     NodeSelector,
@@ -17,8 +19,7 @@ from cli._check.constraints import (
     SpreadScope,
     read_constraints,
 )
-from cli._check.room.pools import NewNode, Pool, find_pools
-from cli._check.scheduling import (
+from cli._check.scheduling.filters import (
     MarkedDomains,
     Node,
     counts_as_domain,
@@ -27,7 +28,6 @@ from cli._check.scheduling import (
     marked_domains,
     read_node,
 )
-from cli._check.state import ClusterState
 from cli.preflight.pods import DrainedPod
 
 

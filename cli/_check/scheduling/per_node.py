@@ -4,8 +4,8 @@ from collections import Counter, defaultdict
 from functools import cache
 from typing import Final, NamedTuple
 
-from cli._check.placement import Placement
-from cli._check.scheduling import taint_toleration
+from cli._check.scheduling.filters import taint_toleration
+from cli._check.scheduling.placement import Placement
 from cli.preflight._operators import is_custom_resource, is_node_agent
 from cli.preflight.pods import DrainedPod
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from cli._check.constraints import (
+from cli._check.scheduling.constraints import (
     NODE_NAME,
     ZONE_LABELS,
     Constraints,

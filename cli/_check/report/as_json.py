@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from cli._check.report import NodeReport, Outage, Outcome, Report, Verdict, WorkloadReport
+from cli._check.report.model import NodeReport, Outage, Outcome, Report, Verdict, WorkloadReport
 from rules.times import format_time
 
 

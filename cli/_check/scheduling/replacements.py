@@ -9,11 +9,9 @@ from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
-from cli._check.constraints import Constraints, Mark, PodSelector, Spread, SpreadScope
-from cli._check.needs import NodeNeed, describe_need
-from cli._check.placement import Placement
 from cli._check.room.pools import NewNode, Pool
-from cli._check.scheduling import (
+from cli._check.scheduling.constraints import Constraints, Mark, PodSelector, Spread, SpreadScope
+from cli._check.scheduling.filters import (
     CORDON,
     PER_NODE_KEYS,
     MarkedDomains,
@@ -27,6 +25,8 @@ from cli._check.scheduling import (
     is_tolerated,
     marked_domains,
 )
+from cli._check.scheduling.needs import NodeNeed, describe_need
+from cli._check.scheduling.placement import Placement
 from cli.preflight.pods import DrainedPod
 
 

@@ -16,10 +16,10 @@ from cli._check.hold_storage import (
     find_full_quotas,
     is_schema_outdated,
 )
-from cli._check.quotas import ResourceQuota
-from cli._check.registration import read_missing_policies, read_registration
+from cli._check.reading.registration import read_missing_policies, read_registration
+from cli._check.reading.state import GATE_WEBHOOKS, ClusterState
 from cli._check.room.autoscalers import read_node_autoscalers
-from cli._check.state import GATE_WEBHOOKS, ClusterState
+from cli._check.scheduling.quotas import ResourceQuota
 from cli._check.webhooks import covers_namespace, required_pod_webhooks
 from cli._lease.search import search_leases
 from cli._preflight_inputs import (

@@ -8,7 +8,7 @@ from cli._check.forecast import Forecast
 from cli._check.nodes import longest_drain, pods_by_node
 from cli._check.outages import find_outages, find_possible_outages
 from cli._check.pods import PodForecast, subject_of
-from cli._check.report import Outcome, Verdict
+from cli._check.report.model import Outcome, Verdict
 from cli.preflight._operators import known_operator
 from rules.policies import SURGE_RESPONDER
 

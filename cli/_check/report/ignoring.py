@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable
 
 from cli._check.catalog import FINDINGS
-from cli._check.report import Problem, Report
+from cli._check.report.model import Problem, Report
 from cli.suggestions import did_you_mean
 
 

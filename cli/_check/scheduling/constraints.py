@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
 from cli.preflight.pods import DrainedPod
 from rules._disruption.selector_index import SelectorIndex
 from rules._selector_text import format_selector

@@ -5,9 +5,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from cli._check.pods import PodForecast
-from cli._check.replacements import Shortage
-from cli._check.report import Outcome
-from cli._check.state import ClusterState
+from cli._check.reading.state import ClusterState
+from cli._check.report.model import Outcome
+from cli._check.scheduling.replacements import Shortage
 from cli._check.strandings import Stranding
 from cli.preflight._operators import known_operator
 from cli.preflight.pods import DrainedPod

@@ -1,0 +1,1 @@
+"""What ``usher check`` reads from a cluster, and the client that reads it."""

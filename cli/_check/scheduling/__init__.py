@@ -1,0 +1,1 @@
+"""Predict where replacements fit: constraints, filters, quotas, surges and switchovers."""
