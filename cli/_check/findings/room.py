@@ -72,8 +72,11 @@ def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
 
 def _new_nodes(forecast: Forecast) -> Iterator[Occurrence]:
     for pool in forecast.grown_pools:
+        message = "must add a node for the replacements"
+        if pool.source:
+            message += f", and can grow according to the ConfigMap {pool.source}"
         remedy = "none is needed, if atMost leaves time for a node to start"
-        yield Occurrence(pool.subject, "must add a node for the replacements", remedy)
+        yield Occurrence(pool.subject, message, remedy)
 
 
 FINDINGS: Final = (

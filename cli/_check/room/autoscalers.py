@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
 import yaml
+from msgspec.structs import replace
 
 from cli._preflight_inputs import if_permitted, list_decoded
 from cluster.client import Cluster
@@ -85,6 +86,8 @@ class NodeGroup(ApiType):
     name: str = ""
     health: _Health = _Health()
     scale_up: _ScaleUp = _ScaleUp()
+    source: str = ""
+    """The namespace and name of the ConfigMap that lists the group."""
 
     @property
     def size(self) -> int:
@@ -104,6 +107,7 @@ class _Status(ApiType):
 
 
 class _ConfigMap(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
     data: dict[str, str] = {}
 
 
@@ -121,10 +125,13 @@ async def read_node_autoscalers(cluster: Cluster) -> NodeAutoscalers:
     groups: list[NodeGroup] = []
     doubts = []
     for config_map in await if_permitted(_list_statuses(cluster), denials) or ():
+        source = f"{config_map.metadata.namespace}/{_STATUS_NAME}"
         try:
-            groups += parse_node_groups(config_map.data.get("status", ""), cluster.time.now())
+            found = parse_node_groups(config_map.data.get("status", ""), cluster.time.now())
         except (yaml.YAMLError, DecodeError, ValueError):
-            doubts.append(f"the ConfigMap {_STATUS_NAME} has an unknown format")
+            doubts.append(f"the ConfigMap {source} has an unknown format")
+        else:
+            groups += (replace(each, source=source) for each in found)
     doubts += [f"the permission to {each.permission} is missing" for each in denials]
     return NodeAutoscalers(pools, groups, doubts)
 

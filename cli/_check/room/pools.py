@@ -42,6 +42,8 @@ class Pool:
     """A pod with a lower priority gets no node."""
     doubt: str = ""
     """Why it is not certain that the pool can grow."""
+    source: str = ""
+    """The ConfigMaps that say so. The report names them, because any namespace can have one."""
 
 
 class Pools(NamedTuple):
@@ -139,13 +141,14 @@ def _is_named_after(node: ObjectWithSpec, group: NodeGroup) -> bool:
 
 
 def _node_group(
-    subject: str, members: Sequence[ObjectWithSpec], groups: Iterable[NodeGroup]
+    subject: str, members: Sequence[ObjectWithSpec], groups: Sequence[NodeGroup]
 ) -> Pool:
     """Each of the ``members`` is in one of the ``groups``."""
     spare = min(each.spare_nodes for each in groups)
     headroom = {name: spare * amount for name, amount in _smallest(members).items()}
     new_nodes = [NewNode(_copy(each), _parse(each.status.allocatable)) for each in members]
-    return Pool(subject, new_nodes, headroom, _EXPENDABLE_BELOW)
+    source = ", ".join(sorted({each.source for each in groups}))
+    return Pool(subject, new_nodes, headroom, _EXPENDABLE_BELOW, source=source)
 
 
 def _smallest(nodes: Iterable[ObjectWithSpec]) -> Quantities:

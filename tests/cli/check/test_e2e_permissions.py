@@ -193,6 +193,8 @@ def test_role_is_enough_to_see_that_an_autoscaler_adds_a_node(usher, cluster):
     config_map = {"metadata": {"name": "cluster-autoscaler-status"}, "data": {"status": status}}
     grouped.call("POST", grouped.path("configmaps"), config_map)
     assert findings(grouped.nodes[0]) == {"new-node": [f"NodeGroup/{grouped.namespace}"]}
+    source = f"{grouped.namespace}/cluster-autoscaler-status"
+    assert source in usher("check", grouped.nodes[0], *flags).stdout
     path = grouped.path("configmaps", "cluster-autoscaler-status")
     grouped.call("PATCH", path, {"data": {"status": "Cluster-autoscaler status at 2023: [:"}})
     assert list(findings(grouped.nodes[0])) == ["no-remaining-node", "not-checked"]
