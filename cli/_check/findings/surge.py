@@ -1,10 +1,12 @@
 """The pods that count on surge, and will or may get no replacement from it."""
 
+import re
 from collections.abc import Iterator
 from typing import Final
 
 from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
+from cli._check.platforms import KARPENTER
 from rules._disruption.availability import can_surge
 from rules._disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules.policies import SURGE_RESPONDER
@@ -15,6 +17,7 @@ _REMEDIES: Final = {
     ObstacleReason.OWNER: "if it can run twice, ask for a second replica in its owner's spec",
 }
 """None edits the Deployment, which an owner would revert. The verdict covers the other reasons."""
+_KARPENTER_WITH_MARK: Final = (1, 12)
 
 
 def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
@@ -46,6 +49,30 @@ def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(each.subject, message, remedy)
 
 
+def _old_karpenter_version(forecast: Forecast) -> str:
+    """Read the labels that Karpenter's chart sets. Return "" for a new or an unknown version."""
+    for deployment in forecast.state.deployments:
+        labels = deployment.metadata.labels
+        version = re.match(r"v?(\d+)\.(\d+)", labels.get("app.kubernetes.io/version", ""))
+        is_karpenter = labels.get("app.kubernetes.io/name") == "karpenter"
+        if is_karpenter and version and (int(version[1]), int(version[2])) < _KARPENTER_WITH_MARK:
+            return version[0]
+    return ""
+
+
+def _ignored_marks(forecast: Forecast) -> Iterator[Occurrence]:
+    if not (version := _old_karpenter_version(forecast)):
+        return
+    message = (
+        f"may cost an extra node, because Karpenter {version} plans room for both its pod and "
+        "surge's replacement. Karpenter then moves pods again to consolidate"
+    )
+    remedy = "upgrade Karpenter to {}.{} or newer".format(*_KARPENTER_WITH_MARK)
+    for each in forecast.gated:
+        if each.has_surge and KARPENTER in forecast.platforms.get(each.pod.spec.node_name, ()):
+            yield Occurrence(each.subject, message, remedy)
+
+
 FINDINGS: Final = (
     Finding(
         "owned-autoscaler",
@@ -58,5 +85,11 @@ FINDINGS: Final = (
         _missing_replacements,
         is_note=True,
         is_abridged=True,
+    ),
+    Finding(
+        "old-karpenter",
+        "A Karpenter older than 1.12 launches extra nodes during a surge.",
+        _ignored_marks,
+        is_note=True,
     ),
 )

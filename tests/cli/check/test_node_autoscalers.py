@@ -8,6 +8,7 @@ import yaml
 from cli._check.report.building import build_report
 from cli._check.room.autoscalers import NodeAutoscalers, NodeGroup, NodePool, parse_node_groups
 from cli.preflight._objects import ObjectWithSpec
+from controller.surge.deployments import DeploymentObject
 from rules.decode import decode_model
 from tests.cli.check.pools import node_terms
 from tests.cli.check.realistic import claim
@@ -159,3 +160,26 @@ def test_status_of_a_stopped_cluster_autoscaler_does_not_count():
     (found,) = parse_node_groups(autoscaler_status(NOW, group), NOW)
     assert (found.name, found.size, found.spare_nodes) == ("workers", 1, 2)
     assert parse_node_groups(autoscaler_status(NOW - timedelta(minutes=11), group), NOW) == ()
+
+
+@pytest.mark.parametrize(
+    ("name", "version", "node_labels", "is_named"),
+    [
+        ("karpenter", "1.11.3", IN_POOL, True),
+        ("karpenter", "v0.37.0", IN_POOL, True),
+        ("karpenter", "1.12.0", IN_POOL, False),
+        ("karpenter", "latest", IN_POOL, False),
+        ("karpenter", "1.11.3", {}, False),
+        ("other", "1.11.3", IN_POOL, False),
+    ],
+)
+def test_surge_under_a_karpenter_that_ignores_its_mark_is_named(
+    name, version, node_labels, is_named
+):
+    labels = {"app.kubernetes.io/name": name, "app.kubernetes.io/version": version}
+    metadata = {"namespace": "kube-system", "name": name, "labels": labels}
+    deployments = [decode_model(DeploymentObject, {"metadata": metadata})]
+    objects = sized("node-2"), pod(WEB, spec=needs())
+    old = sized("node-1", labels=node_labels)
+    report = check(karpenter(node_pool()), *objects, old=old, deployments=deployments)
+    assert bool(messages(report, "old-karpenter")) is is_named
