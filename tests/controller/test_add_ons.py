@@ -111,7 +111,7 @@ def published_state(probe):
 
 
 @pytest.mark.parametrize("appears_after", [0, 100])
-def test_only_the_core_stops_beside_the_upstream_controller(appears_after):
+def test_add_ons_keep_running_while_upstream_controller_is_active(appears_after):
     async def scenario(probe):
         await asyncio.sleep(appears_after)
         probe.link.has_role = probe.link.has_upstream_controller = True
@@ -133,7 +133,7 @@ def test_only_the_core_stops_beside_the_upstream_controller(appears_after):
     play(scenario)
 
 
-def test_role_without_an_upstream_controller_delays_no_eviction():
+def test_leftover_role_without_an_upstream_controller_delays_no_eviction():
     async def scenario(probe):
         probe.link.has_role = True
         probe.request_eviction("web-0")
@@ -147,7 +147,7 @@ def test_role_without_an_upstream_controller_delays_no_eviction():
     play(scenario)
 
 
-def test_prepare_precedes_every_write_after_a_resume():
+def test_add_on_is_prepared_before_any_write_after_a_resume():
     async def scenario(probe):
         await asyncio.sleep(10)
         probe.world.pause("maintenance")

@@ -131,7 +131,7 @@ def _has_ended(eviction: Document) -> bool:
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(st.randoms(use_true_random=False))
-def test_every_eviction_ends_within_its_bound(chance: random.Random) -> None:
+def test_every_eviction_ends_within_its_time_limit(chance: random.Random) -> None:
     trial = Trial(chance)
     trial.run()
     assert trial.store.evictions
@@ -143,7 +143,7 @@ def test_every_eviction_ends_within_its_bound(chance: random.Random) -> None:
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(st.randoms(use_true_random=False), st.integers(1, 90))
-def test_with_a_deadline_every_eviction_ends_in_time_and_none_follows(
+def test_with_a_deadline_every_eviction_ends_in_time_and_is_not_restarted(
     chance: random.Random, minutes: int
 ) -> None:
     trial = Trial(chance, deadline=TICK * minutes)
@@ -158,7 +158,7 @@ def test_with_a_deadline_every_eviction_ends_in_time_and_none_follows(
     assert overdue <= trial.asked()
 
 
-def test_silent_responders_take_twenty_minutes_each() -> None:
+def test_silent_responders_time_out_after_twenty_minutes_each() -> None:
     trial = Trial(random.Random(0))
     trial.store.create_pod("db-0", RESPONDERS)
     trial.events.clear()

@@ -27,7 +27,7 @@ SPANS = st.floats(0, 500).map(lambda seconds: timedelta(seconds=seconds))
 STEPS = st.lists(st.tuples(SPANS, RATES, st.booleans()), max_size=60)
 
 
-def test_not_more_than_one_node_in_10_seconds() -> None:
+def test_bucket_allows_one_node_every_10_seconds() -> None:
     budget, turns = ZoneBucket(START), []
     for tenth in range(1000):
         now = START + SECOND * tenth / 10
@@ -38,7 +38,7 @@ def test_not_more_than_one_node_in_10_seconds() -> None:
     assert turns == [START + 10 * SECOND * n for n in range(1, 10)]
 
 
-def test_a_long_idle_time_is_good_for_one_node() -> None:
+def test_bucket_holds_only_one_token_after_a_long_idle_time() -> None:
     budget = ZoneBucket(START, CAPACITY, EVICTION_RATE).refill(EVICTION_RATE, START + 9999 * SECOND)
     assert budget.has_token
     budget = budget.spend_token("a")
@@ -47,7 +47,9 @@ def test_a_long_idle_time_is_good_for_one_node() -> None:
 
 
 @given(STEPS)
-def test_never_more_than_the_rate_in_any_window(steps: list[tuple[timedelta, float, bool]]) -> None:
+def test_bucket_never_exceeds_the_rate_in_any_window(
+    steps: list[tuple[timedelta, float, bool]],
+) -> None:
     """One node at once, and beyond that what the rates in force add up to; leaders come and go."""
     budget, now = ZoneBucket(START), START
     earned, turns = 0.0, []
@@ -68,7 +70,7 @@ def test_never_more_than_the_rate_in_any_window(steps: list[tuple[timedelta, flo
 
 
 @given(STEPS, st.integers(0, 60))
-def test_a_leader_who_knows_nothing_keeps_the_rate(
+def test_new_leader_without_stored_state_keeps_the_rate_limit(
     steps: list[tuple[timedelta, float, bool]], change: int
 ) -> None:
     budget, now, turns = ZoneBucket(START, CAPACITY, EVICTION_RATE), START, []
@@ -84,42 +86,42 @@ def test_a_leader_who_knows_nothing_keeps_the_rate(
 
 
 @given(st.floats(0, CAPACITY), st.sampled_from([0.001, 0.01, 0.1, 0.3, 7.0, 1000.0]))
-def test_after_the_wait_there_is_a_token(tokens: float, rate: float) -> None:
+def test_token_is_available_after_the_reported_wait(tokens: float, rate: float) -> None:
     budget = ZoneBucket(START, tokens, rate)
     assert budget.time_until_token is not None
     assert budget.refill(rate, START + budget.time_until_token).has_token
 
 
-def test_the_lower_rate_counts_between_two_looks() -> None:
+def test_refill_uses_the_lower_of_old_and_new_rate() -> None:
     slow = ZoneBucket(START, 0, 0.01)
     assert slow.refill(0.1, START + 50 * SECOND).tokens == pytest.approx(0.5)
     assert ZoneBucket(START, 0, 0.1).refill(0.01, START + 50 * SECOND).tokens == pytest.approx(0.5)
 
 
-def test_what_was_stopped_is_not_made_up_for() -> None:
+def test_bucket_earns_no_tokens_while_the_rate_is_zero() -> None:
     stopped = ZoneBucket(START, CAPACITY, 0.1).refill(0, START + SECOND)
     assert (stopped.has_token, stopped.time_until_token) == (False, None)
     again = stopped.refill(0.1, START + 900 * SECOND)
     assert (again.has_token, again.time_until_token) == (False, 10 * SECOND)
 
 
-def test_a_clock_that_was_set_back_earns_nothing() -> None:
+def test_clock_set_back_earns_no_tokens() -> None:
     assert ZoneBucket(START, 0.25, 0.1).refill(0.1, START - 60 * SECOND).tokens == 0.25
 
 
-def test_a_clock_that_was_set_forward_earns_what_has_elapsed() -> None:
+def test_clock_set_forward_earns_tokens_only_for_elapsed_time() -> None:
     set_forward = START + 3600 * SECOND
     assert ZoneBucket(START, 0.25, 0.1).refill(0.1, set_forward, 5 * SECOND).tokens == 0.75
     assert ZoneBucket(START, 0.25, 0.1).refill(0.1, set_forward).tokens == CAPACITY
 
 
-def test_a_rate_near_zero_is_a_long_wait() -> None:
+def test_wait_for_a_token_is_capped_at_a_year() -> None:
     wait = ZoneBucket(START, 0, 1e-12).time_until_token
     assert wait is not None
     assert wait.days == 365
 
 
-def test_stored_budgets_are_rounded_down() -> None:
+def test_stored_tokens_are_rounded_down() -> None:
     budgets = {
         B: ZoneBucket(START + 0.3 * SECOND, 0.1234567, 0.1),
         A: ZoneBucket(START, CAPACITY, 0.01),
@@ -151,18 +153,18 @@ def test_stored_budgets_are_rounded_down() -> None:
 
 
 @pytest.mark.parametrize("tokens", [-1, 1.5, "1"])
-def test_a_store_that_was_tampered_with_is_no_store(tokens: object) -> None:
+def test_invalid_stored_token_count_fails_to_decode(tokens: object) -> None:
     zone = {"region": "", "zone": "", "time": "2026-07-01T12:00:00Z", "tokens": tokens}
     with pytest.raises(DecodeError):
         decode_model(StoredBuckets, {"zones": [zone]})
 
 
-def test_who_has_waited_longest_comes_first() -> None:
+def test_node_that_has_waited_longest_comes_first() -> None:
     waiting = [WaitingNode(START + SECOND, "a"), WaitingNode(START, "c"), WaitingNode(START, "b")]
     assert [item.node for item in ZoneBucket(START).sort_nodes_by_wait(waiting)] == ["b", "c", "a"]
 
 
-def test_whoever_had_a_turn_in_vain_goes_to_the_end() -> None:
+def test_node_that_got_a_token_moves_to_the_end_of_the_queue() -> None:
     waiting = [
         WaitingNode(START, "a"),
         WaitingNode(START + SECOND, "b"),
@@ -174,13 +176,13 @@ def test_whoever_had_a_turn_in_vain_goes_to_the_end() -> None:
     assert budget.prune_history(waiting).turns == {"a": START + 5 * SECOND}
 
 
-def test_whoever_fails_anew_after_a_turn_has_the_place_of_then() -> None:
+def test_node_that_fails_again_is_queued_by_its_new_failure_time() -> None:
     waiting = [WaitingNode(START + 9 * SECOND, "a"), WaitingNode(START + 7 * SECOND, "b")]
     budget = ZoneBucket(START + 5 * SECOND, CAPACITY, 0.1).spend_token("a")
     assert [item.node for item in budget.sort_nodes_by_wait(waiting)] == ["b", "a"]
 
 
-def test_of_two_that_fail_anew_at_once_the_longer_turnless_comes_first() -> None:
+def test_tie_between_nodes_goes_to_the_one_served_least_recently() -> None:
     waiting = [WaitingNode(START + 9 * SECOND, "a"), WaitingNode(START + 9 * SECOND, "b")]
     budget = ZoneBucket(START + 1 * SECOND, CAPACITY, 0.1).spend_token("b")
     budget = replace(budget, time=START + 9 * SECOND).spend_token("a")

@@ -54,7 +54,7 @@ class Judge(Model):
 
 
 @pytest.mark.parametrize("jump", JUMPS)
-async def test_a_clock_that_is_set_and_set_back_loses_nothing(
+async def test_evictions_complete_when_the_clock_jumps_and_jumps_back(
     monkeypatch: pytest.MonkeyPatch, jump: timedelta
 ) -> None:
     store, offset = Store(), timedelta()
@@ -81,7 +81,7 @@ async def test_a_clock_that_is_set_and_set_back_loses_nothing(
 
 
 @pytest.mark.parametrize("jump", JUMPS)
-async def test_a_leader_leads_by_the_steady_clock(
+async def test_leadership_expires_by_the_monotonic_clock(
     monkeypatch: pytest.MonkeyPatch, jump: timedelta
 ) -> None:
     wall, steady = datetime(2026, 7, 1, tzinfo=UTC), 100.0
@@ -110,7 +110,7 @@ class _Leases:
         return lease
 
 
-async def test_queues_wait_by_the_steady_clock(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_queue_delays_use_the_monotonic_clock(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(clock, "now", lambda: START + HOURS)
     queue: WorkQueue[WorkItem] = WorkQueue()
     item = WorkItem(ReconcileKind.EVICTION, Key("n", "a"), "1")
@@ -118,7 +118,7 @@ async def test_queues_wait_by_the_steady_clock(monkeypatch: pytest.MonkeyPatch) 
     assert (await asyncio.wait_for(queue.get(item.pool), 30)).item == item
 
 
-def test_an_attempt_that_lies_ahead_says_nothing() -> None:
+def test_attempt_with_a_far_future_timestamp_causes_no_backoff() -> None:
     made = EvictionAttempts(3, START + HOURS, AttemptResult.REFUSED, "no")
     assert made.left(START) == timedelta()
     # Clocks of two machines differ by a little.
@@ -128,7 +128,7 @@ def test_an_attempt_that_lies_ahead_says_nothing() -> None:
     )
 
 
-def test_no_report_is_put_off_for_hours() -> None:
+def test_status_write_is_not_deferred_for_hours_when_the_clock_is_behind() -> None:
     store = Store()
     store.create_pod("web")
     target = target_of(store.pods["web"])
@@ -145,7 +145,9 @@ def test_no_report_is_put_off_for_hours() -> None:
         )
 
 
-async def test_everything_is_looked_at_again_in_the_end(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_requeue_delay_is_capped_when_the_clock_is_behind(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     store = Store()
     monkeypatch.setattr(clock, "now", lambda: store.now - HOURS)
     delays: list[float] = []

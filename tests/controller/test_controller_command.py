@@ -11,13 +11,13 @@ from cluster.listening import AddressError
 from tests.cli.conftest import Usher
 
 
-def test_spans_of_the_lease_must_fit(usher: Usher) -> None:
+def test_inconsistent_lease_timings_are_a_usage_error(usher: Usher) -> None:
     run = usher("controller", "--renew-deadline", "20")
     assert run.exit_code == 2
     assert "--retry-period < --renew-deadline < --lease-duration" in run.stderr
 
 
-def test_outside_of_a_cluster_it_wants_a_kubeconfig(
+def test_kubeconfig_is_required_outside_a_cluster(
     usher: Usher, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
@@ -26,7 +26,7 @@ def test_outside_of_a_cluster_it_wants_a_kubeconfig(
     assert "Name a file with --kubeconfig" in run.stderr
 
 
-def test_a_broken_kubeconfig_is_bad_input(usher: Usher, tmp_path: Path) -> None:
+def test_broken_or_missing_kubeconfig_exits_2(usher: Usher, tmp_path: Path) -> None:
     broken = tmp_path / "kubeconfig"
     for text in ("", "[]", "apiVersion: v1\nkind: Config\n", "{", "current-context: x\n"):
         broken.write_text(text)
@@ -43,7 +43,7 @@ def test_a_dry_run_of_node_health_needs_node_health(usher: Usher) -> None:
 
 
 @pytest.mark.parametrize("requester", ["nodes", "nodes.k8s.io/health", "a/b/c", ""])
-def test_a_requester_must_be_one(usher: Usher, requester: str) -> None:
+def test_invalid_node_health_requester_is_a_usage_error(usher: Usher, requester: str) -> None:
     run = usher("controller", "--node-health", "--node-health-requester", requester)
     assert run.exit_code == 2
     assert "'--node-health-requester': " in run.stderr

@@ -67,7 +67,7 @@ def snapshot_of(view: InformerCaches, name: str) -> Any:
     return view.snapshot(NAMESPACE, entry.value, {})
 
 
-def test_each_that_comes_and_goes_wakes_no_others() -> None:
+def test_change_of_one_request_does_not_enqueue_the_other_requests() -> None:
     view = view_of(request(number, "Withdrawn") for number in range(4000))
     eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
     view.evictions.put(build_cache_entry(eviction, read_eviction(eviction)))
@@ -77,7 +77,7 @@ def test_each_that_comes_and_goes_wakes_no_others() -> None:
         assert len(list(router.route_request(Change(entry, None)))) <= 2
 
 
-def test_a_plan_looks_at_no_more_requests_than_take_part() -> None:
+def test_snapshot_holds_a_bounded_number_of_requests() -> None:
     view = view_of(request(number, "Withdrawn") for number in range(2000))
     wanting = request(5000)
     view.requests.put(build_cache_entry(wanting, read_request(wanting)))
@@ -88,7 +88,7 @@ def test_a_plan_looks_at_no_more_requests_than_take_part() -> None:
         assert name in [each.metadata.name for each in seen]
 
 
-def test_an_eviction_is_made_with_so_few_owners_that_it_fits() -> None:
+def test_new_eviction_has_a_bounded_number_of_owners() -> None:
     documents = [request(number) for number in range(10_000)]
     view = view_of(documents)
     last = documents[-1]["metadata"]["name"]
@@ -100,7 +100,7 @@ def test_an_eviction_is_made_with_so_few_owners_that_it_fits() -> None:
     assert len(msgspec.json.encode(write.apply)) < 100_000  # etcd takes 1.5 MiB
 
 
-def test_who_has_withdrawn_owns_nothing_and_makes_room() -> None:
+def test_withdrawn_requests_are_replaced_as_owners_by_active_ones() -> None:
     view = view_of([*(request(n, "Withdrawn") for n in range(50)), request(60), request(61)])
     eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
     eviction["metadata"]["ownerReferences"] = [owner(request(n)) for n in (*range(40), 60)]
@@ -126,7 +126,7 @@ def test_who_has_withdrawn_owns_nothing_and_makes_room() -> None:
     assert sorted(owners) == [f"{n:05}" for n in range(60, 160)]
 
 
-def test_what_would_change_nothing_is_not_written() -> None:
+def test_no_write_is_planned_if_the_capped_owners_are_unchanged() -> None:
     view = view_of([request(60), request(1, "Withdrawn")])
     eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
     eviction["metadata"]["ownerReferences"] = [owner(request(60))]
@@ -143,7 +143,7 @@ def test_what_would_change_nothing_is_not_written() -> None:
     assert cap_owner_references_in_plan(planned, key, snapshot).writes == ()
 
 
-async def test_the_event_loop_goes_on_and_others_have_their_turn() -> None:
+async def test_flood_of_requests_blocks_neither_event_loop_nor_other_work() -> None:
     queue: WorkQueue[WorkItem] = WorkQueue()
     handled: list[WorkItem] = []
     turns, crowd = 0, 4000

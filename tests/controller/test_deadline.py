@@ -49,7 +49,7 @@ def scene() -> Scene:
     return Scene(PlanningOptions(deadline=DEADLINE))
 
 
-def test_it_ends_an_eviction_and_says_so_to_the_request(scene: Scene) -> None:
+def test_deadline_fails_the_eviction_and_its_request(scene: Scene) -> None:
     scene.wait(DEADLINE - SECOND)
     assert scene.ends() == {EVICTION: set()}
     scene.wait(SECOND)
@@ -62,18 +62,18 @@ def test_it_ends_an_eviction_and_says_so_to_the_request(scene: Scene) -> None:
     assert reasons(scene.store.requests[scene.request]) == {"DeadlineExceeded"}
 
 
-def test_somebody_looks_when_the_time_is_over(scene: Scene) -> None:
+def test_eviction_is_requeued_for_its_deadline(scene: Scene) -> None:
     scene.store.now += DEADLINE - SECOND
     assert scene.controller.plan(Item(ReconcileKind.EVICTION, EVICTION)).requeue_after == SECOND
 
 
-def test_the_turn_of_a_responder_may_end_earlier() -> None:
+def test_requeue_is_at_the_heartbeat_timeout_if_that_precedes_the_deadline() -> None:
     scene = Scene(PlanningOptions(deadline=timedelta(hours=1)))
     planned = scene.controller.plan(Item(ReconcileKind.EVICTION, EVICTION))
     assert planned.requeue_after == timedelta(minutes=20)
 
 
-def test_who_has_completed_is_not_called_interrupted(scene: Scene) -> None:
+def test_responder_that_completed_at_the_deadline_is_not_interrupted(scene: Scene) -> None:
     scene.store.now += DEADLINE
     scene.store.report(EVICTION, FIRST, {"completionTime": format_time(scene.store.now)})
     scene.controller.settle()
@@ -84,13 +84,13 @@ def test_who_has_completed_is_not_called_interrupted(scene: Scene) -> None:
     }
 
 
-def test_without_one_nothing_ends() -> None:
+def test_eviction_without_a_deadline_keeps_running() -> None:
     scene = Scene(PlanningOptions())
     scene.wait(timedelta(minutes=19))
     assert scene.ends() == {EVICTION: set()}
 
 
-def test_an_eviction_that_never_began_ends_too(scene: Scene) -> None:
+def test_deadline_fails_an_eviction_that_never_started(scene: Scene) -> None:
     scene = Scene(PlanningOptions(deadline=DEADLINE), begin=False)
     scene.controller.sync(Item(ReconcileKind.REQUEST, scene.request), crash_after=1)
     scene.wait(DEADLINE)
@@ -99,7 +99,7 @@ def test_an_eviction_that_never_began_ends_too(scene: Scene) -> None:
     assert reasons(ended) == {"DeadlineExceeded"}
 
 
-def test_an_eviction_that_has_reached_its_aim_succeeds(scene: Scene) -> None:
+def test_eviction_succeeds_if_pod_is_deleted_just_before_the_deadline(scene: Scene) -> None:
     scene.store.now += DEADLINE - SECOND
     scene.store.remove_pod("web")
     scene.wait(2 * SECOND)
@@ -108,7 +108,7 @@ def test_an_eviction_that_has_reached_its_aim_succeeds(scene: Scene) -> None:
     assert scene.ends() == {EVICTION: {"PodDeleted"}}
 
 
-def test_no_other_end_is_overruled(scene: Scene) -> None:
+def test_deadline_does_not_overwrite_a_cancellation(scene: Scene) -> None:
     scene.store.flip_request(scene.request, "Withdrawn")
     scene.wait(DEADLINE)
     assert scene.ends() == {EVICTION: {"CanceledDueToNoRequesters"}}
@@ -125,7 +125,7 @@ def limited() -> Scene:
     return scene
 
 
-def test_a_request_may_have_its_own(limited: Scene) -> None:
+def test_request_deadline_fails_the_eviction(limited: Scene) -> None:
     end = format_time(limited.store.now + DEADLINE)
     assert limited.controller.plan(Item(ReconcileKind.EVICTION, EVICTION)).requeue_after == DEADLINE
     limited.wait(DEADLINE - SECOND)
@@ -138,7 +138,7 @@ def test_a_request_may_have_its_own(limited: Scene) -> None:
     assert list(limited.store.evictions) == [EVICTION]
 
 
-def test_the_earliest_of_those_who_ask_counts(limited: Scene) -> None:
+def test_earliest_deadline_of_the_active_requests_applies(limited: Scene) -> None:
     hasty, gone = limited.ask("vpa.example.com/resize"), limited.ask("acme.io/x")
     limited.store.set_deadline(hasty, limited.store.now + DEADLINE / 2)
     limited.store.set_deadline(gone, limited.store.now + SECOND)
@@ -149,7 +149,7 @@ def test_the_earliest_of_those_who_ask_counts(limited: Scene) -> None:
     assert limited.ends() == {EVICTION: {"DeadlineExceeded"}}
 
 
-def test_the_general_one_may_be_earlier(scene: Scene) -> None:
+def test_global_deadline_applies_if_earlier_than_the_request_deadline(scene: Scene) -> None:
     asked = scene.store.now + 2 * DEADLINE
     scene.store.set_deadline(scene.request, asked)
     scene.wait(DEADLINE)
@@ -163,7 +163,7 @@ def test_the_general_one_may_be_earlier(scene: Scene) -> None:
 
 
 @pytest.mark.parametrize("year", [1, 1999])
-def test_one_that_is_over_ends_the_eviction_before_it_begins(year: int) -> None:
+def test_past_deadline_fails_the_eviction_before_any_responder_starts(year: int) -> None:
     scene = Scene(PlanningOptions(), begin=False)
     scene.store.set_deadline(scene.request, scene.store.now.replace(year=year))
     scene.wait(SECOND)
@@ -175,7 +175,7 @@ def test_one_that_is_over_ends_the_eviction_before_it_begins(year: int) -> None:
 
 
 @pytest.mark.parametrize("more", [DEADLINE, None])
-def test_who_grants_more_time_while_it_lasts_loses_nothing(
+def test_extending_the_deadline_in_time_keeps_the_eviction_running(
     limited: Scene, more: timedelta | None
 ) -> None:
     later = limited.store.now + DEADLINE + more if more else None
@@ -185,7 +185,9 @@ def test_who_grants_more_time_while_it_lasts_loses_nothing(
 
 
 @pytest.mark.parametrize("more", [DEADLINE, None])
-def test_who_grants_more_time_afterwards_asks_anew(limited: Scene, more: timedelta | None) -> None:
+def test_extending_an_expired_deadline_starts_a_new_eviction(
+    limited: Scene, more: timedelta | None
+) -> None:
     limited.wait(DEADLINE)
     later = limited.store.now + more if more else None
     limited.store.set_deadline(limited.request, later)
@@ -196,14 +198,14 @@ def test_who_grants_more_time_afterwards_asks_anew(limited: Scene, more: timedel
     assert len(limited.store.evictions) == 2
 
 
-def test_another_time_that_is_over_grants_none(limited: Scene) -> None:
+def test_changing_to_another_past_deadline_starts_no_new_eviction(limited: Scene) -> None:
     limited.wait(DEADLINE)
     limited.store.set_deadline(limited.request, limited.store.now - SECOND)
     limited.wait(SECOND)
     assert list(limited.store.evictions) == [EVICTION]
 
 
-def test_who_was_in_a_hurry_binds_nobody_once_he_has_withdrawn(limited: Scene) -> None:
+def test_deadline_of_a_withdrawn_request_does_not_block_other_requesters(limited: Scene) -> None:
     limited.ask("vpa.example.com/resize")
     limited.wait(DEADLINE)
     assert limited.ends() == {EVICTION: {"DeadlineExceeded"}}
@@ -212,7 +214,7 @@ def test_who_was_in_a_hurry_binds_nobody_once_he_has_withdrawn(limited: Scene) -
     assert limited.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
 
 
-def test_nothing_is_overdue_by_a_clock_that_cannot_be_trusted() -> None:
+def test_deadline_is_not_enforced_while_the_clock_is_untrusted() -> None:
     scene = Scene(PlanningOptions(trusts_clock=False))
     scene.store.set_deadline(scene.request, scene.store.now - SECOND)
     scene.wait(SECOND)
@@ -224,20 +226,20 @@ def test_nothing_is_overdue_by_a_clock_that_cannot_be_trusted() -> None:
 # --- what comes next ----------------------------------------------------------------------------
 
 
-def test_nothing_follows_by_itself(scene: Scene) -> None:
+def test_no_new_eviction_starts_after_the_deadline(scene: Scene) -> None:
     for _ in range(10):
         scene.wait(DEADLINE)
     assert list(scene.store.evictions) == [EVICTION]
 
 
-def test_damping_does_not_revive_it() -> None:
+def test_retry_delay_does_not_restart_an_eviction_after_its_deadline() -> None:
     scene = Scene(PlanningOptions(deadline=DEADLINE, damping=SECOND))
     for _ in range(3):
         scene.wait(DEADLINE)
     assert list(scene.store.evictions) == [EVICTION]
 
 
-def test_who_flips_the_intent_asks_anew(scene: Scene) -> None:
+def test_withdrawing_and_requesting_again_starts_a_new_eviction(scene: Scene) -> None:
     scene.wait(DEADLINE)
     scene.store.flip_request(scene.request, "Withdrawn")
     scene.wait(SECOND)
@@ -250,7 +252,7 @@ def test_who_flips_the_intent_asks_anew(scene: Scene) -> None:
     assert set(scene.ends()) == {EVICTION, "pod-2-web"}
 
 
-def test_two_flips_at_once_are_one_wish(scene: Scene) -> None:
+def test_withdrawal_and_new_request_between_syncs_start_one_new_eviction(scene: Scene) -> None:
     scene.wait(DEADLINE)
     scene.store.flip_request(scene.request, "Withdrawn")
     scene.store.flip_request(scene.request, "Eviction")
@@ -259,7 +261,7 @@ def test_two_flips_at_once_are_one_wish(scene: Scene) -> None:
 
 
 @pytest.mark.parametrize("requester", ["ops.acme.io/drain", "vpa.example.com/resize"])
-def test_a_new_request_asks_anew(scene: Scene, requester: str) -> None:
+def test_new_request_after_the_deadline_starts_a_new_eviction(scene: Scene, requester: str) -> None:
     scene.wait(DEADLINE)
     second = scene.ask(requester)
     scene.wait(SECOND)
@@ -270,7 +272,7 @@ def test_a_new_request_asks_anew(scene: Scene, requester: str) -> None:
     assert len(scene.store.evictions) == 2
 
 
-def test_a_request_that_joined_has_had_its_eviction(scene: Scene) -> None:
+def test_request_that_joined_before_the_deadline_starts_no_new_eviction(scene: Scene) -> None:
     scene.wait(DEADLINE / 2)
     scene.ask("vpa.example.com/resize")
     scene.wait(DEADLINE / 2)
@@ -278,7 +280,7 @@ def test_a_request_that_joined_has_had_its_eviction(scene: Scene) -> None:
     assert list(scene.store.evictions) == [EVICTION]
 
 
-def test_a_withdrawn_request_asks_for_nothing(scene: Scene) -> None:
+def test_withdrawn_request_after_the_deadline_starts_no_new_eviction(scene: Scene) -> None:
     scene.wait(DEADLINE)
     target = target_of(scene.store.pods["web"])
     scene.store.create_request(target, "vpa.example.com/resize", "Withdrawn")
@@ -287,7 +289,9 @@ def test_a_withdrawn_request_asks_for_nothing(scene: Scene) -> None:
 
 
 @pytest.mark.parametrize("crash_after", [0, 1])
-def test_a_crash_loses_no_wish(scene: Scene, crash_after: int) -> None:
+def test_new_request_after_the_deadline_survives_a_controller_crash(
+    scene: Scene, crash_after: int
+) -> None:
     scene.wait(DEADLINE)
     scene.store.now += SECOND
     second = scene.ask("vpa.example.com/resize")
@@ -296,7 +300,7 @@ def test_a_crash_loses_no_wish(scene: Scene, crash_after: int) -> None:
     assert scene.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
 
 
-def test_a_pod_that_goes_later_is_a_success_after_all(scene: Scene) -> None:
+def test_request_succeeds_if_pod_is_deleted_after_the_deadline(scene: Scene) -> None:
     scene.wait(DEADLINE)
     scene.store.remove_pod("web")
     scene.wait(SECOND)
@@ -304,7 +308,7 @@ def test_a_pod_that_goes_later_is_a_success_after_all(scene: Scene) -> None:
     assert reasons(scene.store.requests[scene.request]) == {"PodDeleted"}
 
 
-def test_a_pod_that_ends_later_is_one_too(scene: Scene) -> None:
+def test_request_succeeds_if_pod_terminates_after_the_deadline(scene: Scene) -> None:
     scene.wait(DEADLINE)
     scene.store.finish_pod("web", scene.store.now)
     scene.wait(SECOND)

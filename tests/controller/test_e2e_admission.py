@@ -20,7 +20,7 @@ _SHARE: Final = Settings.workers
 """Calls that one namespace may have under way: half of those that all may have."""
 
 
-def test_slow_evictions_hold_up_no_other_namespace(users: Users, tmp_path: Path) -> None:
+def test_slow_evictions_do_not_block_other_namespaces(users: Users, tmp_path: Path) -> None:
     """Whoever asks later is served while not one of the slow calls has been answered."""
     slow = Users(users.cluster)
     with eviction_admission(slow, tmp_path, seconds=25) as admission:
@@ -36,9 +36,7 @@ def test_slow_evictions_hold_up_no_other_namespace(users: Users, tmp_path: Path)
             slow.wait_for_reason("evictionrequests", f"drain-{name}", "PodDeleted")
 
 
-def test_an_operator_that_moves_the_pod_by_itself_is_waited_for(
-    users: Users, tmp_path: Path
-) -> None:
+def test_evictor_waits_for_an_operator_that_evacuates_the_pod(users: Users, tmp_path: Path) -> None:
     """As KubeVirt does while a virtual machine migrates: 429 means that it has begun."""
     begun = {"code": 429, "message": "Eviction triggered evacuation of VMI vms/fedora"}
     with eviction_admission(users, tmp_path, refusal=begun) as admission:

@@ -30,7 +30,9 @@ def cluster() -> Iterator[Cluster]:
         yield cluster
 
 
-def test_nothing_is_lost_and_nobody_is_evicted_unasked(cluster: Cluster, tmp_path: Path) -> None:
+def test_only_requested_pods_are_evicted_despite_kills_and_restarts(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     users = Users(cluster)
     wanted = [f"web-{number}" for number in range(PODS)]
     for name in wanted:

@@ -57,7 +57,7 @@ def times(eviction: Object) -> set[datetime]:
 
 
 @pytest.mark.parametrize("minutes", [25, 5, -5, -25])
-def test_the_machine_s_clock_is_wrong(
+def test_eviction_uses_api_server_time_when_the_local_clock_is_wrong(
     cluster: Cluster, users: Users, tmp_path: Path, minutes: int
 ) -> None:
     """Whoever reports is not interrupted, and may report; its completion is what goes on."""
@@ -83,7 +83,7 @@ def test_the_machine_s_clock_is_wrong(
 
 
 @pytest.mark.parametrize("jump", [JUMP, -JUMP], ids=["ahead", "behind"])
-def test_the_api_server_s_clock_is_set(
+def test_api_server_clock_jump_causes_no_timeout(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path, jump: timedelta
 ) -> None:
     """And set right again. Meanwhile, and afterwards, age is no reason for anything."""
@@ -159,7 +159,7 @@ def goes_on(users: Users, program: Program, pod: Object, ended: Ended) -> None:
         assert users.get(resource, name) is not None
 
 
-def test_who_begins_after_a_jump_knows_of_it(
+def test_new_leader_learns_of_a_clock_jump_from_the_lease(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
 ) -> None:
     """From the Lease: to a program that has seen no other time nothing is strange."""

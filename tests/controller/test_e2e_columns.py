@@ -42,7 +42,7 @@ def expect(users: Users, resource: str, native: dict[str, str], crd: dict[str, s
     eventually(is_shown, f"{resource} are shown as {patterns}")
 
 
-def test_an_eviction_from_the_first_turn_to_the_end(users: Users) -> None:
+def test_columns_follow_an_eviction_from_first_responder_to_cancellation(users: Users) -> None:
     users.request(users.create_pod("db-0", FIRST, SECOND), "db-0")
     users.wait_for("evictions", "pod-1-db-0", lambda e: states(e).get(FIRST) == "Active")
     finish = format_time(now() + timedelta(minutes=10))
@@ -112,7 +112,7 @@ def test_an_eviction_from_the_first_turn_to_the_end(users: Users) -> None:
         expect(users, resource, {"STATUS": rf"Failed \({ended}\)"}, {"STATUS": ended})
 
 
-def test_an_eviction_that_succeeds(users: Users) -> None:
+def test_columns_show_a_successful_eviction(users: Users) -> None:
     users.request(users.create_pod("db-0"), "db-0")
     (reason,) = reasons(users.wait_for_reason("evictions", "pod-1-db-0", "PodDeleted"))
     expect(
@@ -123,7 +123,7 @@ def test_an_eviction_that_succeeds(users: Users) -> None:
     )
 
 
-def test_the_page_has_all_columns(users: Users) -> None:
+def test_every_column_is_documented(users: Users) -> None:
     users.request(users.create_pod("db-0", FIRST), "db-0")
     users.eviction("pod-1-db-0")
     for resource in ("evictions", "evictionrequests"):

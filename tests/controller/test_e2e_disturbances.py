@@ -79,7 +79,7 @@ def everything_was_done_once(users: Users, *names: str) -> None:
 # --- too slow for the deadline -----------------------------------------------------------------
 
 
-def test_an_overdue_eviction(
+def test_deadline_fails_an_eviction_and_records_events(
     users: Users, cluster: Cluster, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     with running(cluster, tmp_path, *flags, "--eviction-deadline", "3") as program:
@@ -115,7 +115,7 @@ def events(users: Users) -> set[str]:
 # --- slow ---------------------------------------------------------------------------------------
 
 
-def test_slow_answers(
+def test_slow_api_server_causes_no_duplicate_work_or_lost_lease(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     proxy.delay = 1.0
@@ -129,7 +129,7 @@ def test_slow_answers(
         assert program.ask("/livez") == (200, "ok\n")
 
 
-def test_answers_too_slow_to_lead(
+def test_lease_is_lost_to_a_slow_api_server_and_then_regained(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     swift = ("--lease-duration", "3", "--renew-deadline", "2", "--retry-period", "0.5")
@@ -156,7 +156,7 @@ def test_answers_too_slow_to_lead(
 # --- answers that get lost ----------------------------------------------------------------------
 
 
-def test_lost_answers(
+def test_lost_responses_cause_no_duplicate_work(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     names = [f"web-{number}" for number in range(10)]
@@ -180,7 +180,7 @@ def test_lost_answers(
         assert users.get("pods", "bystander") == bystander
 
 
-def test_an_answer_is_lost_and_watches_are_late(
+def test_retry_after_a_lost_response_with_stale_watches_is_only_a_conflict(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     """It is tried again as if nothing had happened: a conflict, which is no reason for alarm."""
@@ -206,7 +206,7 @@ def test_an_answer_is_lost_and_watches_are_late(
         everything_was_done_once(users, "web-0")
 
 
-def test_connections_are_cut(
+def test_evictions_complete_when_connections_are_cut(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     names = [f"web-{number}" for number in range(10)]
@@ -223,7 +223,7 @@ def test_connections_are_cut(
 # --- watches ------------------------------------------------------------------------------------
 
 
-def test_watches_that_end_at_once(
+def test_controller_falls_back_to_lists_when_watches_end_at_once(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     proxy.ends_watches = True
@@ -242,7 +242,7 @@ def test_watches_that_end_at_once(
         wait_for_ends(users, "web-1")
 
 
-def test_watches_that_can_not_go_on(
+def test_expired_watches_are_restarted(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     with running(cluster, tmp_path, *flags) as program:
@@ -265,7 +265,7 @@ def failures(program: Program, kind: str, of: str = "reading_failures") -> float
     return sum(float(line.rsplit(" ", 1)[1]) for line in found)
 
 
-async def test_a_watch_that_is_open_and_silent(
+async def test_informer_recovers_from_a_stalled_watch(
     users: Users, proxy: Proxy, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # An API server ends a watch after five minutes; nobody waits for that here.

@@ -53,7 +53,7 @@ def test_responders_take_turns(users: Users) -> None:
     assert states(ended) == {FIRST: "Completed", SECOND: "Completed", EVICTOR: "Completed"}
 
 
-def test_nobody_speaks_for_another(users: Users) -> None:
+def test_responder_cannot_report_for_another_responder(users: Users) -> None:
     """The guards deny in front of all of these tests."""
     users.request(users.create_pod("web-0", FIRST), "drain")
     found = users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
@@ -66,7 +66,7 @@ def test_nobody_speaks_for_another(users: Users) -> None:
     assert f"may not respond as '{FIRST}'" in answer.message
 
 
-def test_pod_deleted_under_a_silent_responder(users: Users) -> None:
+def test_deleting_the_pod_interrupts_the_active_responder(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST)
     users.request(pod, "drain")
     users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
@@ -75,7 +75,7 @@ def test_pod_deleted_under_a_silent_responder(users: Users) -> None:
     assert states(ended) == {FIRST: "Interrupted", EVICTOR: "Inactive"}
 
 
-def test_silent_responder_is_passed_over(users: Users) -> None:
+def test_responder_without_a_heartbeat_is_skipped(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST)
     users.request(pod, "drain")
     found = users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
@@ -88,7 +88,7 @@ def test_silent_responder_is_passed_over(users: Users) -> None:
     assert states(ended) == {FIRST: "Interrupted", EVICTOR: "Completed"}
 
 
-def test_slow_deletion_is_announced(users: Users) -> None:
+def test_evictor_reports_expected_completion_of_a_slow_deletion(users: Users) -> None:
     # A pod stays until its kubelet confirms the end, and this one never will.
     pod = users.create_pod("web-0", node="unreachable")
     users.request(pod, "drain")
@@ -107,7 +107,7 @@ def test_slow_deletion_is_announced(users: Users) -> None:
     assert states(ended) == {EVICTOR: "Completed"}
 
 
-def test_pod_has_ended(users: Users) -> None:
+def test_eviction_succeeds_when_the_pod_terminates(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST, node=None, ownerReferences=[_job(users)])
     users.request(pod, "drain")
     users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
@@ -134,7 +134,7 @@ def _job(users: Users) -> Object:
     }
 
 
-def test_cancelled_while_active_and_asked_again(users: Users) -> None:
+def test_new_request_after_a_cancellation_starts_a_new_eviction(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST)
     users.request(pod, "drain")
     users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
@@ -147,7 +147,7 @@ def test_cancelled_while_active_and_asked_again(users: Users) -> None:
     users.wait_for("evictions", "pod-2-web-0", lambda e: states(e).get(FIRST) == "Active")
 
 
-def test_deadline_of_a_request(users: Users) -> None:
+def test_request_deadline_fails_the_eviction_and_removing_it_starts_another(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST)
     users.request(pod, "drain")
     users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
@@ -161,7 +161,7 @@ def test_deadline_of_a_request(users: Users) -> None:
     users.wait_for("evictions", "pod-2-web-0", lambda e: states(e).get(FIRST) == "Active")
 
 
-def test_pod_that_is_not_there(users: Users) -> None:
+def test_request_for_a_missing_pod_is_invalid(users: Users) -> None:
     pod = users.create_pod("web-0")
     users.delete("pods", "web-0")
     users.wait_until_gone("pods", "web-0")
@@ -204,7 +204,7 @@ def test_duplicate_eviction_is_refused(users: Users) -> None:
     assert reasons(users.eviction("pod-1-web-0")) == set()
 
 
-def test_budget_blocks_and_then_frees(users: Users, controller: Program) -> None:
+def test_pod_is_evicted_once_its_pdb_allows_it(users: Users, controller: Program) -> None:
     pod = users.create_pod("web-0", labels=GUARDED)
     users.create_budget(BUDGET, GUARDED)
     before = controller.metric("imperative_eviction_responder_controller_failed_evictions_total")
@@ -223,7 +223,7 @@ def test_budget_blocks_and_then_frees(users: Users, controller: Program) -> None
     assert users.get("pods", "web-1") is not None
 
 
-def test_namesake_of_the_pod_stays(users: Users) -> None:
+def test_recreated_pod_with_the_same_name_is_not_evicted(users: Users) -> None:
     pod = users.create_pod("web-0", labels=GUARDED)
     users.create_budget(BUDGET, GUARDED)
     users.request(pod, "drain")
@@ -240,7 +240,7 @@ def test_namesake_of_the_pod_stays(users: Users) -> None:
     assert "deletionTimestamp" not in left["metadata"]
 
 
-def test_eviction_goes_with_the_last_request(users: Users) -> None:
+def test_eviction_is_garbage_collected_with_its_last_request(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST)
     for name in ("drain", "upgrade"):
         users.request(pod, name)

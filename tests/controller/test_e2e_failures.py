@@ -33,7 +33,7 @@ def cluster() -> Iterator[Cluster]:
         yield cluster
 
 
-def test_lease_is_released_on_the_way_out(cluster: Cluster, tmp_path: Path) -> None:
+def test_lease_is_released_on_shutdown(cluster: Cluster, tmp_path: Path) -> None:
     slow = ("--lease-name", "slow", "--lease-duration", "3600")
     with running(cluster, tmp_path, *slow) as first:
         first.wait_for_lead()
@@ -46,7 +46,7 @@ def test_lease_is_released_on_the_way_out(cluster: Cluster, tmp_path: Path) -> N
         second.wait_for_lead()  # at once, not in an hour
 
 
-def test_api_server_restarts(cluster: Cluster, tmp_path: Path) -> None:
+def test_eviction_completes_across_an_api_server_restart(cluster: Cluster, tmp_path: Path) -> None:
     users = Users(cluster)
     with running(cluster, tmp_path, "--lease-name", "restart") as program:
         program.wait_for_lead()
@@ -64,7 +64,9 @@ def test_api_server_restarts(cluster: Cluster, tmp_path: Path) -> None:
         eventually(lambda: program.ask("/readyz")[0] == 200, "the controller is ready again")
 
 
-def test_killed_again_and_again(cluster: Cluster, tmp_path: Path) -> None:
+def test_evictions_complete_although_the_controller_is_killed_repeatedly(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     users = Users(cluster)
     names = [f"web-{number}" for number in range(30)]
     for name in names:
@@ -137,7 +139,9 @@ def _grant(cluster: Cluster, rules: list[Object]) -> None:
         cluster.plane.kubectl("apply", "-f", "-", stdin=json.dumps(document), check=True)
 
 
-def test_namespace_is_being_deleted(cluster: Cluster, tmp_path: Path) -> None:
+def test_terminating_namespace_does_not_block_other_evictions(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     users = Users(cluster)
     users.request(users.create_pod("web-0"), "drain")
     path = f"/api/v1/namespaces/{users.namespace}"
@@ -152,7 +156,7 @@ def test_namespace_is_being_deleted(cluster: Cluster, tmp_path: Path) -> None:
         eventually(lambda: cluster.api("GET", path).code == 404, "the namespace is gone")
 
 
-def test_definitions_appear_later(tmp_path: Path) -> None:
+def test_controller_waits_until_the_crds_are_installed(tmp_path: Path) -> None:
     with ControlPlane(Mode.CRD_1_34) as plane:
         cluster = Cluster(plane)
         with running(cluster, tmp_path) as program:
@@ -183,7 +187,9 @@ def test_forged_field_manager_stalls_no_eviction(cluster: Cluster, tmp_path: Pat
         assert not program.line("standing down")
 
 
-def test_what_is_over_is_removed(cluster: Cluster, tmp_path: Path) -> None:
+def test_finished_requests_and_orphaned_evictions_are_deleted_after_their_ttl(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     users = Users(cluster)
     flags = ("--lease-name", "ttl", "--request-ttl", "1", "--orphan-ttl", "1")
     _grant(cluster, [*PERMISSIONS, DELETE])

@@ -44,7 +44,9 @@ def intent(users: Users, name: str) -> str:
     return str(request["spec"]["intent"])
 
 
-def test_a_drain_that_was_given_up(users: Users, controller: Program) -> None:
+def test_request_is_withdrawn_when_the_drain_stops_retrying(
+    users: Users, controller: Program
+) -> None:
     before = controller.metric(METRIC)
     patient = users.create_pod("patient", RESPONDER)
     given_up = users.create_pod("given-up", RESPONDER)
@@ -65,7 +67,9 @@ def test_a_drain_that_was_given_up(users: Users, controller: Program) -> None:
     users.wait_for("evictions", "pod-2-given-up", lambda e: states(e).get(RESPONDER) == "Active")
 
 
-def test_a_node_that_is_not_cordoned_any_more(users: Users, controller: Program) -> None:
+def test_request_is_withdrawn_when_the_node_is_uncordoned(
+    users: Users, controller: Program
+) -> None:
     nodes = [f"{users.namespace}-{state}" for state in ("cordoned", "open")]
     for name in nodes:
         body = {"metadata": {"name": name}, "spec": {"unschedulable": True}}

@@ -112,7 +112,7 @@ def test_pods_leave_a_healthy_node_for_a_taint_that_they_do_not_tolerate(
     bed.wait_until_gone()
 
 
-def test_a_budget_that_is_spent_ends_at_the_deadline(bed: Bed, tmp_path: Path) -> None:
+def test_pod_blocked_by_its_pdb_is_deleted_at_the_deadline(bed: Bed, tmp_path: Path) -> None:
     """One replica on a dead node, whose budget wants one: nobody else would ever replace it."""
     rbac.grant_everywhere(bed.cluster, CONTROLLER, DELETE_PODS)
     bed.create_budget("db")
@@ -151,7 +151,9 @@ def test_a_recovered_node_keeps_its_pods(bed: Bed, program: Program) -> None:
     assert program.metric(f"{METRICS}evictions_withdrawn_total") == 1
 
 
-def test_the_api_server_restarts(bed: Bed, program: Program) -> None:
+def test_requests_are_withdrawn_on_recovery_after_an_api_server_restart(
+    bed: Bed, program: Program
+) -> None:
     pod = bed.create_pod("a-01-pod-0", [PATIENT])
     bed.turn(Health.UNREACHABLE, "a-01")
     eventually(lambda: bed.requests("Eviction"), "the pod is asked to leave")
@@ -187,7 +189,7 @@ def test_keeps_running_beside_the_upstream_controller(bed: Bed, tmp_path: Path) 
         end(program)
 
 
-def test_zones_are_told(bed: Bed, program: Program) -> None:
+def test_zone_state_is_reported_in_a_metric_and_an_event(bed: Bed, program: Program) -> None:
     bed.turn(Health.UNREACHABLE, *bed.nodes("c"))
     eventually(lambda: program.zone_state("c") == "full disruption", "the metric says so")
 
@@ -229,7 +231,7 @@ def test_a_dry_run_writes_nothing(bed: Bed, tmp_path: Path) -> None:
     assert BUDGETS not in lease()["metadata"]["annotations"]
 
 
-def test_budgets_are_in_the_lease(bed: Bed, program: Program) -> None:
+def test_zone_token_buckets_are_stored_in_the_lease(bed: Bed, program: Program) -> None:
     path = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/usher-controller"
 
     def zones() -> list[str]:
@@ -257,7 +259,7 @@ def test_missing_permissions_are_named(bed: Bed, tmp_path: Path) -> None:
         rbac.grant_everywhere(bed.cluster, STRANGER, *NODE_HEALTH[1:])
 
 
-def test_while_nodes_can_not_be_read_all_other_work_goes_on(bed: Bed, tmp_path: Path) -> None:
+def test_other_work_continues_while_nodes_cannot_be_read(bed: Bed, tmp_path: Path) -> None:
     with Proxy(bed.cluster.plane) as proxy:
         proxy.loses = lambda seen: seen.path == NODES_PATH
         kubeconfig = str(proxy.kubeconfig(tmp_path, CONTROLLER))
@@ -275,7 +277,7 @@ def test_while_nodes_can_not_be_read_all_other_work_goes_on(bed: Bed, tmp_path: 
             bed.wait_until_gone()
 
 
-def test_a_node_that_has_recovered_unseen_has_no_turn(bed: Bed, tmp_path: Path) -> None:
+def test_recovered_node_is_not_evicted_when_the_watch_is_stale(bed: Bed, tmp_path: Path) -> None:
     """The watch of nodes falls silent between its failure and its turn."""
     pod = bed.create_pod("a-00-pod-0", [PATIENT])
     with Proxy(bed.cluster.plane) as proxy:
@@ -296,7 +298,7 @@ def test_a_node_that_has_recovered_unseen_has_no_turn(bed: Bed, tmp_path: Path) 
     assert bed.pods("a-00") == {pod["metadata"]["name"]}
 
 
-def test_what_is_left_behind_is_removed_as_the_page_says(
+def test_documented_cleanup_script_deletes_leftover_requests(
     bed: Bed, program: Program, tmp_path: Path
 ) -> None:
     for node in ("a-00", "c-00"):
@@ -311,7 +313,7 @@ def test_what_is_left_behind_is_removed_as_the_page_says(
     assert bed.requests() == {}
 
 
-def test_a_pod_that_admission_refuses_holds_up_nobody(bed: Bed, tmp_path: Path) -> None:
+def test_request_denied_by_admission_does_not_block_other_pods(bed: Bed, tmp_path: Path) -> None:
     _refuse_requests(bed)
     names = {f"b-00-pod-{name}" for name in ("0", "refused", "1")}
     for name in names:
@@ -329,7 +331,9 @@ def test_a_pod_that_admission_refuses_holds_up_nobody(bed: Bed, tmp_path: Path) 
         end(program)
 
 
-def test_a_namespace_that_is_being_deleted(bed: Bed, program: Program) -> None:
+def test_terminating_namespace_does_not_block_pods_in_other_namespaces(
+    bed: Bed, program: Program
+) -> None:
     other = Bed(bed.cluster, judged_by(NAME))
     for each in (bed, other):
         each.create_pod("c-01-pod-0", [PATIENT])

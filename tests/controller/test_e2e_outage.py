@@ -1,7 +1,7 @@
 """Outages of a cluster with 120 nodes in three zones and up to 2,000 pods, at measured rates.
 
-The rates are faster than the defaults by their flags, and by nothing else. ``test_everything``
-needs ``test_one_node`` to have evicted the only pods without a responder.
+The rates are faster than the defaults by their flags, and by nothing else. The test in which all
+nodes fail needs the test of one node to have evicted the only pods without a responder.
 """
 
 import math
@@ -61,7 +61,7 @@ def started(folder: Path, bed: Bed, *flags: str) -> AbstractContextManager[Progr
     return running(bed.cluster, folder, *FLAGS, *flags, identity=CONTROLLER)
 
 
-def test_one_node(bed: Bed, program: Program) -> None:
+def test_failure_of_one_node_evicts_exactly_its_pods(bed: Bed, program: Program) -> None:
     lost = bed.pods("a-00")
     assert len(lost) == math.ceil(PODS / len(bed.nodes()))
     bed.turn(Health.UNREACHABLE, "a-00")
@@ -71,7 +71,9 @@ def test_one_node(bed: Bed, program: Program) -> None:
     assert len(bed.pods()) == PODS - len(lost)
 
 
-def test_55_percent_of_a_zone(bed: Bed, program: Program) -> None:
+def test_failure_of_55_percent_of_a_zone_is_evicted_at_the_secondary_rate(
+    bed: Bed, program: Program
+) -> None:
     before, pods = len(bed.asked()), bed.pods()
     failed = bed.nodes("b")[:22]
     bed.turn(Health.UNREACHABLE, *failed)
@@ -86,7 +88,7 @@ def test_55_percent_of_a_zone(bed: Bed, program: Program) -> None:
     assert bed.pods() == pods
 
 
-def test_a_whole_zone(bed: Bed, program: Program) -> None:
+def test_failure_of_a_whole_zone_is_evicted_at_the_normal_rate(bed: Bed, program: Program) -> None:
     before, pods = len(bed.asked()), bed.pods()
     failed = bed.nodes("c")
     bed.turn(Health.NOT_READY, *failed)
@@ -102,7 +104,9 @@ def test_a_whole_zone(bed: Bed, program: Program) -> None:
     assert bed.pods() == pods
 
 
-def test_everything(bed: Bed, program: Program) -> None:
+def test_failure_of_all_nodes_stops_evictions_until_some_recover(
+    bed: Bed, program: Program
+) -> None:
     before, pods = len(bed.asked()), bed.pods()
     bed.turn(Health.UNREACHABLE, *bed.nodes())
     down = "usher_controller_node_health_cluster_down"
@@ -121,7 +125,7 @@ def test_everything(bed: Bed, program: Program) -> None:
     assert bed.pods() == pods
 
 
-def test_leaders_are_killed(bed: Bed, tmp_path: Path) -> None:
+def test_rate_limit_holds_when_leaders_are_killed(bed: Bed, tmp_path: Path) -> None:
     before, pods = len(bed.asked()), bed.pods()
     # Another one leads seconds after a death; on a busy machine it takes some to renew a Lease.
     swift = ("--lease-duration", "6", "--renew-deadline", "5", "--retry-period", "0.5")

@@ -23,7 +23,7 @@ LABELS: Final = {"app": "needed"}
 REASON: Final = "the wrong node is being drained"
 
 
-def test_a_pause_outlives_the_leader(cluster: Cluster, tmp_path: Path) -> None:
+def test_pause_survives_a_leader_change(cluster: Cluster, tmp_path: Path) -> None:
     users = Users(cluster)
     with running(cluster, tmp_path) as leader:
         leader.wait_for_lead()

@@ -50,7 +50,7 @@ def in_namespaces(*members: Users) -> Object:
     return {"matchExpressions": [{"key": key, "operator": "In", "values": values}]}
 
 
-def test_each_policy_tells_how_many_pods_it_fits(cluster: Cluster, tmp_path: Path) -> None:
+def test_policy_status_counts_the_matching_pods(cluster: Cluster, tmp_path: Path) -> None:
     users, others = Users(cluster), Users(cluster)
     for name in ("db-0", "db-1"):
         users.create_pod(name, labels=DATABASE)

@@ -106,7 +106,7 @@ def row(cluster, namespace, name):
     return {each[1]: line[each.start() : each.end()].strip() for each in columns}
 
 
-def test_default_values(cluster, tmp_path):
+def test_policies_that_default_values_disable_get_a_warning_and_a_status(cluster, tmp_path):
     cases = {
         "PodWebhookOff": ({"responders": [FAILOVER]}, "registration.pods.policies=true"),
         "WaitAboveLimit": ({"wait": {"atMost": "7d"}}, "controller.waitLimit"),
@@ -174,7 +174,7 @@ def check_mistakes(cluster, namespace):
     assert answer.warnings == ('unknown field "spec.podSelector.app"',)
 
 
-def test_features_on_and_gate_only_warning(cluster, tmp_path):
+def test_warnings_and_status_with_features_on_and_gate_in_warn_mode(cluster, tmp_path):
     values = {
         "gate": "warn",
         "registration": {"pods": {"policies": True}},
@@ -219,7 +219,7 @@ def assert_dump_is_accepted(cluster, namespace, document):
         assert model.model_validate(answer.body).spec == policy.spec
 
 
-def test_typed_policies_and_examples(cluster, tmp_path):
+def test_cluster_agrees_with_usher_validate_on_policies_and_examples(cluster, tmp_path):
     """The cluster agrees with ``usher validate``, unless the API server drops a field first."""
     values = {
         "registration": {"pods": {"policies": True}},

@@ -23,13 +23,15 @@ LONGEST_SECONDS: Final = 20
 """What a takeover may take."""
 
 
-def test_terms_allow_for_a_takeover_in_time() -> None:
+def test_default_election_timings_allow_a_timely_takeover() -> None:
     terms = ElectionTimings()
     # The standby sees the last renewal one attempt late, and asks again one attempt too late.
     assert terms.duration + 2 * terms.retry <= LONGEST_SECONDS
 
 
-def test_takeover_after_a_kill(cluster: Cluster, tmp_path: Path) -> None:
+def test_standby_finishes_the_evictions_of_a_killed_leader(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     users = Users(cluster)
     names = [f"web-{number}" for number in range(SWIFT)]
     with running(cluster, tmp_path) as first, running(cluster, tmp_path) as second:
@@ -63,7 +65,9 @@ def test_takeover_after_a_kill(cluster: Cluster, tmp_path: Path) -> None:
     assert len(users.list("evictions")) == SWIFT + 1
 
 
-def test_a_responder_evicts_the_pod_while_nobody_leads(cluster: Cluster, tmp_path: Path) -> None:
+def test_new_leader_starts_no_responder_for_a_pod_that_was_already_evicted(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     """It says so itself. The next leader sees report and deletion at once: nobody else has a turn.
 
     One that leads meanwhile may hear of either first, and then begin the next responder's turn.

@@ -92,7 +92,7 @@ def get(users: Users, resource: str, name: str) -> Object:
 
 
 @pytest.mark.parametrize("resources", [("pods",), ()], ids=["pods", "everything"])
-def test_a_takeover_by_one_who_has_not_heard_of_a_pod(
+def test_new_leader_with_a_stale_cache_does_not_report_a_live_pod_as_deleted(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path, resources: tuple[str, ...]
 ) -> None:
     lease = f"unheard-of-{len(resources)}"
@@ -121,7 +121,7 @@ def test_a_takeover_by_one_who_has_not_heard_of_a_pod(
     assert set(users.evictions_called(201)) == {"db-0", "web-0"}
 
 
-def test_a_request_for_a_pod_that_the_leader_has_not_heard_of(
+def test_request_for_a_pod_missing_from_the_cache_does_not_fail(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
 ) -> None:
     with running(cluster, tmp_path, *proxied(proxy, tmp_path, "unheard")) as program:
@@ -141,7 +141,7 @@ def test_a_request_for_a_pod_that_the_leader_has_not_heard_of(
 # --- a watch of requests that is silent ----------------------------------------------------------
 
 
-def test_one_request_goes_and_another_has_come(
+def test_withdrawal_does_not_cancel_eviction_with_an_uncached_request(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
 ) -> None:
     """The answer to an own write tells that the one is withdrawn, before the watch tells of both.
@@ -170,7 +170,7 @@ def test_one_request_goes_and_another_has_come(
         assert len(users.list("evictions")) == 1
 
 
-def test_an_eviction_whose_requests_were_never_heard_of(
+def test_eviction_with_only_uncached_requests_is_not_canceled(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
 ) -> None:
     """Another controller, which has not noticed yet that it leads no more, has begun it."""
@@ -197,7 +197,7 @@ def test_an_eviction_whose_requests_were_never_heard_of(
 # --- the garbage collector -----------------------------------------------------------------------
 
 
-def test_the_garbage_collector_withdraws_for_nobody(cluster: Cluster, users: Users) -> None:
+def test_other_users_cannot_get_a_request_garbage_collected(cluster: Cluster, users: Users) -> None:
     """What it would do is shown by a request whose own requester gives it an owner that is gone."""
     rbac.grant_everywhere(cluster, INTRUDER, rbac.EDIT)
     pod = users.create_pod("db-0", RESPONDER)
@@ -228,7 +228,7 @@ def test_the_garbage_collector_withdraws_for_nobody(cluster: Cluster, users: Use
 
 
 @crd_only  # tests/upstream covers the role with the native API
-def test_a_role_that_is_left_over_stops_nobody(
+def test_leftover_upstream_role_does_not_stop_the_controller(
     cluster: Cluster, users: Users, tmp_path: Path
 ) -> None:
     """API servers make it with their own API, and never remove it."""
@@ -251,7 +251,7 @@ def test_a_role_that_is_left_over_stops_nobody(
 
 @pytest.mark.parametrize("arrives", [False, True], ids=["never arrives", "is never answered"])
 @native_only  # Leases are the same in every mode
-def test_a_renewal_that_hangs(
+def test_hanging_renewal_does_not_lose_the_lease(
     cluster: Cluster, proxy: Proxy, tmp_path: Path, *, arrives: bool
 ) -> None:
     lease = f"hangs-{arrives}".lower()

@@ -21,7 +21,7 @@ SWIFT: Final = INTERIM_DELAY - timedelta(seconds=1)
 """What lasts longer, on a busy machine, is told in between; stored times have no fractions."""
 
 
-def test_writes_of_an_eviction(users: Users, controller: Program) -> None:
+def test_fast_eviction_needs_a_bounded_number_of_writes(users: Users, controller: Program) -> None:
     names = [f"web-{number}" for number in range(PODS)]
     for name in names:  # one after the other, so that each is over soon
         users.request(users.create_pod(name), name)

@@ -53,7 +53,7 @@ def shown(found: list[Event]) -> list[tuple[str, str, bool]]:
     return [(event.level.name, event.reason, event.is_warning) for event in found]
 
 
-def test_turns_of_responders() -> None:
+def test_responder_activation_and_completion_are_recorded() -> None:
     scene = Scene(FIRST)
     (active,) = scene.write()
     assert active == Event("ResponderActive", f"Responder {FIRST} is active.")
@@ -63,7 +63,7 @@ def test_turns_of_responders() -> None:
     assert (active.level, active.message) == (EventLevel.ALL, f"Responder {EVICTOR} is active.")
 
 
-def test_silence_is_a_warning_whoever_keeps_it() -> None:
+def test_heartbeat_timeout_of_any_responder_is_a_warning() -> None:
     scene = Scene(FIRST)
     scene.write()
     interrupted, _ = scene.write(timedelta(minutes=20))
@@ -80,7 +80,7 @@ def test_silence_is_a_warning_whoever_keeps_it() -> None:
 @pytest.mark.parametrize(
     ("responders", "level"), [((), "ALL"), ((SURGE_RESPONDER,), "ALL"), ((FIRST,), "NOTABLE")]
 )
-def test_success_is_notable_where_somebody_had_a_part_in_it(
+def test_success_is_notable_only_with_a_custom_responder(
     responders: tuple[str, ...], level: str
 ) -> None:
     scene = Scene(*responders)
@@ -93,7 +93,7 @@ def test_success_is_notable_where_somebody_had_a_part_in_it(
     ]
 
 
-def test_a_pod_that_goes_without_a_report() -> None:
+def test_pod_deleted_before_the_responder_reports_causes_no_warning() -> None:
     scene = Scene(FIRST)
     scene.write()
     scene.store.remove_pod("web")
@@ -103,14 +103,14 @@ def test_a_pod_that_goes_without_a_report() -> None:
     assert "before" in interrupted.message
 
 
-def test_cancellation_is_no_failure() -> None:
+def test_cancellation_is_a_normal_event() -> None:
     scene = Scene(FIRST)
     scene.write()
     scene.store.flip_request(scene.request, "Withdrawn")
     assert shown(scene.write()) == [("NOTABLE", "EvictionCanceled", False)]
 
 
-def test_failure_is_a_warning_for_plain_pods_too() -> None:
+def test_failure_is_a_warning_for_pods_without_responders() -> None:
     scene = Scene(extras=PlanningOptions(deadline=timedelta(minutes=1)))
     scene.write()
     assert shown(scene.write(timedelta(minutes=1))) == [
@@ -119,7 +119,7 @@ def test_failure_is_a_warning_for_plain_pods_too() -> None:
     ]
 
 
-def test_other_changes_are_no_events() -> None:
+def test_additional_requester_causes_no_event() -> None:
     scene = Scene(FIRST)
     scene.write()
     target = target_of(scene.store.pods["web"])

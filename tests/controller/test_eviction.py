@@ -111,7 +111,9 @@ def _condition(planned: Plan, type_: str) -> tuple[str, str, str]:
         (_finished(_ago(1), sidecar=_ago(30)), 4),
     ],
 )
-def test_the_last_finish_starts_the_grace(status: Document, wanted: int) -> None:
+def test_grace_period_starts_when_the_last_container_finishes(
+    status: Document, wanted: int
+) -> None:
     pod = _pod(BACKUP, **status)
     containers = [{"name": "proxy", "restartPolicy": "Always"}, {"name": "init"}]
     pod["spec"]["initContainers"] = containers
@@ -121,14 +123,14 @@ def test_the_last_finish_starts_the_grace(status: Document, wanted: int) -> None
     assert _condition(planned, "TargetEvicted")[1] == "AwaitingEviction"
 
 
-def test_a_later_deletion_starts_the_grace() -> None:
+def test_grace_period_starts_at_deletion_if_that_is_later() -> None:
     pod = _pod(BACKUP, **_finished(_ago(30)))
     pod["metadata"]["deletionTimestamp"] = _ago(2)
     planned = _plan(_eviction("Active", "Inactive"), pod)
     assert planned.requeue_after == timedelta(seconds=3)
 
 
-def test_the_end_of_a_pod_that_is_gone_is_remembered() -> None:
+def test_terminal_time_is_remembered_after_the_pod_is_deleted() -> None:
     pod = _pod(BACKUP)
     pod["metadata"]["deletionTimestamp"] = _ago(-30)
     deleted = START + timedelta(seconds=30)
@@ -144,7 +146,7 @@ def test_the_end_of_a_pod_that_is_gone_is_remembered() -> None:
     assert _condition(over, "TargetEvicted")[:2] == ("True", "PodDeleted")
 
 
-def test_an_end_that_lies_ahead_does_not_start_the_grace_again() -> None:
+def test_future_deletion_timestamp_does_not_restart_the_grace_period() -> None:
     # The reference starts anew with every look until deletionTimestamp has passed.
     pod = _pod(BACKUP, **_finished(_ago(30)))
     pod["metadata"]["deletionTimestamp"] = _ago(-60)
@@ -155,7 +157,7 @@ def test_an_end_that_lies_ahead_does_not_start_the_grace_again() -> None:
     assert (again.terminal_time, again.requeue_after) == (seen, timedelta(seconds=2))
 
 
-def test_a_report_ends_the_grace() -> None:
+def test_completion_report_ends_the_grace_period() -> None:
     eviction = _eviction("Active", "Inactive", report={"completionTime": _ago(1)})
     planned = _plan(eviction)
     assert _states(planned) == {BACKUP[0]: "Completed", EVICTOR: "Inactive"}
@@ -165,7 +167,7 @@ def test_a_report_ends_the_grace() -> None:
 # --- what a pod declares --------------------------------------------------------------------------
 
 
-def test_an_annotation_registers_where_the_field_is_empty() -> None:
+def test_responder_annotation_is_used_only_if_the_field_is_empty() -> None:
     pod = _pod()
     listed = [{"name": "acme.io/backup", "priority": 10_000}]
     pod["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: json.dumps(listed)}
@@ -179,7 +181,7 @@ def test_an_annotation_registers_where_the_field_is_empty() -> None:
 @pytest.mark.parametrize(
     "text", ["db.acme.io/failover", '[{"name": "acme.io/backup", "priority": 5}]', '[{"name": 5}]']
 )
-def test_a_broken_declaration_ends_the_eviction_instead_of_protecting_nothing(text: str) -> None:
+def test_invalid_responder_annotation_fails_the_eviction(text: str) -> None:
     pod = _pod()
     pod["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: text}
     planned = _plan(_eviction(), pod)
@@ -196,13 +198,13 @@ def test_a_broken_declaration_ends_the_eviction_instead_of_protecting_nothing(te
 # --- lists that no API server stores --------------------------------------------------------------
 
 
-def test_a_list_without_anybody_to_activate_is_left_alone() -> None:
+def test_unknown_responder_states_are_left_unchanged() -> None:
     planned = _plan(_eviction("Unheard", "Of"), _pod(BACKUP))
     assert _states(planned) == {BACKUP[0]: "Unheard", EVICTOR: "Of"}
     assert planned.requeue_after is None
 
 
-def test_a_missing_report_is_put_back() -> None:
+def test_missing_responder_status_entry_is_restored() -> None:
     eviction = _eviction("Active", "Inactive")
     del eviction["status"]["responders"][0]
     reports = _status(_plan(eviction, _pod(BACKUP)))["responders"]
@@ -211,13 +213,13 @@ def test_a_missing_report_is_put_back() -> None:
     assert _states(_plan(eviction))[BACKUP[0]] == "Interrupted"
 
 
-def test_no_target_is_invalid() -> None:
+def test_eviction_without_a_target_is_invalid() -> None:
     eviction = _eviction()
     eviction["spec"] = {"target": {}}
     assert _condition(_plan(eviction), "Failed")[2] == "Unsupported target type."
 
 
-def test_an_eviction_that_is_not_there_needs_nothing() -> None:
+def test_missing_eviction_gives_an_empty_plan() -> None:
     snapshot = decode_model(Snapshot, {"evictions": [_eviction()]})
     for sync in ReconcileKind:
         for key in (Key("default", "pod-2-db-0"), Key("other", "pod-1-db-0")):
@@ -230,7 +232,7 @@ def test_an_eviction_that_is_not_there_needs_nothing() -> None:
 @pytest.mark.parametrize(
     ("report", "state"), [({}, "Canceled"), ({"completionTime": _ago(1)}, "Completed")]
 )
-def test_an_invalid_eviction_keeps_its_lists(report: Document, state: str) -> None:
+def test_invalid_eviction_keeps_its_requesters_and_responders(report: Document, state: str) -> None:
     pod = _pod(BACKUP)
     pod["spec"]["schedulingGroup"] = {}
     eviction = _eviction("Active", "Inactive", report=report)
@@ -245,7 +247,7 @@ def test_an_invalid_eviction_keeps_its_lists(report: Document, state: str) -> No
     ]
 
 
-def test_of_two_evictions_the_younger_one_gives_way() -> None:
+def test_newer_of_two_evictions_for_one_pod_fails() -> None:
     older = objects.eviction("pod-2-db-0", objects.target_of(_pod()), 9, _ago(3600))
     planned = _plan(_eviction(), _pod(), evictions=[_eviction(), older])
     assert _condition(planned, "Failed")[1] == "EvictionInvalid"
@@ -262,7 +264,7 @@ def test_of_two_evictions_the_younger_one_gives_way() -> None:
 # --- a time that may not be relied on ------------------------------------------------------------
 
 
-def test_silence_that_does_not_count_ends_no_turn_and_keeps_nothing_else_back() -> None:
+def test_suspended_heartbeat_timeout_keeps_responder_active_and_updates_status() -> None:
     silent = _eviction("Active", "Inactive", report={"startTime": _ago(26 * 60)})
     document = {
         "pods": [_pod(BACKUP)],
@@ -278,7 +280,7 @@ def test_silence_that_does_not_count_ends_no_turn_and_keeps_nothing_else_back() 
     assert kept.requeue_after == SUSPENDED_TIMEOUT_RECHECK
 
 
-def test_where_the_pod_has_gone_a_turn_ends_all_the_same() -> None:
+def test_deleted_pod_interrupts_responder_while_timeouts_are_suspended() -> None:
     eviction = _eviction("Active", "Inactive", report={"startTime": _ago(26 * 60)})
     document = {"evictions": [eviction], "evictionRequests": [_request()]}
     snapshot = decode_model(

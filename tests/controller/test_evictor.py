@@ -79,14 +79,14 @@ class Scene:
         self.report.update(entry)
 
 
-def test_it_calls_at_once_in_its_turn() -> None:
+def test_evictor_evicts_as_soon_as_it_is_active() -> None:
     scene = Scene()
     calls = scene.plan(timedelta()).calls
     assert calls is not None
     assert (calls.name, calls.uid) == ("web", objects.uid(1))
 
 
-def test_it_does_nothing_out_of_turn() -> None:
+def test_evictor_does_nothing_unless_it_is_active_and_requested() -> None:
     changes: list[Any] = [
         lambda scene: scene.target.update(state="Inactive"),
         lambda scene: scene.target.update(state="Completed"),
@@ -127,7 +127,7 @@ def test_a_refusal_is_reported_and_tried_again_with_backoff() -> None:
     assert (plan.report, plan.requeue_after) == (None, 2 * FIRST_BACKOFF)
 
 
-def test_backoff_has_an_end_and_the_server_a_say() -> None:
+def test_backoff_is_capped_and_honors_retry_after() -> None:
     many = EvictionAttempts(99, START, AttemptResult.REFUSED, REFUSAL)
     assert many.left(START) == LONGEST_BACKOFF
     asked = EvictionAttempts().with_attempt(
@@ -136,7 +136,7 @@ def test_backoff_has_an_end_and_the_server_a_say() -> None:
     assert asked.left(START) == timedelta(hours=1)
 
 
-def test_a_restart_goes_on_counting() -> None:
+def test_attempt_count_is_recovered_after_a_restart() -> None:
     scene = Scene()
     attempts = EvictionAttempts(3, START, AttemptResult.REFUSED, REFUSAL)
     scene.store(scene.plan(timedelta(), attempts).report)
@@ -145,7 +145,7 @@ def test_a_restart_goes_on_counting() -> None:
     assert scene.plan(SECOND) == scene.plan(SECOND, attempts)
 
 
-def test_it_shows_life_while_nothing_changes() -> None:
+def test_evictor_sends_heartbeats_during_backoff() -> None:
     scene = Scene()
     attempts = EvictionAttempts(20, START, AttemptResult.REFUSED, REFUSAL)
     scene.store(scene.plan(timedelta(), attempts).report)
@@ -156,7 +156,7 @@ def test_it_shows_life_while_nothing_changes() -> None:
     assert plan.report.heartbeat_time == START + HEARTBEAT_INTERVAL
 
 
-def test_a_swift_deletion_is_reported_once() -> None:
+def test_fast_deletion_is_reported_once() -> None:
     scene = Scene()
     end = START + timedelta(seconds=30)
     scene.pod["metadata"]["deletionTimestamp"] = format_time(end)
@@ -169,7 +169,7 @@ def test_a_swift_deletion_is_reported_once() -> None:
     assert scene.plan(3 * SECOND) == EvictorPlan()
 
 
-def test_a_slow_deletion_says_when_it_will_end() -> None:
+def test_slow_deletion_reports_its_expected_completion_time() -> None:
     scene = Scene()
     end = START + timedelta(seconds=30)
     scene.pod["metadata"]["deletionTimestamp"] = format_time(end)
@@ -183,7 +183,7 @@ def test_a_slow_deletion_says_when_it_will_end() -> None:
     assert plan.report.expected_completion_time == end
 
 
-def test_a_pod_that_has_ended_needs_no_call() -> None:
+def test_terminated_pod_is_not_evicted() -> None:
     scene = Scene()
     scene.pod["status"]["phase"] = "Succeeded"
     plan = scene.plan(SECOND)
@@ -192,7 +192,7 @@ def test_a_pod_that_has_ended_needs_no_call() -> None:
     assert plan.report.message == "The pod has ended."
 
 
-def test_a_namesake_is_left_alone() -> None:
+def test_recreated_pod_with_the_same_name_is_not_evicted() -> None:
     scene = Scene()
     scene.pod["metadata"]["uid"] = objects.uid(9)
     plan = scene.plan(SECOND)
@@ -201,7 +201,7 @@ def test_a_namesake_is_left_alone() -> None:
     assert plan.report.completion_time is not None
 
 
-def test_a_clock_that_is_behind_does_no_harm() -> None:
+def test_completion_time_is_not_before_start_time_when_the_clock_is_behind() -> None:
     scene = Scene()
     scene.pods = []
     plan = scene.plan(timedelta(seconds=-2))
@@ -209,7 +209,7 @@ def test_a_clock_that_is_behind_does_no_harm() -> None:
     assert plan.report.completion_time == START
 
 
-def test_a_long_refusal_is_cut() -> None:
+def test_long_refusal_message_is_truncated() -> None:
     scene = Scene()
     plan = scene.plan(
         timedelta(), EvictionAttempts(1, START, AttemptResult.REFUSED, "x" * 2 * MAX_MESSAGE)
@@ -218,7 +218,7 @@ def test_a_long_refusal_is_cut() -> None:
     assert len(plan.report.message or "") == MAX_MESSAGE
 
 
-def test_what_has_begun_elsewhere_is_no_refusal_and_is_asked_for_steadily() -> None:
+def test_evacuation_in_progress_is_retried_at_a_fixed_interval() -> None:
     scene = Scene()
     words = "Eviction triggered evacuation of VMI db/web"
     attempts = EvictionAttempts(9, START, AttemptResult.NOT_YET, words)
@@ -230,7 +230,7 @@ def test_what_has_begun_elsewhere_is_no_refusal_and_is_asked_for_steadily() -> N
     assert recover_attempts(scene.snapshot().evictions[0]) == attempts
 
 
-def test_a_server_that_has_too_much_to_do_gets_no_report() -> None:
+def test_throttled_call_is_retried_without_counting_as_an_attempt() -> None:
     scene = Scene()
     attempts = EvictionAttempts().with_attempt(
         START, AttemptResult.NONE, "too many requests", timedelta(seconds=9)
@@ -242,7 +242,7 @@ def test_a_server_that_has_too_much_to_do_gets_no_report() -> None:
     assert attempts.left(START) == FIRST_BACKOFF
 
 
-def test_it_shows_life_although_nobody_answers() -> None:
+def test_evictor_sends_heartbeats_while_calls_get_no_answer() -> None:
     scene = Scene()
     now = START + HEARTBEAT_INTERVAL
     plan = scene.plan(HEARTBEAT_INTERVAL, EvictionAttempts().with_attempt(now, AttemptResult.NONE))

@@ -131,7 +131,9 @@ class Trial:
     "failure",
     [BUDGET, Forbidden("no", "create pods/eviction"), Rejected("no"), ServerFailure("two")],
 )
-async def test_a_refusal_is_told_reported_and_counted_once(failure: ClusterFailure) -> None:
+async def test_refused_eviction_is_recorded_reported_and_counted_once(
+    failure: ClusterFailure,
+) -> None:
     trial = Trial(failure, failure)
     for _ in range(2):
         await trial.evictor.run(ITEM)
@@ -145,7 +147,7 @@ async def test_a_refusal_is_told_reported_and_counted_once(failure: ClusterFailu
     assert trial.failed == 1
 
 
-async def test_what_has_begun_elsewhere_is_no_failure() -> None:
+async def test_evacuation_in_progress_is_not_a_failure() -> None:
     trial = Trial(BEGUN)
     await trial.evictor.run(ITEM)
     assert trial.events == []
@@ -154,21 +156,25 @@ async def test_what_has_begun_elsewhere_is_no_failure() -> None:
 
 
 @pytest.mark.parametrize("failure", [THROTTLED, NotFound("gone"), Conflict("changed")])
-async def test_what_says_nothing_about_the_pod_costs_nothing(failure: ClusterFailure) -> None:
+async def test_throttling_not_found_and_conflict_are_retried_silently(
+    failure: ClusterFailure,
+) -> None:
     trial = Trial(failure)
     assert await trial.evictor.run(ITEM) is not None
     assert (trial.events, trial.hands.reports, trial.failed) == ([], [], 0)
 
 
 @pytest.mark.parametrize("failure", [Unreachable("no answer"), Unauthenticated("401", "create")])
-async def test_no_answer_is_none(failure: ClusterFailure) -> None:
+async def test_unreachable_api_server_or_401_is_raised_and_not_reported(
+    failure: ClusterFailure,
+) -> None:
     trial = Trial(failure)
     with pytest.raises(type(failure)):
         await trial.evictor.run(ITEM)
     assert (trial.events, trial.hands.reports, trial.failed) == ([], [], 0)
 
 
-async def test_after_a_restart_a_refused_pod_gets_its_next_attempt() -> None:
+async def test_refused_eviction_is_retried_after_a_restart() -> None:
     """However often it is reported meanwhile that there was one before."""
     message = "Attempt 7 to evict the pod was refused: budget"
     trial = Trial(None, message=message, heartbeatTime=format_time(START))
@@ -179,7 +185,7 @@ async def test_after_a_restart_a_refused_pod_gets_its_next_attempt() -> None:
     assert trial.hands.answers == []
 
 
-async def test_nothing_is_remembered_of_what_is_gone() -> None:
+async def test_attempts_of_a_deleted_eviction_are_forgotten() -> None:
     trial = Trial(None)
     evict = trial.hands.evict
 

@@ -59,7 +59,7 @@ def snapshot(
         ("CanceledDueToNoRequesters", timedelta(), HOUR, None),
     ],
 )
-def test_a_new_eviction_waits_only_after_no_avail(
+def test_new_eviction_is_delayed_only_after_no_further_responder(
     reason: str, after: timedelta, damping: timedelta, wait: timedelta | None
 ) -> None:
     seen, now = snapshot(reason), START + after
@@ -72,7 +72,7 @@ def test_a_new_eviction_waits_only_after_no_avail(
     assert (creates, planned.requeue_after) == (wait is None, wait)
 
 
-def test_an_ended_request_expires() -> None:
+def test_finished_request_expires_after_its_ttl() -> None:
     seen, extras = snapshot("PodDeleted", type_="TargetEvicted"), PlanningOptions(request_ttl=HOUR)
     assert check_ttl(ReconcileKind.REQUEST, REQUEST, seen, START, extras) == TtlExpiry(after=HOUR)
     assert check_ttl(ReconcileKind.REQUEST, REQUEST, seen, START + HOUR, extras) == TtlExpiry(
@@ -84,7 +84,7 @@ def test_an_ended_request_expires() -> None:
     )
 
 
-def test_nothing_is_old_by_a_clock_that_is_wrong() -> None:
+def test_ttl_and_deadline_are_suspended_while_the_clock_is_untrusted() -> None:
     extras = PlanningOptions(request_ttl=HOUR, deadline=HOUR, trusts_clock=False)
     seen, now = snapshot("PodDeleted", type_="TargetEvicted"), START + 2 * HOUR
     assert check_ttl(ReconcileKind.REQUEST, REQUEST, seen, now, extras) == TtlExpiry(
@@ -98,12 +98,12 @@ def test_nothing_is_old_by_a_clock_that_is_wrong() -> None:
     )
 
 
-def test_a_request_that_may_go_on_does_not() -> None:
+def test_request_that_can_start_another_eviction_does_not_expire() -> None:
     seen, extras = snapshot("CanceledDueToNoRequesters"), PlanningOptions(request_ttl=HOUR)
     assert check_ttl(ReconcileKind.REQUEST, REQUEST, seen, START + HOUR, extras) == TtlExpiry()
 
 
-def test_a_request_that_was_withdrawn_stays_as_long_as_its_pod() -> None:
+def test_withdrawn_request_expires_only_after_its_pod_is_gone() -> None:
     seen, extras = snapshot("CanceledDueToNoRequesters"), PlanningOptions(request_ttl=HOUR)
     (request,) = seen.eviction_requests
     request = replace(request, spec=replace(request.spec, intent="Withdrawn"))
@@ -115,7 +115,7 @@ def test_a_request_that_was_withdrawn_stays_as_long_as_its_pod() -> None:
     )
 
 
-def test_an_orphan_expires() -> None:
+def test_orphaned_eviction_expires_after_its_ttl() -> None:
     extras = PlanningOptions(orphan_ttl=HOUR)
     seen = snapshot("EvictionInvalid", requests=False)
     assert check_ttl(ReconcileKind.METADATA, EVICTION, seen, START, extras) == TtlExpiry(after=HOUR)
@@ -124,7 +124,7 @@ def test_an_orphan_expires() -> None:
     )
 
 
-def test_an_eviction_that_means_something_does_not() -> None:
+def test_eviction_with_a_request_owner_or_deletion_timestamp_does_not_expire() -> None:
     extras = PlanningOptions(orphan_ttl=HOUR)
     owner = {"apiVersion": "v1", "kind": "X", "name": "x", "uid": objects.uid(9)}
     for seen in (

@@ -51,17 +51,17 @@ CALL = RequestAttributes("patch", EVICTIONS, "default", "status")
         (0, ServerFailure),
     ],
 )
-def test_each_code_has_a_meaning(code: int, kind: type[ClusterFailure]) -> None:
+def test_each_status_code_maps_to_its_failure_type(code: int, kind: type[ClusterFailure]) -> None:
     failure = failure_from_status(code, {"message": "so it is"}, None, CALL)
     assert type(failure) is kind
     assert str(failure) == "so it is"
 
 
-def test_an_answer_without_a_status_is_understood() -> None:
+def test_response_without_a_status_object_is_described_by_its_code() -> None:
     assert str(failure_from_status(502, ["?"], None, CALL)) == "HTTP 502"
 
 
-def test_a_missing_permission_is_named_as_a_role_grants_it() -> None:
+def test_missing_permission_is_named_in_rbac_terms() -> None:
     failure = failure_from_status(403, {"message": FORBIDDEN}, None, CALL)
     assert isinstance(failure, Forbidden)
     wanted = 'patch evictions/status of API group "lifecycle.k8s.io" in namespace default'
@@ -86,7 +86,7 @@ def test_a_missing_permission_is_named_as_a_role_grants_it() -> None:
         'forbidden: User "u" cannot get path "/metrics"',
     ],
 )
-def test_what_the_authorizer_refuses_is_a_missing_permission(message: str) -> None:
+def test_authorizer_denial_is_a_missing_permission(message: str) -> None:
     failure = failure_from_status(403, {"message": message}, None, CALL)
     assert type(failure) is Forbidden
     assert "a Role has to grant it" in failure.explanation
@@ -109,11 +109,11 @@ def test_what_the_authorizer_refuses_is_a_missing_permission(message: str) -> No
         ),
     ],
 )
-def test_what_admission_refuses_is_no_missing_permission(message: str) -> None:
+def test_admission_denial_is_not_a_missing_permission(message: str) -> None:
     assert type(failure_from_status(403, {"message": message}, None, CALL)) is Rejected
 
 
-def test_who_is_not_known_lacks_no_permission() -> None:
+def test_401_is_reported_as_bad_credentials() -> None:
     failure = failure_from_status(401, {"message": "Unauthorized"}, None, CALL)
     reaction = retry_policy_for(failure)
     assert "does not accept the credentials (401)" in reaction.event
@@ -121,12 +121,12 @@ def test_who_is_not_known_lacks_no_permission() -> None:
     assert reaction.at_least == PERMISSION_SECONDS
 
 
-def test_a_namespace_that_is_being_deleted_is_no_missing_permission() -> None:
+def test_terminating_namespace_is_not_retried() -> None:
     details = {"causes": [{"reason": "NamespaceTerminating"}]}
     assert not retry_policy_for(failure_from_status(403, {"details": details}, None, CALL)).retry
 
 
-def test_the_server_says_when_to_come_back() -> None:
+def test_retry_after_sets_the_minimum_retry_delay() -> None:
     details = {"retryAfterSeconds": 7, "causes": [{"message": "The disruption budget b needs 1"}]}
     failure = failure_from_status(429, {"details": details}, None, CALL)
     assert isinstance(failure, TooManyRequests)
@@ -175,18 +175,20 @@ def test_the_server_says_when_to_come_back() -> None:
         ({}, TooManyRequestsCause.SERVER),
     ],
 )
-def test_who_is_busy_is_told_apart(status: dict[str, Any], source: TooManyRequestsCause) -> None:
+def test_source_of_a_429_is_identified(
+    status: dict[str, Any], source: TooManyRequestsCause
+) -> None:
     failure = failure_from_status(429, status, None, CALL)
     assert isinstance(failure, TooManyRequests)
     assert failure.source is source
 
 
-def test_a_refusal_is_not_repeated_hotly() -> None:
+def test_rejected_write_is_retried_only_after_a_long_delay() -> None:
     reaction = retry_policy_for(Rejected("spec is wrong"))
     assert (reaction.level, reaction.at_least) == ("error", REJECTED_RETRY_SECONDS)
 
 
-def test_the_others_are_tried_again_soon() -> None:
+def test_conflict_and_connection_error_are_retried_soon() -> None:
     for failure in (Conflict(""), Unreachable("")):
         assert retry_policy_for(failure).retry
         assert retry_policy_for(failure).at_least == 0
@@ -272,7 +274,9 @@ async def told(
     return changes, informer
 
 
-async def test_it_lists_watches_and_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_informer_lists_then_resumes_watches_from_the_last_version(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     script = Script(
         [Page([thing("a", 1)], "5"), Page([thing("b", 2)], "5")],
         [WatchEvent("MODIFIED", thing("a", 6)), WatchEvent("BOOKMARK", thing("", 9))],
@@ -284,7 +288,7 @@ async def test_it_lists_watches_and_resumes(monkeypatch: pytest.MonkeyPatch) -> 
     assert informer.not_ready_reason is None
 
 
-async def test_it_lists_again_after_gone(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_informer_relists_after_410_gone(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script(
         [Page([thing("a", 1), thing("b", 2)], "5")],
         [Gone("too old")],
@@ -295,7 +299,9 @@ async def test_it_lists_again_after_gone(monkeypatch: pytest.MonkeyPatch) -> Non
     assert script.asked == ["list", "watch 5", "list", "watch 9"]
 
 
-async def test_what_is_known_outlives_an_api_that_is_away(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_cache_is_kept_while_the_resource_is_not_served(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     script = Script(
         [Page([thing("a", 1)], "5")], [NotFound("no such resource")], NotFound("no such resource")
     )
@@ -304,7 +310,7 @@ async def test_what_is_known_outlives_an_api_that_is_away(monkeypatch: pytest.Mo
     assert "waiting for pods to be served" in str(informer.not_ready_reason)
 
 
-async def test_a_broken_connection_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_watch_resumes_after_a_broken_connection(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script([Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), Unreachable("gone")])
     _, informer = await told(script, monkeypatch)
     assert script.asked == ["list", "watch 5", "watch 6"]
@@ -315,7 +321,7 @@ async def test_a_broken_connection_resumes(monkeypatch: pytest.MonkeyPatch) -> N
 @pytest.mark.parametrize(
     "watch", [[WatchStalled("for 150 s")], []], ids=["silent", "ended at once"]
 )
-async def test_a_watch_that_tells_nothing_is_not_relied_on(
+async def test_informer_relists_after_a_watch_without_events(
     monkeypatch: pytest.MonkeyPatch, watch: list[Any]
 ) -> None:
     script = Script(
@@ -340,27 +346,27 @@ async def pauses(script: Script, monkeypatch: pytest.MonkeyPatch) -> list[float]
     return waited
 
 
-async def test_lists_in_place_of_watches_become_rare(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_relists_back_off_while_watches_keep_ending(monkeypatch: pytest.MonkeyPatch) -> None:
     lists_only: list[Any] = [step for _ in range(9) for step in ([Page([], "5")], [])]
     assert await pauses(Script(*lists_only), monkeypatch) == [
         *(0.5, 1, 2, 4, 8, 16, 30, 30, 30),
     ]
 
 
-async def test_a_server_that_has_always_forgotten_is_not_asked_all_the_time(
+async def test_relists_back_off_on_repeated_410_gone(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     forgetful: list[Any] = [step for _ in range(5) for step in ([Page([], "5")], [Gone("too old")])]
     assert await pauses(Script(*forgetful), monkeypatch) == [0.5, 1, 2, 4]
 
 
-async def test_one_good_watch_makes_up_for_all(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_successful_watch_resets_the_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
     bad: list[Any] = [[Page([], "5")], [WatchStalled("")], [Page([], "5")], [WatchStalled("")]]
     good: list[Any] = [[Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), WatchStalled("")]]
     assert await pauses(Script(*bad, *good), monkeypatch) == [0.5, 1, 0.5]
 
 
-async def test_an_object_that_can_not_be_read_is_left_alone(
+async def test_undecodable_object_is_skipped(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     script = Script([Page([thing("a", 1, broken=True), thing("b", 2)], "5")])
@@ -369,7 +375,7 @@ async def test_an_object_that_can_not_be_read_is_left_alone(
     assert informer.synced.is_set()
 
 
-async def test_an_object_without_an_identity_is_a_failure_of_the_server(
+async def test_object_without_a_valid_name_causes_a_relist(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     nameless = {"metadata": {"name": 5, "resourceVersion": "6"}}

@@ -61,7 +61,7 @@ def found(request: EvictionRequest) -> GateRequestPlan:
     return plan_gate_request(request, START, IDLE_TIMEOUT)
 
 
-def test_silence_is_waited_for() -> None:
+def test_request_is_withdrawn_after_the_idle_timeout() -> None:
     assert found(called(SECOND)) == GateRequestPlan(requeue_after=IDLE_TIMEOUT - SECOND)
     assert found(called(IDLE_TIMEOUT - SECOND)) == GateRequestPlan(requeue_after=SECOND)
     assert found(called(IDLE_TIMEOUT)) == GateRequestPlan(WithdrawalCause.SILENCE)
@@ -75,7 +75,7 @@ def test_cordoned_node_is_polled() -> None:
     assert found(called(IDLE_TIMEOUT, cordoned=True)) == GateRequestPlan(WithdrawalCause.SILENCE)
 
 
-def test_a_request_that_names_no_call_was_called_for_when_it_was_made() -> None:
+def test_invalid_call_time_falls_back_to_the_creation_time() -> None:
     request = called(IDLE_TIMEOUT)
     metadata = replace(
         request.metadata, annotations={CALL_TIME_ANNOTATION: "?"}, creation_timestamp=START - SECOND
@@ -107,7 +107,7 @@ EVICTED: Final = {
     ],
     ids=["another requester", "withdrawn", "evicted"],
 )
-def test_others_are_left_alone(request_: EvictionRequest) -> None:
+def test_foreign_withdrawn_and_finished_requests_are_ignored(request_: EvictionRequest) -> None:
     assert found(request_) == GateRequestPlan()
 
 
@@ -150,7 +150,7 @@ class Surroundings:
         return await self.reconciler().handlers[GATE_REQUEST](item)
 
 
-async def test_only_what_was_read_is_withdrawn() -> None:
+async def test_withdrawal_is_conditional_on_the_resource_version() -> None:
     cluster = Surroundings()
     item = cluster.add("given-up", IDLE_TIMEOUT)
     assert await cluster.run(item) is None
@@ -159,7 +159,7 @@ async def test_only_what_was_read_is_withdrawn() -> None:
     assert write.apply["spec"]["intent"] == "Withdrawn"
 
 
-async def test_a_call_that_the_watch_has_not_told_yet_counts() -> None:
+async def test_recent_call_missing_from_the_cache_prevents_withdrawal() -> None:
     cluster = Surroundings()
     item = cluster.add("wanted", IDLE_TIMEOUT)
     cluster.stored[EVICTION_REQUESTS.name] = called_document(SECOND)
@@ -167,7 +167,7 @@ async def test_a_call_that_the_watch_has_not_told_yet_counts() -> None:
     assert cluster.written == []
 
 
-async def test_nothing_is_withdrawn_by_a_clock_that_cannot_be_trusted() -> None:
+async def test_nothing_is_withdrawn_while_the_clock_is_untrusted() -> None:
     cluster = Surroundings()
     item = cluster.add("given-up", IDLE_TIMEOUT)
     cluster.time.is_settled = False
@@ -178,7 +178,9 @@ async def test_nothing_is_withdrawn_by_a_clock_that_cannot_be_trusted() -> None:
 @pytest.mark.parametrize(
     "metadata", [{"uid": objects.uid(9)}, {"deletionTimestamp": format_time(START)}], ids=str
 )
-async def test_some_pods_are_not_called_for_again(metadata: Document) -> None:
+async def test_request_of_a_recreated_or_terminating_pod_is_not_withdrawn(
+    metadata: Document,
+) -> None:
     cluster = Surroundings()
     cluster.stored["pods"] = {"metadata": POD["metadata"] | metadata}
     assert await cluster.run(cluster.add("waits", IDLE_TIMEOUT)) is None
@@ -194,14 +196,14 @@ async def test_a_node_is_read_once_for_its_pods() -> None:
     assert cluster.read == ["nodes"]
 
 
-def test_requests_are_looked_at_when_their_time_has_come() -> None:
+def test_requests_are_enqueued_for_their_idle_timeout() -> None:
     cluster = Surroundings()
     fresh, old = cluster.add("fresh", SECOND), cluster.add("old", 2 * IDLE_TIMEOUT)
     cluster.reconciler().enqueue_all()
     assert cluster.delays == {fresh: (IDLE_TIMEOUT - SECOND).total_seconds(), old: 0.0}
 
 
-def test_an_event_says_why() -> None:
+def test_withdrawal_event_names_the_cause() -> None:
     request = called(IDLE_TIMEOUT, cordoned=True)
     assert request.metadata.annotations[CORDONED_NODE_ANNOTATION] == NODE
     silence, uncordoned, preempted, refused = (

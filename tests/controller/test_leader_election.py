@@ -38,7 +38,7 @@ def lease(holder: str, version: str = "1", duration: int = 15) -> dict[str, Any]
     }
 
 
-def test_silence_counts_from_when_it_was_seen() -> None:
+def test_lease_expires_relative_to_when_its_last_change_was_observed() -> None:
     sight = observe_lease(LeaseObservation(), lease("other"), 100)
     assert not can_acquire(sight, "me", 114.9)
     assert can_acquire(sight, "me", 115)
@@ -48,7 +48,7 @@ def test_silence_counts_from_when_it_was_seen() -> None:
     assert not can_acquire(sight, "me", 128)
 
 
-def test_a_free_lease_and_ones_own_may_be_taken() -> None:
+def test_free_lease_and_own_lease_can_be_acquired() -> None:
     assert can_acquire(observe_lease(LeaseObservation(), lease(""), 0), "me", 0)
     assert can_acquire(observe_lease(LeaseObservation(), lease("me"), 0), "me", 0)
 
@@ -59,7 +59,7 @@ def test_times_are_utc_with_six_digits() -> None:
     assert format_micro_time(local) == "2026-07-01T07:00:00.000000Z"
 
 
-def test_taking_over_counts_and_renewing_does_not() -> None:
+def test_takeover_increments_lease_transitions_and_renewal_does_not() -> None:
     taken = claimed_lease(lease("other"), "me", ElectionTimings(), NOW)
     assert taken["spec"]["leaseTransitions"] == 1
     assert taken["spec"]["acquireTime"] == taken["spec"]["renewTime"]
@@ -160,7 +160,7 @@ async def test_a_leader_that_can_not_renew_stops_before_others_may_start(clock: 
     assert clock.now - began >= ElectionTimings().duration
 
 
-async def test_a_release_lets_others_in_at_once(clock: Clock) -> None:
+async def test_released_lease_can_be_acquired_at_once(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told)
     await first.acquire()
@@ -172,7 +172,7 @@ async def test_a_release_lets_others_in_at_once(clock: Clock) -> None:
     assert clock.now == began
 
 
-async def test_a_conflict_with_another_holder_ends_the_lead(clock: Clock) -> None:
+async def test_conflict_with_another_holder_ends_leadership(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told)
     await first.acquire()
@@ -183,7 +183,7 @@ async def test_a_conflict_with_another_holder_ends_the_lead(clock: Clock) -> Non
     assert not first.leads()
 
 
-async def test_a_conflict_with_a_labeller_does_not(clock: Clock) -> None:
+async def test_conflict_with_an_unrelated_lease_edit_keeps_leadership(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told)
     await first.acquire()
@@ -195,7 +195,7 @@ async def test_a_conflict_with_a_labeller_does_not(clock: Clock) -> None:
     assert clock.now == 1000 + 2 * ElectionTimings().retry + ElectionTimings().renew
 
 
-async def test_a_person_can_pause_whoever_leads(clock: Clock) -> None:
+async def test_pause_annotation_pauses_and_resumes_the_leader(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told, lambda: "spent")
     await first.acquire()
@@ -229,7 +229,7 @@ def bare(leases: Leases) -> dict[str, Any]:
     return {**leases.stored, "metadata": metadata}
 
 
-async def test_budgets_are_kept_at_once_and_inherited(clock: Clock) -> None:
+async def test_zone_state_is_saved_in_the_lease_for_the_next_leader(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told, lambda: "spent")
     await first.acquire()
@@ -242,7 +242,7 @@ async def test_budgets_are_kept_at_once_and_inherited(clock: Clock) -> None:
     assert second.inherited == "spent"
 
 
-async def test_budgets_go_with_the_release(clock: Clock) -> None:
+async def test_zone_state_is_saved_when_the_lease_is_released(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told, lambda: "saved up")
     await first.acquire()
@@ -252,7 +252,7 @@ async def test_budgets_go_with_the_release(clock: Clock) -> None:
     assert second.inherited == "saved up"
 
 
-async def test_who_can_not_keep_a_note_is_told(clock: Clock) -> None:
+async def test_saving_state_raises_if_the_lease_cannot_be_updated(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told, lambda: "spent")
     await first.acquire()
@@ -269,7 +269,7 @@ async def test_who_can_not_keep_a_note_is_told(clock: Clock) -> None:
     assert not first.leads()
 
 
-async def test_the_lease_can_be_pointed_at_while_it_is_held(clock: Clock) -> None:
+async def test_lease_reference_is_available_once_acquired(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told)
     assert first.reference is None
@@ -294,7 +294,7 @@ class Listener:
 
 
 @pytest.mark.parametrize("minutes", [-25, 5])
-async def test_the_next_leader_knows_that_the_time_has_jumped(clock: Clock, minutes: int) -> None:
+async def test_next_leader_inherits_a_recorded_clock_jump(clock: Clock, minutes: int) -> None:
     """Even one that has begun after the jump."""
     leases, told, jump = Leases(), [], timedelta(minutes=minutes)
     first = Listener(clock)
@@ -309,7 +309,7 @@ async def test_the_next_leader_knows_that_the_time_has_jumped(clock: Clock, minu
     assert not leases.time.is_settled
 
 
-async def test_the_next_leader_sees_that_the_time_has_jumped_meanwhile(clock: Clock) -> None:
+async def test_next_leader_detects_a_clock_jump_between_leaders(clock: Clock) -> None:
     leases, told = Leases(), []
     leases.time = Listener(clock).hear()
     leader = elector(leases, "first", told)
@@ -320,7 +320,7 @@ async def test_the_next_leader_sees_that_the_time_has_jumped_meanwhile(clock: Cl
     assert not leases.time.is_settled
 
 
-async def test_without_a_jump_a_restart_changes_nothing(clock: Clock) -> None:
+async def test_clock_stays_trusted_after_a_restart_without_a_jump(clock: Clock) -> None:
     leases, told = Leases(), []
     leases.time = Listener(clock).hear()
     leader = elector(leases, "first", told)
@@ -333,7 +333,9 @@ async def test_without_a_jump_a_restart_changes_nothing(clock: Clock) -> None:
 
 
 @pytest.mark.parametrize("text", [None, "", "yesterday", "0001-01-01T00:00:00+14:00"])
-async def test_a_lease_that_tells_no_time_is_not_relied_on(clock: Clock, text: str | None) -> None:
+async def test_clock_is_untrusted_if_the_lease_has_no_valid_renew_time(
+    clock: Clock, text: str | None
+) -> None:
     leases, told = Leases(), []
     leases.put({"metadata": {}, "spec": {"renewTime": text}})
     leases.time = Listener(clock).hear()
@@ -341,7 +343,7 @@ async def test_a_lease_that_tells_no_time_is_not_relied_on(clock: Clock, text: s
     assert not leases.time.is_settled
 
 
-async def test_a_renewal_that_hangs_does_not_cost_the_lead() -> None:
+async def test_hanging_renewal_does_not_lose_leadership() -> None:
     terms = ElectionTimings(duration=3.0, renew=2.0, retry=0.05)
     leases = Leases()
     hangs = [asyncio.Event()]
@@ -369,7 +371,7 @@ async def test_a_renewal_that_hangs_does_not_cost_the_lead() -> None:
 
 
 @pytest.mark.parametrize(("duration", "written"), [(15.0, 15), (15.4, 16), (15.6, 16)])
-def test_others_wait_for_at_least_as_long_as_was_said(duration: float, written: int) -> None:
+def test_lease_duration_is_rounded_up_to_whole_seconds(duration: float, written: int) -> None:
     lease: dict[str, Any] = {"metadata": {}}
     found = claimed_lease(lease, "me", ElectionTimings(duration=duration, renew=15.3), NOW)
     assert found["spec"]["leaseDurationSeconds"] == written

@@ -282,7 +282,7 @@ async def test_an_eviction_is_made_with_all_labels_and_owners(store: Store) -> N
     assert not shown("usher_controller_work_seconds_count", {"work": ReconcileKind.METADATA})
 
 
-async def test_of_plain_evictions_only_those_are_told_who_ask_for_all(store: Store) -> None:
+async def test_evictions_without_responders_record_events_only_at_level_all(store: Store) -> None:
     model = Model(store, lambda: None)
     populate(store)
     controller = Controller(model)
@@ -291,7 +291,7 @@ async def test_of_plain_evictions_only_those_are_told_who_ask_for_all(store: Sto
     assert Counter(controller.events) == dict.fromkeys(told, PODS)
 
 
-async def test_every_end_is_counted(store: Store) -> None:
+async def test_every_finished_eviction_is_counted_in_metrics(store: Store) -> None:
     model = Model(store, lambda: None)
     populate(store)
     controller = Controller(model)
@@ -304,7 +304,7 @@ async def test_every_end_is_counted(store: Store) -> None:
 
 
 @pytest.mark.parametrize("seed", range(6))
-async def test_no_failure_keeps_an_eviction_from_its_end(store: Store, seed: int) -> None:
+async def test_evictions_complete_despite_random_api_failures(store: Store, seed: int) -> None:
     dice = random.Random(seed)
     model = Model(store, lambda: dice.choice(FAILURES) if dice.random() < 0.3 else None)
     populate(store)
@@ -314,7 +314,7 @@ async def test_no_failure_keeps_an_eviction_from_its_end(store: Store, seed: int
     assert list(store.pods) == ["bystander"]
 
 
-async def test_a_restart_goes_on(store: Store) -> None:
+async def test_evictions_complete_across_restarts(store: Store) -> None:
     model = Model(store, lambda: None)
     populate(store)
     for goal in range(1, PODS):
@@ -325,7 +325,7 @@ async def test_a_restart_goes_on(store: Store) -> None:
         assert set(states(eviction)) == {EVICTOR}
 
 
-async def test_who_does_not_lead_writes_nothing(store: Store) -> None:
+async def test_standby_writes_nothing(store: Store) -> None:
     model = Model(store, lambda: None)
     populate(store)
     controller = Controller(model)

@@ -56,12 +56,12 @@ def _bytes_per_pair(first: int) -> float:
 
 
 @pytest.mark.slow
-def test_an_ended_eviction_and_its_request_stay_small() -> None:
+def test_finished_eviction_and_request_use_little_memory() -> None:
     # Python may reallocate its table of all interned strings, several MiB, but not in both runs.
     assert min(_bytes_per_pair(0), _bytes_per_pair(2 * PAIRS)) <= PAIR_BYTES
 
 
-def test_what_is_packed_is_what_anybody_looks_at() -> None:
+def test_compressed_object_keeps_the_fields_that_are_read() -> None:
     document = eviction(7)
     kept = eviction_cache_entry(document)
     assert isinstance(kept, CompressedObject)
@@ -79,7 +79,7 @@ def test_what_is_packed_is_what_anybody_looks_at() -> None:
 
 
 @pytest.mark.parametrize("keep", [eviction_cache_entry, request_cache_entry])
-def test_what_has_not_ended_is_not_packed(keep: Any) -> None:
+def test_unfinished_object_is_not_compressed(keep: Any) -> None:
     document = (eviction if keep is eviction_cache_entry else request)(7)
     for condition in document["status"]["conditions"]:
         condition["status"] = "False"
@@ -88,7 +88,7 @@ def test_what_has_not_ended_is_not_packed(keep: Any) -> None:
     assert metrics_summary(kept).outcome == ""
 
 
-def test_a_change_that_counts_is_a_change() -> None:
+def test_label_change_of_a_compressed_object_is_detected() -> None:
     view = InformerCaches()
     document = eviction(7)
     assert len(view.evictions.put(build_cache_entry(document, eviction_cache_entry(document)))) == 1
@@ -104,7 +104,9 @@ def test_a_change_that_counts_is_a_change() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--node-health",)])
-def test_ten_thousand_ended_pairs_and_twenty_thousand_pods_fit(flags: tuple[str, ...]) -> None:
+def test_ten_thousand_finished_evictions_and_twenty_thousand_pods_fit_in_memory(
+    flags: tuple[str, ...],
+) -> None:
     command = [sys.executable, "-m", "tests.controller.memory", *flags]
     answer = subprocess.run(command, check=True, capture_output=True, text=True)
     figures = json.loads(answer.stdout)

@@ -106,7 +106,7 @@ class Scene:
 MINUTE: Final = timedelta(minutes=1)
 
 
-def test_an_eviction_that_succeeds() -> None:
+def test_successful_eviction_records_durations_and_reason() -> None:
     scene = Scene(FIRST)
     scene.sync()
     assert scene.turns() == {}
@@ -124,7 +124,7 @@ def test_an_eviction_that_succeeds() -> None:
     assert scene.turns()["evictor", "completed"] == (1, 60)
 
 
-def test_silence_and_nobody_left() -> None:
+def test_timeouts_of_all_responders_are_counted_as_a_failed_eviction() -> None:
     scene = Scene(FIRST)
     scene.sync()
     scene.sync(20 * MINUTE)
@@ -138,7 +138,7 @@ def test_silence_and_nobody_left() -> None:
     assert scene.took("failed") == (1, 2400)
 
 
-def test_withdrawal_is_no_failure() -> None:
+def test_withdrawal_is_counted_as_canceled_not_failed() -> None:
     scene = Scene(FIRST)
     scene.sync()
     scene.store.flip_request(scene.request, "Withdrawn")
@@ -148,14 +148,14 @@ def test_withdrawal_is_no_failure() -> None:
     assert (scene.took("canceled"), scene.took("failed")) == ((1, 60), (0, 0))
 
 
-def test_a_deadline() -> None:
+def test_exceeded_deadline_is_counted_by_its_reason() -> None:
     scene = Scene(extras=PlanningOptions(deadline=MINUTE))
     scene.sync()
     scene.sync(MINUTE)
     assert scene.ended() == {"DeadlineExceeded": 1}
 
 
-def test_each_end_is_counted_once() -> None:
+def test_finished_eviction_is_counted_once() -> None:
     scene = Scene()
     scene.sync()
     scene.complete(EVICTOR)
@@ -165,7 +165,7 @@ def test_each_end_is_counted_once() -> None:
     assert scene.ended() == {"PodDeleted": 1}
 
 
-def test_every_reason_of_an_end_is_foreseen() -> None:
+def test_reason_labels_cover_every_outcome() -> None:
     outcomes = [each for each in vars(conditions).values() if isinstance(each, conditions.Outcome)]
     made = [conditions.invalid_target_outcome("…"), conditions.timeout_outcome(MINUTE)]
     found = {
@@ -177,7 +177,7 @@ def test_every_reason_of_an_end_is_foreseen() -> None:
     assert found == set(REASONS)
 
 
-def test_no_name_becomes_a_label() -> None:
+def test_object_and_responder_names_are_not_used_as_labels() -> None:
     scene = Scene(FIRST)
     scene.sync()
     scene.complete(FIRST)
@@ -194,7 +194,7 @@ def test_no_name_becomes_a_label() -> None:
 # --- what evictions under way wait for ------------------------------------------------------------
 
 
-def test_what_an_eviction_waits_for() -> None:
+def test_wait_reason_label_follows_the_state_of_the_eviction() -> None:
     scene = Scene(FIRST)
     assert wait_reason_label(scene.eviction()) is WaitReasonLabel.START
     scene.sync()
@@ -232,7 +232,7 @@ def _view(*evictions: Document) -> InformerCaches:
     return view
 
 
-def test_only_the_leader_speaks_for_the_cluster() -> None:
+def test_only_the_leader_exports_cluster_wide_metrics() -> None:
     leads = False
     registry = _collector(_view(_eviction(1, "shop", MINUTE)), leads=lambda: leads)
 
@@ -262,7 +262,7 @@ def _oldest(registry: CollectorRegistry) -> dict[tuple[str, str], float]:
     }
 
 
-def test_the_oldest_of_each_namespace() -> None:
+def test_oldest_eviction_age_is_exported_per_namespace() -> None:
     view = _view(
         _eviction(1, "shop", MINUTE),
         _eviction(2, "shop", 3 * MINUTE),
@@ -313,14 +313,14 @@ def test_time_under_a_wait_policy_does_not_make_an_eviction_overdue():
     assert _oldest(registry)[objects.NAMESPACE, "EvictorActive"] == 60
 
 
-def test_a_thousand_namespaces_are_not_a_thousand_series() -> None:
+def test_number_of_oldest_eviction_series_is_capped() -> None:
     view = _view(*(_eviction(n, f"ns-{n}", n * MINUTE) for n in range(1, 1001)))
     shown = _oldest(_collector(view, leads=lambda: True))
     assert len(shown) == MAX_OLDEST
     assert min(shown.values()) == (1001 - MAX_OLDEST) * 60
 
 
-def test_what_is_stored() -> None:
+def test_cached_objects_are_counted_by_resource() -> None:
     view = _view(_eviction(1, "shop", MINUTE))
     pod = objects.pod("p", 1)
     view.pods.replace([build_cache_entry(pod, read_pod(pod))], 1)
@@ -337,7 +337,7 @@ def test_what_is_stored() -> None:
 
 
 @pytest.mark.parametrize(("is_terminating", "counted"), [(False, 1), (True, None)])
-async def test_what_ends_with_its_namespace_is_no_failure(
+async def test_error_in_a_terminating_namespace_is_not_counted_as_a_failure(
     *, is_terminating: bool, counted: float | None
 ) -> None:
     """Namespaces come and go; an alert tells of work that keeps failing."""
@@ -372,7 +372,7 @@ def test_requests_are_counted_by_code_and_timed(code: str) -> None:
     assert shown(f"{PREFIX}api_request_seconds_bucket", {**what, "le": "0.05"}) == 1
 
 
-def test_the_process_tells_of_itself() -> None:
+def test_build_info_and_process_metrics_are_exported() -> None:
     registry = Metrics().registry
     (build,) = (each for each in registry.collect() if each.name == "usher_build_info")
     ((_, labels, value, *_),) = build.samples

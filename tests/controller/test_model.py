@@ -224,5 +224,5 @@ WEIGHTS: Final[dict[Callable[[Lifecycle], None], int]] = {
 
 @settings(max_examples=60, deadline=None)
 @given(st.randoms(use_true_random=False))
-def test_the_laws_hold_whatever_happens(chance: random.Random) -> None:
+def test_invariants_hold_for_random_event_sequences(chance: random.Random) -> None:
     Lifecycle(chance).run()

@@ -60,7 +60,7 @@ def sentence(title: str) -> Callable[[TestT], TestT]:
     return note
 
 
-def test_each_sentence_has_its_tests() -> None:
+def test_each_documented_rate_limit_sentence_has_a_test() -> None:
     assert tuple(_TESTED) == SENTENCES
 
 
@@ -94,14 +94,14 @@ def seconds(found: SimulationResult, zone: Zone = A) -> list[float]:
 
 
 @sentence("one node in ten seconds")
-def test_the_rate_is_a_tenth_of_a_node_per_second_unless_it_is_set() -> None:
+def test_eviction_rate_defaults_to_a_tenth_of_a_node_per_second() -> None:
     assert DEFAULTS.eviction_rate == 0.1
     assert standing((20, 3), (20, 0)) == (NORMAL, 0.1)
     assert assess_zones(cluster((20, 3)), ZoneRateLimits(eviction_rate=2)).zones[A].rate == 2
 
 
 @sentence("one node in ten seconds")
-def test_pods_leave_not_more_than_one_node_in_ten_seconds() -> None:
+def test_at_most_one_node_is_evicted_every_ten_seconds() -> None:
     assert seconds(course(cluster((20, 5)))) == [0, 10, 20, 30, 40]
 
 
@@ -134,7 +134,7 @@ def test_a_node_is_unhealthy_while_its_ready_condition_is_unknown_or_false(
 
 
 @sentence(THE_FRACTION)
-def test_the_fraction_is_of_the_nodes_of_the_zone_that_are_unhealthy_now() -> None:
+def test_unhealthy_fraction_counts_currently_unhealthy_nodes_per_zone() -> None:
     status = assess_zones(cluster((20, 5), (40, 1)))
     assert [zone.unhealthy_fraction for zone in status.zones.values()] == [0.25, 0.025]
     one_after_another = [
@@ -182,7 +182,7 @@ def test_a_zone_is_partially_disrupted_from_55_percent_on(
 
 
 @sentence("reduced from 55 percent on")
-def test_the_threshold_can_be_set() -> None:
+def test_unhealthy_zone_threshold_is_configurable() -> None:
     limits = ZoneRateLimits(unhealthy_zone_threshold=0.3)
     listed = cluster((10, 3), (100, 29))
     assert [zone.state for zone in assess_zones(listed, limits).zones.values()] == [PARTIAL, NORMAL]
@@ -203,14 +203,14 @@ def test_other_zones_of_a_small_cluster_are_not_stopped() -> None:
 
 
 @sentence("else one node in a hundred seconds")
-def test_with_51_nodes_it_is_one_node_in_a_hundred_seconds() -> None:
+def test_cluster_of_51_nodes_uses_the_secondary_rate() -> None:
     assert DEFAULTS.secondary_eviction_rate == 0.01
     assert standing((20, 12), (31, 0)) == (PARTIAL, 0.01)
     assert seconds(course(cluster((20, 12), (31, 0))))[:3] == [0, 100, 200]
 
 
 @sentence("else one node in a hundred seconds")
-def test_the_size_is_that_of_the_cluster_not_of_the_zone() -> None:
+def test_large_cluster_threshold_counts_the_cluster_not_the_zone() -> None:
     assert standing((5, 3), (100, 0)) == (PARTIAL, 0.01)
     assert standing((5, 3), (100, 100)) == (PARTIAL, 0.01)
 
@@ -238,7 +238,7 @@ def test_a_zone_that_is_cut_off_does_not_slow_down_the_others() -> None:
 
 @sentence("without several zones there is only the cluster")
 @pytest.mark.parametrize("zone", [A, Zone(), Zone("eu-1")], ids=["one", "no-labels", "no-zone"])
-def test_without_several_zones_the_fraction_of_the_cluster_counts(zone: Zone) -> None:
+def test_single_zone_cluster_uses_the_unhealthy_fraction_of_the_cluster(zone: Zone) -> None:
     status = {
         (total, unhealthy): assess_zones(nodes(zone, total, unhealthy)).zones[zone]
         for total, unhealthy in ((100, 54), (100, 55), (50, 28), (100, 100))
@@ -252,7 +252,7 @@ def test_without_several_zones_the_fraction_of_the_cluster_counts(zone: Zone) ->
 
 
 @sentence("what a failed zone has run can move to healthy ones")
-def test_all_nodes_of_a_failed_zone_have_their_turns_while_another_is_healthy() -> None:
+def test_all_nodes_of_a_failed_zone_are_evicted_while_another_zone_is_healthy() -> None:
     found = course(cluster((30, 30), (30, 0)))
     assert {turn.node for turn in found.departures} == {node.name for node in nodes(A, 30)}
     assert found.waiting == {A: 0, B: 0}
@@ -276,7 +276,7 @@ def test_the_cluster_is_down_when_no_zone_has_a_healthy_node(zones: list[tuple[i
 
 
 @sentence("the corner case: no zone has a healthy node")
-def test_one_healthy_node_anywhere_makes_the_difference() -> None:
+def test_cluster_is_not_down_while_one_node_is_healthy() -> None:
     assert not assess_zones(cluster((20, 20), (5, 4))).is_down
 
 
@@ -341,7 +341,7 @@ THE_TAINTS: Final = "the node controller sets the taints"
 
 @sentence(THE_TAINTS)
 @pytest.mark.parametrize(("ready", "key"), [("Unknown", UNREACHABLE), ("False", NOT_READY)])
-def test_seconds_count_from_the_taint_that_goes_with_the_problem(ready: str, key: str) -> None:
+def test_toleration_seconds_count_from_the_matching_taint(ready: str, key: str) -> None:
     added = START + 7 * SECOND
     taint = {"key": key, "effect": "NoExecute", "timeAdded": format_time(added)}
     node = served(ready, taint)
@@ -352,7 +352,7 @@ SCHEDULER: Final = "and so keeps the scheduler away"
 
 
 @sentence(SCHEDULER)
-def test_nothing_but_requests_is_written_and_no_node_is_touched() -> None:
+def test_node_health_writes_only_eviction_requests() -> None:
     """Taints, and with them the scheduler, stay with the node controller."""
     listed = [pod("a-000", number) for number in range(3)]
     plan = plan_node_health(snapshot(nodes(A, 9, 1), listed), START)

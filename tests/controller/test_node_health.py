@@ -41,7 +41,7 @@ def asked(plan: NodeHealthPlan) -> list[str]:
 # --- the reference, as far as it is about pods --------------------------------------------------
 
 
-def test_not_pods_from_more_than_one_node_in_10_seconds() -> None:
+def test_at_most_one_node_is_evicted_every_10_seconds() -> None:
     seen = snapshot(nodes(A, 20, 3))
     first = plan_node_health(seen, START)
     assert asked(first) == ["a-000-pod-0"]
@@ -54,17 +54,17 @@ def test_not_pods_from_more_than_one_node_in_10_seconds() -> None:
     assert asked(plan_node_health(seen, START + 10 * SECOND)) == ["a-001-pod-0"]
 
 
-def test_all_pods_of_a_node_in_one_turn() -> None:
+def test_all_pods_of_a_node_are_requested_together() -> None:
     pods = [pod("a-000", number) for number in range(30)]
     assert len(asked(plan_node_health(snapshot(nodes(A, 9, 1), pods), START))) == 30
 
 
-def test_one_node_in_each_zone() -> None:
+def test_each_zone_evicts_one_node_at_a_time() -> None:
     seen = snapshot([*nodes(A, 20, 2), *nodes(B, 20, 2), *nodes(C, 20)])
     assert asked(plan_node_health(seen, START)) == ["a-000-pod-0", "b-000-pod-0"]
 
 
-def test_nothing_while_all_zones_are_down_and_what_was_asked_is_taken_back() -> None:
+def test_requests_are_withdrawn_while_all_zones_are_down() -> None:
     seen = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 3)], requests=[request(pod("a-000"))])
     plan = plan_node_health(seen, START)
     assert (asked(plan), plan.requeue_after) == ([], None)
@@ -110,7 +110,7 @@ def test_a_node_waits_from_when_its_first_pod_is_due() -> None:
     )
 
 
-def test_a_node_of_unknown_age_is_left_alone() -> None:
+def test_node_with_unknown_failure_time_is_not_evicted() -> None:
     seen = snapshot([Node("a", A, Health.UNREACHABLE), *nodes(A, 9)])
     assert asked(plan_node_health(seen, START)) == []
 
@@ -156,7 +156,9 @@ SECONDS: Final = {"tolerationSeconds": 300}
         ([NOT_READY | {"tolerationSeconds": 2**62}], (None, 0)),
     ],
 )
-def test_tolerations(tolerations: list[dict[str, Any]], wanted: tuple[float | None, ...]) -> None:
+def test_tolerations_set_the_delay_for_not_ready_and_unreachable(
+    tolerations: list[dict[str, Any]], wanted: tuple[float | None, ...]
+) -> None:
     assert tolerating(*tolerations) == wanted
 
 
@@ -175,12 +177,12 @@ DAEMON: Final = {"kind": "DaemonSet", "name": "d", "controller": True}
     ],
     ids=str,
 )
-def test_pods_that_stay(stays: dict[str, Any]) -> None:
+def test_exempt_pods_such_as_mirror_and_daemon_pods_are_never_due(stays: dict[str, Any]) -> None:
     found = read(**stays)
     assert (found.not_ready, found.unreachable) == (None, None)
 
 
-def test_an_owner_that_is_no_controller_does_not_matter() -> None:
+def test_daemon_set_owner_that_is_not_the_controller_does_not_exempt_a_pod() -> None:
     assert read(metadata={"ownerReferences": [DAEMON | {"controller": False}]}).not_ready == AT_ONCE
 
 
@@ -207,7 +209,9 @@ POD: Final = pod("a-000")
         ({"is_deleted": True, "is_evicted": True, "is_done": True}, 1, "keep"),
     ],
 )
-def test_what_becomes_of_a_request(state: dict[str, bool], unhealthy: int, wanted: str) -> None:
+def test_request_is_kept_withdrawn_or_deleted_by_its_state_and_node_health(
+    state: dict[str, bool], unhealthy: int, wanted: str
+) -> None:
     own = request(POD, **state)
     plan = plan_node_health(snapshot(nodes(A, 9, unhealthy), [POD], [own]), START)
     assert asked(plan) == []
@@ -220,13 +224,13 @@ def test_a_request_for_a_pod_that_is_gone_is_deleted() -> None:
     assert plan_node_health(snapshot(nodes(A, 9, 1), [], [own]), START).deletions == (own.key,)
 
 
-def test_a_node_that_is_gone_has_not_recovered() -> None:
+def test_request_is_kept_when_its_node_is_deleted() -> None:
     lost = pod("gone")
     plan = plan_node_health(snapshot(nodes(A, 9), [lost], [request(lost)]), START)
     assert (plan.withdrawals, plan.deletions) == ((), ())
 
 
-def test_nothing_is_known_yet_and_nothing_is_taken_back() -> None:
+def test_request_is_kept_while_no_nodes_are_known() -> None:
     plan = plan_node_health(snapshot([], [POD], [request(POD)]), START)
     assert (plan.withdrawals, plan.deletions, plan.requeue_after) == ((), (), None)
 
@@ -245,7 +249,9 @@ def test_nothing_is_known_yet_and_nothing_is_taken_back() -> None:
         ),
     ],
 )
-def test_requests_as_the_api_serves_them(conditions: list[Any], wanted: dict[str, bool]) -> None:
+def test_request_state_is_read_from_its_conditions(
+    conditions: list[Any], wanted: dict[str, bool]
+) -> None:
     target = {"pod": {"name": "p", "uid": objects.uid(1)}}
     document = objects.request("r", target, 2, "2026-07-01T12:00:00Z", REQUESTER, "Eviction")
     document["status"] = {"observedGeneration": 1, "conditions": conditions}
@@ -277,12 +283,12 @@ def test_every_write_is_admitted_by_our_own_rules() -> None:
     assert creation.key == Key("default", f"node-health-{objects.uid(1)}")
 
 
-def test_the_default_requester() -> None:
+def test_requester_defaults_to_the_node_health_controller() -> None:
     (write,) = writes(plan_node_health(snapshot(nodes(A, 9, 1)), START))
     assert write.apply["spec"]["requester"] == "node-health.usher.dev/controller"
 
 
-def test_a_refused_request_holds_up_nobody() -> None:
+def test_node_with_refused_requests_does_not_block_other_nodes() -> None:
     """What is asked for the first node never comes to be; the second has its turn all the same."""
     seen, now, turns = snapshot(nodes(A, 9, 2)), START, []
     for _ in range(4):
@@ -292,7 +298,7 @@ def test_a_refused_request_holds_up_nobody() -> None:
     assert turns == ["a-000", "a-001", "a-000", "a-001"]
 
 
-def test_a_node_keeps_its_place_when_it_moves() -> None:
+def test_node_keeps_its_queue_position_when_it_changes_zone() -> None:
     late = nodes(B, 9, 2, since=START + MINUTE)
     (early,) = nodes(A, 1, 1)
     moved = replace(early, zone=B)

@@ -190,7 +190,9 @@ def _rates(document: Any) -> list[tuple[str, float]]:
 
 @settings(max_examples=500)
 @given(STEPS, LIMITS)
-def test_never_more_than_the_rate_in_any_window(steps: list[Step], limits: ZoneRateLimits) -> None:
+def test_evictions_never_exceed_the_rate_in_any_window(
+    steps: list[Step], limits: ZoneRateLimits
+) -> None:
     """One node, and as many as the rates in force have added up to between the first and the last.
 
     Leaders die before, between and after storing and writing; some know nothing, and the clocks of
@@ -217,7 +219,7 @@ def _check_windows(world: World, zone: Zone) -> None:
 
 
 @given(st.floats(0, 1), st.floats(0, 1), st.floats(0, 1), st.floats(0.01, 2), LIMITS)
-def test_a_leader_whose_clock_is_ahead_of_the_last_one_s_keeps_the_rate(
+def test_rate_limit_holds_when_the_new_leaders_clock_is_ahead(
     first: float, second: float, taken_over: float, looks: float, limits: ZoneRateLimits
 ) -> None:
     """Whenever it takes over after a turn, and however often it looks; as far ahead as can be."""
@@ -240,7 +242,7 @@ def test_a_leader_whose_clock_is_ahead_of_the_last_one_s_keeps_the_rate(
 
 
 @given(st.floats(0, 10**7), st.integers(2, 30), st.floats(0, 20), LIMITS)
-def test_after_a_long_idle_time_one_node_and_then_the_rate(
+def test_long_idle_time_allows_no_burst(
     idle: float, failing: int, ticks: float, limits: ZoneRateLimits
 ) -> None:
     """However long nothing had to be done, and however often it is looked."""
@@ -267,7 +269,7 @@ def test_after_a_long_idle_time_one_node_and_then_the_rate(
 
 
 @given(st.integers(1, 40), LIMITS, st.sampled_from([0.0, CAPACITY]))
-def test_who_looks_when_the_plan_says_so_evicts_at_the_full_rate(
+def test_following_requeue_delays_reaches_the_full_rate(
     failing: int, limits: ZoneRateLimits, budget: float
 ) -> None:
     """The limit is reached as well: no wait is longer than it has to be."""
@@ -309,7 +311,7 @@ def test_never_an_eviction_when_all_zones_are_down(
 
 
 @given(STEPS, LIMITS)
-def test_turns_are_of_unhealthy_nodes_where_there_is_a_rate(
+def test_only_unhealthy_nodes_in_zones_with_a_positive_rate_are_evicted(
     steps: list[Step], limits: ZoneRateLimits
 ) -> None:
     world = World(limits)
@@ -342,7 +344,7 @@ def test_requests_of_a_recovered_node_are_withdrawn(
 
 
 @given(STEPS)
-def test_when_everything_is_healthy_again_nothing_is_left(steps: list[Step]) -> None:
+def test_no_request_remains_after_all_nodes_recover(steps: list[Step]) -> None:
     world = World()
     for step in steps:
         world.follow(step)
@@ -357,7 +359,7 @@ def test_when_everything_is_healthy_again_nothing_is_left(steps: list[Step]) -> 
 
 
 @given(STEPS, st.sets(st.sampled_from(NAMES)), LIMITS)
-def test_nobody_has_a_second_turn_while_another_waits_for_the_first(
+def test_no_node_is_served_twice_while_another_waits(
     steps: list[Step], refused: set[str], limits: ZoneRateLimits
 ) -> None:
     """Not even nodes for which no request ever comes to be, because the API server refuses it.
@@ -387,7 +389,7 @@ def test_nobody_has_a_second_turn_while_another_waits_for_the_first(
 
 
 @given(st.permutations(range(12)), st.integers(1, 11))
-def test_the_order_is_that_of_the_failures(order: list[int], late: int) -> None:
+def test_nodes_are_evicted_in_order_of_failure(order: list[int], late: int) -> None:
     """Whatever the names are, and also for those that fail while others wait."""
     listed = {
         f"a-{name:03}": Node(f"a-{name:03}", A, Health.UNREACHABLE, START + place * SECOND)
@@ -417,7 +419,9 @@ def test_the_order_is_that_of_the_failures(order: list[int], late: int) -> None:
 
 
 @given(STEPS, LIMITS, st.integers(-(10**8), 10**8))
-def test_only_spans_count(steps: list[Step], limits: ZoneRateLimits, seconds: int) -> None:
+def test_plans_do_not_depend_on_absolute_time(
+    steps: list[Step], limits: ZoneRateLimits, seconds: int
+) -> None:
     world, later = World(limits), World(limits, now=START + seconds * SECOND)
     for step in steps:
         plan, shifted = world.follow(step), later.follow(step)
@@ -442,7 +446,7 @@ SIGNS: Final[dict[str, Callable[[NodeHealthPlan, ZoneRateLimits], Any]]] = {
 
 
 @pytest.mark.parametrize("sign", SIGNS)
-def test_laws_are_about_something(sign: str) -> None:
+def test_generated_scenarios_include_evictions_withdrawals_and_outages(sign: str) -> None:
     """The worlds above do evict, withdraw, go down and come back."""
 
     def shows(example: tuple[list[Step], ZoneRateLimits]) -> bool:

@@ -85,7 +85,7 @@ def check_rate(world: World, rate: float) -> None:
 # --- one thing at a time ------------------------------------------------------------------------
 
 
-def test_the_first_node_has_its_turn_after_10_seconds() -> None:
+def test_first_node_is_evicted_after_10_seconds() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     lead(world, 9.5)
@@ -99,7 +99,7 @@ def test_the_first_node_has_its_turn_after_10_seconds() -> None:
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 1
 
 
-def test_a_recovered_node_takes_its_requests_back() -> None:
+def test_requests_of_a_recovered_node_are_withdrawn_and_deleted() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
@@ -146,7 +146,7 @@ def test_a_dry_run_only_logs() -> None:
 
 
 @pytest.mark.parametrize("leaders", [1, 2, 3])
-def test_after_a_total_outage_everybodys_grace_starts_anew(leaders: int) -> None:
+def test_toleration_periods_restart_after_a_total_outage(leaders: int) -> None:
     """Whoever leads then: one that saw it end, one that did not, one that saw nothing of it."""
     world = World()
     world.pods = {uid: replace(each, unreachable=GRACE) for uid, each in world.pods.items()}
@@ -169,7 +169,7 @@ def test_after_a_total_outage_everybodys_grace_starts_anew(leaders: int) -> None
     assert min(each.time for each in world.arrivals) >= back + GRACE
 
 
-def test_no_turn_on_old_news() -> None:
+def test_no_node_is_evicted_while_the_informer_is_not_ready() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
@@ -182,7 +182,7 @@ def test_no_turn_on_old_news() -> None:
     assert {each.node for each in world.arrivals} == {"n0"}
 
 
-def test_no_turn_of_a_node_that_has_recovered_unseen() -> None:
+def test_recovered_node_is_not_evicted_when_the_watch_is_stale() -> None:
     """The watch is silent, and nobody has noticed."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
@@ -195,7 +195,7 @@ def test_no_turn_of_a_node_that_has_recovered_unseen() -> None:
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 1
 
 
-def test_no_turn_of_a_node_that_is_gone_unseen() -> None:
+def test_deleted_node_is_not_evicted_when_the_watch_is_stale() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n1")
     with virtual(world):
@@ -209,7 +209,7 @@ def test_no_turn_of_a_node_that_is_gone_unseen() -> None:
     assert {each.node for each in world.arrivals} == {"n0", "n1"}
 
 
-def test_no_turn_while_nodes_can_not_be_looked_at() -> None:
+def test_no_node_is_evicted_while_nodes_cannot_be_read() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
@@ -229,7 +229,7 @@ def test_no_turn_while_nodes_can_not_be_looked_at() -> None:
     assert {each.node for each in world.arrivals} == {"n0"}
 
 
-def test_a_dry_run_looks_as_well() -> None:
+def test_dry_run_also_rereads_the_node_before_counting_it() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
@@ -240,7 +240,7 @@ def test_a_dry_run_looks_as_well() -> None:
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 0
 
 
-def test_no_turn_without_the_lease() -> None:
+def test_no_request_is_sent_until_the_spent_token_is_saved_in_the_lease() -> None:
     """The token must be known to be spent before the first request is sent."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
@@ -262,7 +262,9 @@ def test_no_turn_without_the_lease() -> None:
     [each for each in FAILURES if isinstance(each, Rejected | Forbidden)],
     ids=repr,
 )
-def test_a_refused_request_holds_up_nobody_and_is_left_alone(failure: ClusterFailure) -> None:
+def test_refused_request_blocks_no_other_and_is_retried_after_five_minutes(
+    failure: ClusterFailure,
+) -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
     attempts: list[float] = []
@@ -287,7 +289,7 @@ def test_a_refused_request_holds_up_nobody_and_is_left_alone(failure: ClusterFai
     assert len(world.requests) == 2 * PODS_OF_A_NODE
 
 
-def test_what_could_not_be_sent_is_tried_again_in_the_same_turn() -> None:
+def test_throttled_request_is_retried_without_a_new_token() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     fates = iter([None] * 2 + [TooManyRequests("later")] * 4)
@@ -300,7 +302,7 @@ def test_what_could_not_be_sent_is_tried_again_in_the_same_turn() -> None:
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 1
 
 
-def test_what_is_left_over_of_a_turn_does_not_come_with_the_next_one() -> None:
+def test_delayed_requests_do_not_exceed_the_rate_with_the_next_node() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
     with virtual(world):
@@ -319,7 +321,7 @@ def test_what_is_left_over_of_a_turn_does_not_come_with_the_next_one() -> None:
 
 
 @pytest.mark.parametrize("failure", [Unreachable("no answer"), ServerFailure("broken")], ids=repr)
-def test_a_request_that_may_have_arrived_counts(failure: ClusterFailure) -> None:
+def test_request_with_a_lost_response_counts_toward_the_rate(failure: ClusterFailure) -> None:
     """It takes long to arrive, and its answer is lost."""
     world = World()
     world.pods = {
@@ -336,7 +338,7 @@ def test_a_request_that_may_have_arrived_counts(failure: ClusterFailure) -> None
     check_rate(world, EVICTION_RATE)
 
 
-def test_a_name_that_is_taken_holds_up_nobody() -> None:
+def test_foreign_request_with_the_same_name_is_kept_and_blocks_nothing() -> None:
     """Somebody else's request stands where ours should: it is left alone, and so is the pod."""
     world = World()
     taken = f"node-health-{uid(0)}"
@@ -370,7 +372,7 @@ def test_a_node_that_recovers_while_requests_wait_is_left_alone() -> None:
     assert world.arrivals == []
 
 
-def test_a_zone_saves_up_nothing_while_requests_wait_to_be_sent() -> None:
+def test_zone_earns_no_tokens_while_requests_wait_to_be_sent() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
@@ -394,7 +396,7 @@ def test_a_zone_saves_up_nothing_while_requests_wait_to_be_sent() -> None:
         assert plan.budgets[A].tokens == pytest.approx(0.5)
 
 
-def test_budgets_that_can_not_be_read_are_none() -> None:
+def test_unreadable_stored_buckets_start_empty() -> None:
     world = World()
     world.budgets = "{"
     world.turn(Health.UNREACHABLE, "n0")
@@ -402,7 +404,7 @@ def test_budgets_that_can_not_be_read_are_none() -> None:
     assert world.arrivals == []
 
 
-def test_a_new_leader_goes_on_where_the_last_one_stopped() -> None:
+def test_new_leader_continues_with_the_stored_tokens() -> None:
     """It does not wait anew, which matters where leaders change often."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
@@ -411,7 +413,7 @@ def test_a_new_leader_goes_on_where_the_last_one_stopped() -> None:
     assert {each.node for each in world.arrivals} == {"n0"}
 
 
-def test_what_a_killed_leader_has_spent_is_spent() -> None:
+def test_token_spent_by_a_killed_leader_stays_spent() -> None:
     """It dies with the first answer; the next one does not begin with another node."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
@@ -506,7 +508,7 @@ class Course:
 @pytest.mark.scaled
 @settings(max_examples=count(300, in_ci=100))
 @given(st.sampled_from(RATES), OUTAGES, STEPS, FATES, LATENCIES)
-def test_laws(
+def test_invariants_hold_under_random_failures_and_crashes(
     rate: float,
     failed: list[str],
     steps: list[dict[str, Any]],

@@ -68,7 +68,9 @@ def due(node: Node, only: NodePod) -> timedelta | None:
         ([{"key": KEY, "operator": "Exists", "tolerationSeconds": -5}], 0),
     ],
 )
-def test_the_toleration_decides(tolerations: list[Any], seconds: int | None) -> None:
+def test_toleration_sets_when_a_pod_on_a_tainted_node_is_due(
+    tolerations: list[Any], seconds: int | None
+) -> None:
     wanted = None if seconds is None else seconds * SECOND
     assert due(tainted(TAINT), served(*tolerations)) == wanted
 
@@ -83,12 +85,12 @@ def test_the_toleration_decides(tolerations: list[Any], seconds: int | None) -> 
         ("Gt", "x", False),
     ],
 )
-def test_numbers_are_compared(operator: str, value: str, *, matches: bool) -> None:
+def test_gt_and_lt_tolerations_compare_numbers(operator: str, value: str, *, matches: bool) -> None:
     """The taint has 7."""
     assert CompactToleration(KEY, operator, value, None).matches(KEY, "7") == matches
 
 
-def test_of_several_taints_the_first_that_is_over_counts() -> None:
+def test_earliest_expiring_of_several_taints_applies() -> None:
     only = served({"key": KEY, "operator": "Exists", "tolerationSeconds": 300})
     assert due(tainted(TAINT), only) == 300 * SECOND
     assert due(tainted(TAINT, OTHER), only) == 100 * SECOND
@@ -112,11 +114,11 @@ def test_of_several_taints_the_first_that_is_over_counts() -> None:
         },
     ],
 )
-def test_pods_that_belong_to_their_node_or_are_leaving_stay(metadata: dict[str, Any]) -> None:
+def test_terminating_mirror_and_daemon_pods_are_not_evicted(metadata: dict[str, Any]) -> None:
     assert due(tainted(TAINT), served(**metadata)) is None
 
 
-def test_no_rate_limits_them() -> None:
+def test_taint_evictions_are_not_rate_limited() -> None:
     """Whoever has set the taints has chosen the pace; budgets of zones are for judging health."""
     listed = [tainted(TAINT, of=node) for node in nodes(A, 20, 5)]
     seen = snapshot(listed, budgets={})
@@ -125,14 +127,14 @@ def test_no_rate_limits_them() -> None:
     assert (found.turns, found.budgets[A].tokens) == ((), 0)
 
 
-def test_one_request_for_both_reasons() -> None:
+def test_tainted_and_unhealthy_node_is_evicted_once() -> None:
     failed = tainted(TAINT, of=nodes(A, 1, 1)[0])
     found = plan_node_health(snapshot([failed, *nodes(A, 9)[1:]]), START)
     assert [turn.node.name for turn in found.tainted] == ["a-000"]
     assert found.turns == ()
 
 
-def test_nothing_in_a_total_outage() -> None:
+def test_taint_evictions_are_withdrawn_in_a_total_outage() -> None:
     listed = [tainted(TAINT, of=node) for node in nodes(A, 3, 3)]
     asked = request(pod("a-000"))
     found = plan_node_health(snapshot(listed, requests=[asked]), START)
@@ -164,12 +166,12 @@ def test_a_pod_that_tolerates_the_failure_stays_when_the_taint_goes() -> None:
     assert len(plan(failed, only, requests=[request(only)]).withdrawals) == 1
 
 
-def test_what_is_leaving_for_a_taint_goes_on_leaving() -> None:
+def test_request_of_a_terminating_pod_on_a_tainted_node_is_kept() -> None:
     leaving = served(deletionTimestamp="2026-07-01T12:00:00Z")
     assert plan(tainted(TAINT), leaving, requests=[request(leaving)]).withdrawals == ()
 
 
-def test_the_simulation_has_them() -> None:
+def test_simulation_includes_tainted_nodes() -> None:
     listed = [tainted(TAINT, of=node) if node.name == "a-003" else node for node in nodes(A, 9)]
     failure = NodeChange(START + 5 * SECOND, ("a-001",), Health.UNREACHABLE)
     found = simulate(snapshot(listed, budgets={}), [failure], START, timedelta(hours=1))
@@ -179,7 +181,7 @@ def test_the_simulation_has_them() -> None:
 # --- carried out --------------------------------------------------------------------------------
 
 
-def test_all_tainted_nodes_at_once_and_no_budget_is_touched() -> None:
+def test_tainted_nodes_are_evicted_at_once_without_spending_tokens() -> None:
     world = World()
     for name in ("n0", "n2", "n4"):
         world.nodes[name] = tainted(TAINT, of=world.nodes[name])
@@ -195,7 +197,7 @@ def test_all_tainted_nodes_at_once_and_no_budget_is_touched() -> None:
     assert leader.events == ["EvictingPods"] * 4
 
 
-def test_what_could_not_be_sent_is_told_once_and_tried_again() -> None:
+def test_throttled_requests_are_retried_with_a_single_event() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
     with virtual(world):
@@ -215,7 +217,7 @@ def test_what_could_not_be_sent_is_told_once_and_tried_again() -> None:
     assert leader.events == ["EvictingPods"]
 
 
-def test_taints_that_go_take_their_requests_back() -> None:
+def test_removing_the_taint_withdraws_the_requests() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
     with virtual(world):
@@ -227,7 +229,7 @@ def test_taints_that_go_take_their_requests_back() -> None:
     assert leader.events == ["EvictingPods", "EvictionsWithdrawn"]
 
 
-def test_no_request_for_a_taint_that_is_gone_unseen() -> None:
+def test_removed_taint_causes_no_request_when_the_watch_is_stale() -> None:
     world = World()
     healthy = world.nodes["n0"]
     world.nodes["n0"] = tainted(TAINT, of=healthy)
@@ -239,7 +241,7 @@ def test_no_request_for_a_taint_that_is_gone_unseen() -> None:
     assert world.arrivals == []
 
 
-def test_a_dry_run_tells_of_them_once() -> None:
+def test_dry_run_counts_tainted_pods_once() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
     with virtual(world):
@@ -249,7 +251,7 @@ def test_a_dry_run_tells_of_them_once() -> None:
     assert world.requests == {}
 
 
-def test_keys_of_pods() -> None:
+def test_default_tolerations_are_not_stored_per_pod() -> None:
     """Default tolerations cost nothing: they are about the two taints that are treated apart."""
     one = served({"key": "node.kubernetes.io/unreachable", "operator": "Exists"})
     assert (one.tolerances, one.key) == ((), Key("default", "p"))

@@ -37,7 +37,7 @@ def plan(
 
 @pytest.mark.parametrize("has_responders", [False, True])
 @pytest.mark.parametrize("grace", [AT_ONCE, 100 * SECOND, GRACE])
-def test_only_pods_with_responders_are_asked_earlier(
+def test_only_pods_with_responders_are_requested_early(
     grace: timedelta, *, has_responders: bool
 ) -> None:
     only = replace(pod(NAME, 0, grace), has_responders=has_responders)
@@ -50,18 +50,18 @@ def test_only_pods_with_responders_are_asked_earlier(
     assert turn.pods == (only,)
 
 
-def test_who_tolerates_for_ever_is_not_asked() -> None:
+def test_pod_with_an_unlimited_toleration_is_not_requested() -> None:
     only = replace(pod(NAME, 0, None), has_responders=True)
     assert plan([only], GRACE, LEAD).turns == ()
 
 
-def test_others_on_the_node_wait_for_their_own_time() -> None:
+def test_pods_without_responders_on_the_same_node_are_not_requested_early() -> None:
     early, late = replace(pod(NAME, 0, GRACE), has_responders=True), pod(NAME, 1, GRACE)
     (turn,) = plan([early, late], 60 * SECOND, LEAD).turns
     assert turn.pods == (early,)
 
 
-def test_the_lead_counts_for_other_taints() -> None:
+def test_lead_time_applies_to_custom_taints() -> None:
     tolerations = [{"operator": "Exists", "tolerationSeconds": 300}]
     document = {
         "metadata": {"name": "p", "namespace": "d", "uid": "u"},
@@ -82,7 +82,7 @@ def test_the_lead_counts_for_other_taints() -> None:
     ("mode", "field", "annotation"),
     [(ApiMode.AUTO, True, True), (ApiMode.NATIVE, True, False), (ApiMode.CRD, False, True)],
 )
-def test_responders_count_where_they_are_listed(
+def test_api_mode_decides_whether_field_or_annotation_declares_responders(
     mode: ApiMode, *, field: bool, annotation: bool
 ) -> None:
     responders = [{"name": "a.io/b", "priority": 1}]
@@ -127,11 +127,11 @@ def test_without_a_deadline_nothing_is_overdue() -> None:
     "own",
     [asked(wants_eviction=False), asked(is_deleted=True), asked(is_evicted=True, is_done=True)],
 )
-def test_nobody_asks_for_it_any_more(own: NodeHealthRequest) -> None:
+def test_withdrawn_deleted_or_finished_request_is_not_overdue(own: NodeHealthRequest) -> None:
     assert not overdue(own)
 
 
-def test_what_is_being_deleted_is_left_alone() -> None:
+def test_terminating_pod_is_not_overdue() -> None:
     leaving = replace(POD, not_ready=None, unreachable=None, stays=True)
     found = plan([leaving], HOUR, DEADLINE, requests=[asked()])
     assert (found.overdue, found.oldest) == ((), None)
@@ -148,11 +148,11 @@ def test_what_is_being_deleted_is_left_alone() -> None:
     ],
     ids=["healthy", "outage", "stopped", "tainted", "gone"],
 )
-def test_only_nodes_that_are_down_where_evictions_are_not_stopped(listed: list[Node]) -> None:
+def test_pod_is_overdue_only_on_a_failed_node_in_a_zone_that_evicts(listed: list[Node]) -> None:
     assert not overdue(asked(), listed=listed)
 
 
-def test_the_oldest_counts_whose_pod_is_there() -> None:
+def test_oldest_request_ignores_requests_of_deleted_pods() -> None:
     others = [pod(NAME, 1), pod(NAME, 2)]
     gone = replace(request(pod(NAME, 3)), created=START - HOUR)
     requests = [asked(), *(replace(request(each), created=START + HOUR) for each in others), gone]
@@ -181,7 +181,7 @@ def test_overdue_pods_are_deleted_once() -> None:
     assert leader.events.count("DeletedOverdue") == len(leader.deleted)
 
 
-def test_no_pod_is_deleted_whose_node_has_recovered_unseen() -> None:
+def test_no_pod_of_a_recovered_node_is_deleted_when_the_watch_is_stale() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
@@ -194,7 +194,7 @@ def test_no_pod_is_deleted_whose_node_has_recovered_unseen() -> None:
     assert world.wanted() == set()
 
 
-def test_no_pod_is_deleted_while_nodes_can_not_be_looked_at() -> None:
+def test_no_pod_is_deleted_while_nodes_cannot_be_read() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):
@@ -212,7 +212,7 @@ def test_no_pod_is_deleted_while_nodes_can_not_be_looked_at() -> None:
     assert set(leader.deleted) == set(names("n0"))
 
 
-def test_a_missing_right_holds_up_nothing_else() -> None:
+def test_missing_delete_permission_does_not_block_requests() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual(world):

@@ -56,7 +56,7 @@ def test_pods_are_found_by_their_nodes() -> None:
     assert view.node_of_pod(POD.uid) is None
 
 
-def test_only_what_concerns_failed_nodes_and_requests_calls_for_a_plan() -> None:
+def test_only_changes_on_failed_nodes_or_of_requests_trigger_a_plan() -> None:
     changed = replace(POD, unreachable=None)
     change = Change(pod_entry(POD), pod_entry(changed))
     assert not seen().update_pod(change)
@@ -67,7 +67,7 @@ def test_only_what_concerns_failed_nodes_and_requests_calls_for_a_plan() -> None
     assert not view.update_pod(Change(pod_entry(changed), pod_entry(changed, 2)))
 
 
-def test_own_requests_have_the_requester_and_the_name() -> None:
+def test_own_requests_are_recognized_by_requester_and_name() -> None:
     view = seen()
     entry = request_entry(request_name(POD.uid))
     view.update_request(Change(None, entry))
@@ -80,13 +80,13 @@ def test_own_requests_have_the_requester_and_the_name() -> None:
     assert view.requests() == {}
 
 
-def test_a_request_in_another_namespace_stands_for_nobody() -> None:
+def test_request_in_another_namespace_is_ignored() -> None:
     view = seen()
     view.update_request(Change(None, request_entry(request_name(POD.uid), namespace="elsewhere")))
     assert view.requests() == {}
 
 
-def test_a_node_can_be_pointed_at_while_it_is_there() -> None:
+def test_node_reference_exists_until_the_node_is_deleted() -> None:
     view = seen()
     assert view.node_reference("a-000") == {
         "apiVersion": "v1",
@@ -101,7 +101,7 @@ def test_a_node_can_be_pointed_at_while_it_is_there() -> None:
     assert list(view.nodes) == ["a-001"]
 
 
-def test_nodes_are_cut_down() -> None:
+def test_cached_node_keeps_only_zone_health_and_failure_time() -> None:
     document: Document = {
         "metadata": {
             "name": "n",
@@ -125,7 +125,7 @@ def test_nodes_are_cut_down() -> None:
     assert read_node(document) == Node("n", A, Health.UNREACHABLE, START)
 
 
-def test_pods_keep_what_counts_for_both() -> None:
+def test_cached_pod_keeps_the_fields_for_evictions_and_node_health() -> None:
     document = objects.pod("p", 1)
     document["spec"]["nodeName"] = "n"
     known = read_pod_on_node(document)
@@ -145,7 +145,7 @@ def shown(collector: ZoneCollector) -> list[str]:
     return [line.removeprefix(prefix) for line in lines if line.startswith(prefix)]
 
 
-def test_zones_are_shown_as_of_the_last_plan() -> None:
+def test_zone_metrics_reflect_the_last_plan() -> None:
     plan = plan_node_health(snapshot([*nodes(A, 20, 12), *nodes(Zone(), 20)]), START)
     lines = shown(ZoneCollector(lambda: plan, lambda: START))
     labels = '{region="eu-1",zone="a"}'
@@ -163,12 +163,12 @@ def test_zones_are_shown_as_of_the_last_plan() -> None:
     assert "cluster_down 0.0" in lines
 
 
-def test_a_standby_shows_none() -> None:
+def test_standby_exports_no_zone_metrics() -> None:
     assert shown(ZoneCollector(lambda: None, lambda: START)) == []
 
 
 @pytest.mark.parametrize("zones", [[A], [A, B]])
-def test_a_cluster_that_is_down_is_shown(zones: list[Zone]) -> None:
+def test_total_outage_sets_the_cluster_down_metric(zones: list[Zone]) -> None:
     listed = [node for zone in zones for node in nodes(zone, 3, 3)]
     plan = plan_node_health(snapshot(listed), START)
     assert "cluster_down 1.0" in shown(ZoneCollector(lambda: plan, lambda: START))
@@ -186,7 +186,7 @@ def turned(view: NodeHealthIndex, health: Health, seconds: int, identity: str = 
     return view.nodes[node.name]
 
 
-def test_a_node_is_down_since_it_was_ready_last() -> None:
+def test_failure_time_is_kept_between_not_ready_and_unreachable() -> None:
     view = NodeHealthIndex(REQUESTER)
     states = [Health.READY, Health.UNREACHABLE, Health.NOT_READY, Health.UNREACHABLE]
     nodes = [turned(view, health, 240 * number) for number, health in enumerate(states)]
@@ -195,20 +195,20 @@ def test_a_node_is_down_since_it_was_ready_last() -> None:
     assert turned(view, Health.NOT_READY, 1200).since == START + 1200 * SECOND
 
 
-def test_a_node_that_was_not_seen_to_be_ready_may_have_been() -> None:
+def test_later_transition_to_the_same_state_resets_the_failure_time() -> None:
     """The same state, entered later: something was missed in between."""
     view = NodeHealthIndex(REQUESTER)
     turned(view, Health.UNREACHABLE, 0)
     assert turned(view, Health.UNREACHABLE, 240).since == START + 240 * SECOND
 
 
-def test_a_namesake_is_another_node() -> None:
+def test_recreated_node_gets_a_new_failure_time() -> None:
     view = NodeHealthIndex(REQUESTER)
     turned(view, Health.UNREACHABLE, 0)
     assert turned(view, Health.NOT_READY, 240, uid(51)).since == START + 240 * SECOND
 
 
-def test_of_a_node_without_times_the_first_known_one_counts() -> None:
+def test_node_without_a_failure_time_uses_the_first_known_one() -> None:
     unknown = Node("n", A, Health.UNREACHABLE)
     known = Node("n", A, Health.NOT_READY, START)
     assert known.with_timestamps_from(unknown, START).since == START
@@ -238,7 +238,7 @@ def test_a_taint_without_a_time_counts_from_when_it_was_seen_first() -> None:
     assert tainted(view, 11, one) == (one._replace(since=START + 11 * SECOND),)
 
 
-def test_pods_on_tainted_nodes_call_for_a_plan() -> None:
+def test_pod_change_on_a_tainted_node_triggers_a_plan() -> None:
     view = seen()
     change = Change(pod_entry(POD), pod_entry(replace(POD, unreachable=None)))
     assert not view.update_pod(change)

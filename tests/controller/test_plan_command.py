@@ -36,7 +36,7 @@ def _answers(run: Run) -> list[Any]:
 
 
 @pytest.mark.slow
-def test_all_vectors_in_one_go(usher: Usher) -> None:
+def test_all_recorded_vectors_give_their_expected_plans(usher: Usher) -> None:
     run = usher("plan", "-", stdin=gzip.decompress(PLANS.read_bytes()))
     assert run.exit_code == 0
     assert run.stderr == "1500 planned\n"
@@ -45,7 +45,7 @@ def test_all_vectors_in_one_go(usher: Usher) -> None:
     assert {type(answer.get("requeueAfterSeconds", 0)) for answer in answers} == {int}
 
 
-def test_the_form_of_an_answer(usher: Usher) -> None:
+def test_output_lists_writes_with_resource_name_and_body(usher: Usher) -> None:
     Path("snapshots.jsonl").write_text(_line() + "\n", encoding="utf-8")
     run = usher("plan", "snapshots.jsonl")
     assert run.exit_code == 0
@@ -59,7 +59,7 @@ def test_the_form_of_an_answer(usher: Usher) -> None:
     assert list(creation["apply"]) == ["apiVersion", "kind", "metadata", "spec"]
 
 
-def test_when_to_look_again(usher: Usher) -> None:
+def test_output_includes_the_requeue_delay(usher: Usher) -> None:
     (answer,) = _answers(usher("plan", "-", stdin=_line(pods=[])))
     assert answer["requeueAfterSeconds"] == 3
 
@@ -74,7 +74,7 @@ def test_nulls_and_absent_lists_are_empty_lists(usher: Usher) -> None:
     assert second == {"writes": []}
 
 
-def test_budgets_in_the_line_are_judged(usher: Usher) -> None:
+def test_blocking_pdb_in_the_input_is_reported(usher: Usher) -> None:
     pod = objects.pod("db-0", 1)
     pod["metadata"]["labels"] = {"app": "db"}
     pod["status"] = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
@@ -106,7 +106,7 @@ def _turn(**report: str) -> dict[str, Any]:
     return eviction
 
 
-def test_the_evictor_calls_and_tries_again_later(usher: Usher) -> None:
+def test_evictor_plan_shows_the_call_and_its_backoff(usher: Usher) -> None:
     refusal = "Cannot evict pod as it would violate the pod's disruption budget."
     third = f"Attempt 3 to evict the pod was refused: {refusal}"
     earlier = _turn(message=third, heartbeatTime=NOW)
@@ -146,7 +146,7 @@ def test_the_evictor_calls_and_tries_again_later(usher: Usher) -> None:
     ],
     ids=lambda value: value[:30],
 )
-def test_a_bad_line_is_told_about_and_the_others_are_planned(
+def test_invalid_line_is_reported_and_the_other_lines_are_planned(
     usher: Usher, line: str, message: str
 ) -> None:
     run = usher("plan", "-", stdin=f"{_line('a')}\n{line}\n{_line('b')}")
@@ -171,7 +171,9 @@ def test_a_bad_line_is_told_about_and_the_others_are_planned(
         (["a", "b"], "unexpected extra argument"),
     ],
 )
-def test_bad_usage(usher: Usher, arguments: list[str], message: str) -> None:
+def test_bad_arguments_exit_2_with_a_message(
+    usher: Usher, arguments: list[str], message: str
+) -> None:
     run = usher("plan", *arguments)
     assert run.exit_code == 2
     assert message in run.stderr
@@ -209,13 +211,13 @@ def test_a_dump_shows_when_the_evictor_tries_again(usher: Usher) -> None:
     assert answers[-1] == about | {"writes": [], "requeueAfterSeconds": 20}
 
 
-def test_a_dump_without_anything_to_plan(usher: Usher) -> None:
+def test_empty_dump_exits_2_and_suggests_a_kubectl_command(usher: Usher) -> None:
     run = usher("plan", "-", stdin='{"apiVersion": "v1", "kind": "List", "items": []}')
     assert run.exit_code == 2
     assert "kubectl get pods,evictions,evictionrequests,evictionholds -o yaml" in run.stderr
 
 
-def test_a_misspelt_key_plans_nothing(usher: Usher) -> None:
+def test_misspelled_key_exits_2_with_a_suggestion(usher: Usher) -> None:
     run = usher("plan", "-", stdin=_line().replace("evictionRequests", "evictionrequests"))
     assert run.exit_code == 2
     assert "evictionrequests: no such key; did you mean 'evictionRequests'" in run.stderr

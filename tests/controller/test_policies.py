@@ -106,7 +106,7 @@ async def test_pods_are_counted_by_namespace_and_labels():
     assert cluster.counts() == [("own", 2, 2), ("all", 4, 4), ("some", 1, 1)]
 
 
-async def test_only_live_pods_can_lack_responders():
+async def test_only_live_pods_are_counted_as_lacking_responders():
     cluster = FakeCluster()
     cluster.put_policy("own", "shop")
     cluster.add_pod("shop", spec={"evictionResponders": FAILOVER})

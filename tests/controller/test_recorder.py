@@ -92,7 +92,7 @@ async def test_control_characters_in_a_message_are_escaped(bench: Bench) -> None
     assert first["message"] == r"\u202e4h \x1b[0m ä"
 
 
-async def test_what_is_repeated_is_counted_and_sent_later(bench: Bench) -> None:
+async def test_repeated_events_are_aggregated_and_sent_later(bench: Bench) -> None:
     for _ in range(5):
         bench.recorder.record(REFUSED, involved_objects(eviction()))
     assert len(await bench.send()) == 2
@@ -106,7 +106,7 @@ async def test_what_is_repeated_is_counted_and_sent_later(bench: Bench) -> None:
     assert last["count"] == 1
 
 
-async def test_another_eviction_of_the_pod_is_another_object(bench: Bench) -> None:
+async def test_same_event_is_recorded_for_each_eviction_but_once_for_the_pod(bench: Bench) -> None:
     bench.recorder.record(REFUSED, involved_objects(eviction(7)))
     bench.recorder.record(REFUSED, involved_objects(eviction(8)))
     kinds = [event["involvedObject"]["kind"] for event in await bench.send()]
@@ -117,7 +117,9 @@ async def test_another_eviction_of_the_pod_is_another_object(bench: Bench) -> No
     ("level", "types"),
     [(EventLevel.NONE, []), (EventLevel.NOTABLE, ["Warning"]), (EventLevel.ALL, None)],
 )
-async def test_levels(level: EventLevel, types: list[str] | None) -> None:
+async def test_event_level_filters_the_recorded_events(
+    level: EventLevel, types: list[str] | None
+) -> None:
     bench = Bench(level)
     bench.recorder.record(QUIET, involved_objects(eviction()))
     bench.recorder.record(REFUSED, involved_objects(eviction()))
@@ -125,26 +127,26 @@ async def test_levels(level: EventLevel, types: list[str] | None) -> None:
     assert [e["type"] for e in await bench.send()][::2] == wanted
 
 
-async def test_a_long_message_is_cut(bench: Bench) -> None:
+async def test_long_message_is_truncated(bench: Bench) -> None:
     bench.recorder.record(Event("EvictionRefused", "x" * 5000), involved_objects(eviction()))
     assert [len(event["message"]) for event in await bench.send()] == [MAX_MESSAGE] * 2
 
 
-async def test_more_than_can_wait_are_dropped(bench: Bench) -> None:
+async def test_events_are_dropped_when_the_queue_is_full(bench: Bench) -> None:
     for number in range(MAX_WAITING // 2 + 5):
         bench.recorder.record(Event("EvictionRefused", str(number)), involved_objects(eviction()))
     assert bench.count("dropped") == 10
 
 
 @pytest.mark.parametrize("failure", [Unreachable("no"), Forbidden("no", "create events")])
-async def test_an_event_that_can_not_be_sent_is_lost(failure: ClusterFailure) -> None:
+async def test_event_that_cannot_be_sent_is_counted_as_lost(failure: ClusterFailure) -> None:
     bench = Bench(EventLevel.NOTABLE, failure)
     bench.recorder.record(REFUSED, involved_objects(eviction()))
     assert await bench.send() == []
     assert bench.count("lost") == 2
 
 
-async def test_events_of_what_has_no_namespace_are_in_the_default_one() -> None:
+async def test_events_of_cluster_scoped_objects_go_to_the_default_namespace() -> None:
     bench = Bench(EventLevel.NOTABLE)
     node = {"apiVersion": "v1", "kind": "Node", "namespace": "", "name": "n", "uid": "u"}
     bench.recorder.record(REFUSED, [node])

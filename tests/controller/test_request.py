@@ -55,7 +55,7 @@ def _failed(planned: Plan) -> tuple[str, str]:
 # --- requests -------------------------------------------------------------------------------------
 
 
-def test_a_pod_is_waited_for_until_three_seconds_after_creation() -> None:
+def test_missing_pod_fails_the_request_three_seconds_after_its_creation() -> None:
     snapshot = _snapshot(_request(), pods=[])
     waiting = _plan(snapshot)
     assert _failed(waiting) == ("AwaitingEviction", "Waiting for the target to appear.")
@@ -65,12 +65,12 @@ def test_a_pod_is_waited_for_until_three_seconds_after_creation() -> None:
     assert late.requeue_after is None
 
 
-def test_no_target_is_invalid() -> None:
+def test_request_without_a_target_is_invalid() -> None:
     planned = _plan(_snapshot(_request(target={})))
     assert _failed(planned) == ("EvictionInvalid", "Unsupported target type.")
 
 
-def test_a_broken_declaration_is_told_before_an_eviction_is_made() -> None:
+def test_invalid_responder_annotation_fails_the_request_without_an_eviction() -> None:
     pod = objects.pod("db-0", 1)
     pod["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: "acme.io/backup"}
     planned = _plan(_snapshot(_request(), pods=[pod]))
@@ -81,7 +81,7 @@ def test_a_broken_declaration_is_told_before_an_eviction_is_made() -> None:
     assert _failed(planned)[0] == "AwaitingEviction"
 
 
-def test_a_request_that_has_ended_is_looked_at_again_after_its_spec_changed() -> None:
+def test_finished_request_is_reconciled_again_after_a_spec_change() -> None:
     request = _request()
     invalid = {"type": "Failed", "status": "True", "reason": "EvictionInvalid"}
     request["status"] = {"observedGeneration": 1, "conditions": [invalid]}
@@ -103,7 +103,9 @@ def test_a_request_that_has_ended_is_looked_at_again_after_its_spec_changed() ->
         ("a" * 246 + "-.cdefg", [], "pod-1-" + "a" * 246),
     ],
 )
-def test_names_of_new_evictions(pod: str, taken: list[str], wanted: str) -> None:
+def test_new_eviction_name_uses_the_next_number_for_the_pod(
+    pod: str, taken: list[str], wanted: str
+) -> None:
     assert new_eviction_name(pod, frozenset(taken)) == wanted
 
 
@@ -118,7 +120,7 @@ def _asking(requester: str, intent: str, age: int, *, deleting: bool = False) ->
     return decode_model(EvictionRequest, document)
 
 
-def test_requesters_are_listed_by_relevance() -> None:
+def test_active_requesters_are_listed_before_withdrawn_ones() -> None:
     stored = [Requester(name=f"{name}.io/x", intent="Eviction") for name in ("gone", "b")]
     requests = [
         _asking("d.io/x", "Eviction", 99, deleting=True),
@@ -137,7 +139,7 @@ def test_requesters_are_listed_by_relevance() -> None:
     ]
 
 
-def test_where_room_is_short_the_relevant_ones_stay() -> None:
+def test_full_requester_list_drops_withdrawn_requesters_first() -> None:
     stored = [Requester(name=f"old{n}.io/x", intent="Withdrawn") for n in range(MAX_REQUESTERS)]
     requests = [_asking(f"r{n}.io/x", "Eviction", n) for n in range(60)]
     requests += [_asking(f"w{n}.io/x", "Withdrawn", n) for n in range(60)]
@@ -152,7 +154,7 @@ def test_where_room_is_short_the_relevant_ones_stay() -> None:
 # --- metadata -------------------------------------------------------------------------------------
 
 
-def test_a_complete_creation_leaves_nothing_to_add() -> None:
+def test_new_eviction_needs_no_later_metadata_update() -> None:
     others = [_request("late", 4, requester="acme.io/backup"), _request("leaving", 5)]
     others[1]["metadata"]["deletionTimestamp"] = format_time(START)
     snapshot = _snapshot(_request(), *others)
@@ -193,7 +195,7 @@ def test_labels_follow_requests_and_outlive_the_pod() -> None:
     }
 
 
-def test_other_owners_are_not_ours_to_state() -> None:
+def test_foreign_owner_references_are_not_applied() -> None:
     eviction = objects.eviction("pod-1-db-0", objects.target_of(POD), 9, format_time(START))
     mine = {"apiVersion": "lifecycle.k8s.io/v1alpha1", "kind": "EvictionRequest"}
     gone = mine | {"name": "gone", "uid": objects.uid(77), "controller": True}
@@ -213,6 +215,6 @@ def test_an_eviction_without_a_target_gets_no_labels() -> None:
 
 
 @pytest.mark.parametrize("text", ["", "a", "/a", "a/", "a/b/c"])
-def test_keys_are_namespace_and_name(text: str) -> None:
+def test_key_that_is_not_namespace_slash_name_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="must be <namespace>/<name>"):
         Key.parse(text)

@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("chunk", range(max(COUNT // CHUNK, 1)))
 @pytest.mark.scaled
-def test_what_is_said_for_good_is_true_whatever_happens(chunk: int) -> None:
+def test_final_statuses_are_correct_under_random_failures(chunk: int) -> None:
     """No live pod is called gone, no wish is lost, nobody who shows life is passed over."""
     dice = random.Random(f"{os.environ['USHER_TEST_SEED']}/{chunk}")
     for _ in range(min(CHUNK, COUNT)):
@@ -28,5 +28,5 @@ def test_what_is_said_for_good_is_true_whatever_happens(chunk: int) -> None:
         assert not schedule.found, "\n".join((f"seed {seed}", *schedule.log))
 
 
-def test_a_schedule_can_be_repeated() -> None:
+def test_same_seed_repeats_the_schedule() -> None:
     assert live_through(7).log == live_through(7).log

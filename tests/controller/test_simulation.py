@@ -39,7 +39,7 @@ def minutes(found: SimulationResult) -> list[float]:
     return [(item.time - START).total_seconds() / 60 for item in found.departures]
 
 
-def test_a_node_fails() -> None:
+def test_single_failed_node_is_evicted_at_once() -> None:
     found = course({"afterSeconds": 60, "nodes": ["a-003"], "state": "not-ready"})
     assert [(d.time, d.zone, d.node, d.pods) for d in found.departures] == [
         (START + 60 * SECOND, A, "a-003", 1)
@@ -47,19 +47,19 @@ def test_a_node_fails() -> None:
     assert found.waiting == {A: 0, B: 0, C: 0}
 
 
-def test_more_than_half_of_a_zone_fails() -> None:
+def test_failure_of_55_percent_of_a_zone_uses_the_secondary_rate() -> None:
     found = course({"zone": "eu-1/a", "fraction": 0.55, "state": "unreachable"})
     assert len(found.departures) == 22
     assert minutes(found)[1] == pytest.approx(100 / 60)
 
 
-def test_a_zone_fails() -> None:
+def test_failure_of_a_whole_zone_uses_the_normal_rate() -> None:
     found = course({"zone": "eu-1/a", "state": "unreachable"})
     assert len(found.departures) == 40
     assert found.departures[-1].time == START + 390 * SECOND
 
 
-def test_everything_fails_and_some_of_it_recovers() -> None:
+def test_total_outage_evicts_only_after_a_zone_recovers() -> None:
     found = course(
         {"state": "unreachable"},
         {"afterSeconds": 600, "zone": "eu-1/a", "state": "ready"},
@@ -73,18 +73,18 @@ def test_everything_fails_and_some_of_it_recovers() -> None:
     assert states == [(zone, ZoneState.FULL, 0) for zone in (A, B, C)]
 
 
-def test_who_waits_at_the_end() -> None:
+def test_nodes_still_waiting_at_the_end_are_counted() -> None:
     assert course({"zone": "eu-1/a", "state": "unreachable"}, until=60).waiting[A] == 33
 
 
-def test_a_failure_that_goes_on_does_not_begin_again() -> None:
+def test_repeated_failure_event_does_not_restart_the_toleration() -> None:
     patient = [pod("a-000", 0, 90 * SECOND)]
     events = [NodeChange(START + n * SECOND, ("a-000",), Health.UNREACHABLE) for n in (0, 60)]
     found = simulate(snapshot(CLUSTER, patient), events, START, HOUR)
     assert [item.time for item in found.departures] == [START + 90 * SECOND]
 
 
-def test_the_end_of_time_is_an_end() -> None:
+def test_simulation_does_not_overflow_at_the_maximum_time() -> None:
     late = START.max.replace(tzinfo=START.tzinfo) - 5 * SECOND
     seen = with_full_token_buckets(snapshot(nodes(A, 9, 2, since=late)), late, DEFAULTS)
     assert len(simulate(seen, [], late, 5 * SECOND).departures) == 1
@@ -101,7 +101,7 @@ def test_the_end_of_time_is_an_end() -> None:
         ({"fraction": 0}, 0),
     ],
 )
-def test_which_nodes_an_event_is_about(event: dict[str, Any], nodes: int) -> None:
+def test_event_selects_nodes_by_zone_name_and_fraction(event: dict[str, Any], nodes: int) -> None:
     timeline = decode_model(Timeline, {"events": [{"state": "ready", **event}]})
     ((time, names, health),) = resolve_timeline(timeline, CLUSTER, START)
     assert (time, len(names), health) == (START, nodes, Health.READY)
@@ -124,7 +124,7 @@ def test_events_come_in_order_of_time() -> None:
         ({"state": "ready", "nodes": ["x"]}, r"events\[0\].nodes: there is no node 'x'"),
     ],
 )
-def test_events_that_mean_nothing(event: dict[str, Any], message: str) -> None:
+def test_unresolvable_event_raises_a_timeline_error(event: dict[str, Any], message: str) -> None:
     with pytest.raises(TimelineError, match=message):
         resolve_timeline(decode_model(Timeline, {"events": [event]}), CLUSTER, START)
 
@@ -132,7 +132,7 @@ def test_events_that_mean_nothing(event: dict[str, Any], message: str) -> None:
 @pytest.mark.parametrize(
     "event", [{"afterSeconds": -1}, {"fraction": 1.1}, {"nodes": "a"}, {"afterSeconds": "1"}]
 )
-def test_events_that_are_none(event: dict[str, Any]) -> None:
+def test_malformed_event_fails_to_decode(event: dict[str, Any]) -> None:
     with pytest.raises(DecodeError):
         decode_model(Timeline, {"events": [{"state": "ready", **event}]})
 
@@ -168,7 +168,9 @@ def large(unhealthy: int, *, requested: bool) -> NodeHealthSnapshot:
     [(1, 1), (917, 1), (1667, 1), (4999, 3), (5000, 0)],
     ids=["one-node", "55-percent-of-a-zone", "a-zone", "all-but-one", "all"],
 )
-def test_a_tick_of_a_large_cluster(unhealthy: int, turns: int, *, requested: bool) -> None:
+def test_large_cluster_plan_has_the_expected_evictions_and_withdrawals(
+    unhealthy: int, turns: int, *, requested: bool
+) -> None:
     plan = plan_node_health(large(unhealthy, requested=requested), START + HOUR)
     assert len(plan.turns) == (0 if requested else turns)
     assert len(plan.withdrawals) == (LARGE_NODES * PODS_PER_NODE if requested and not turns else 0)

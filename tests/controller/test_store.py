@@ -20,7 +20,7 @@ def store(*entries: Entry[str], version: int = 10) -> Store[str]:
     return made
 
 
-def test_a_list_tells_what_has_changed() -> None:
+def test_relist_returns_the_changes() -> None:
     known = store(entry(1), entry(2, name="b"), entry(3, name="c"))
     listed = [entry(1), entry(12, name="b"), entry(11, name="d")]
     changes = known.replace(listed, 12)
@@ -32,7 +32,7 @@ def test_a_list_tells_what_has_changed() -> None:
     assert len(known) == 3
 
 
-def test_a_namesake_is_another_object() -> None:
+def test_same_name_with_a_new_uid_is_a_deletion_and_an_addition() -> None:
     known = store(entry(1))
     other = entry(12, uid="2")
     assert known.replace([other], 12) == [Change(entry(1), None), Change(None, other)]
@@ -40,7 +40,7 @@ def test_a_namesake_is_another_object() -> None:
     assert known.get(KEY) == other
 
 
-def test_an_own_write_is_known_before_the_watch_tells() -> None:
+def test_own_write_is_cached_before_its_watch_event() -> None:
     known = store(entry(1))
     assert known.cache_response(entry(12)) == [Change(entry(1), entry(12))]
     assert known.put(entry(11)) == []  # somebody else's write before ours
@@ -48,7 +48,7 @@ def test_an_own_write_is_known_before_the_watch_tells() -> None:
     assert known.put(entry(13)) == [Change(entry(12), entry(13))]
 
 
-def test_a_list_that_comes_late_takes_no_own_write_back() -> None:
+def test_stale_list_does_not_undo_an_own_write() -> None:
     known = store(entry(1), entry(2, name="b"))
     known.cache_response(entry(14))
     known.cache_response(entry(15, name="c"))
@@ -58,7 +58,7 @@ def test_a_list_that_comes_late_takes_no_own_write_back() -> None:
     assert known.replace([], 21) == [Change(entry(14), None), Change(entry(15, name="c"), None)]
 
 
-def test_an_answer_that_comes_late_is_no_news() -> None:
+def test_stale_write_response_is_ignored() -> None:
     known = store()
     known.put(entry(11))
     known.delete(KEY, "1", 13)
@@ -68,14 +68,14 @@ def test_an_answer_that_comes_late_is_no_news() -> None:
     assert list(known) == []
 
 
-def test_versions_that_are_no_numbers_are_never_compared() -> None:
+def test_non_numeric_resource_versions_are_not_compared() -> None:
     known = store(entry(1))
     assert parse_resource_version("v7") == -1
     assert known.cache_response(entry(-1, "x")) == []
     assert known.put(entry(-1, "y")) == [Change(entry(1), entry(-1, "y"))]
 
 
-def test_indexes_follow() -> None:
+def test_indexes_follow_updates_and_deletions() -> None:
     known = store(entry(1, "x"), entry(2, "x", name="b"))
     assert known.find("value", "x") == (entry(1, "x"), entry(2, "x", name="b"))
     known.put(entry(11, "y"))
@@ -84,7 +84,7 @@ def test_indexes_follow() -> None:
     assert known.find("value", "y") == (entry(11, "y"),)
 
 
-def test_an_index_has_an_order_and_thousands_of_entries() -> None:
+def test_large_index_stays_sorted() -> None:
     known: Store[str] = Store(all=Index(lambda _: 1, lambda e: (e.value, e.key)))
     for number in range(3000):
         known.put(entry(number, str(number % 7), name=f"n{number:04}"))
@@ -96,7 +96,7 @@ def test_an_index_has_an_order_and_thousands_of_entries() -> None:
     assert known.find("all", 1) == ()
 
 
-def test_what_was_deleted_is_remembered_for_a_while(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_recently_deleted_uids_are_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("cluster.store.MAX_DELETED", 2)
     known = store(entry(1, uid="1"), entry(2, uid="2", name="b"), entry(3, uid="3", name="c"))
     assert not known.was_deleted("1")
@@ -112,7 +112,7 @@ def test_what_was_deleted_is_remembered_for_a_while(monkeypatch: pytest.MonkeyPa
     assert not known.was_deleted("22")
 
 
-def test_a_list_of_a_restored_cluster_counts() -> None:
+def test_list_with_lower_versions_after_an_etcd_restore_replaces_the_cache() -> None:
     known = store(entry(100, "new"), entry(101, "later", uid="2", name="b"))
     known.advance_version(120)
     known.cache_response(entry(130, "own", uid="3", name="c"))
@@ -123,7 +123,7 @@ def test_a_list_of_a_restored_cluster_counts() -> None:
     assert known.cache_response(entry(61, "own again")) != []
 
 
-def test_an_entry_is_made_from_metadata() -> None:
+def test_cache_entry_is_built_from_object_metadata() -> None:
     document: Any = {
         "metadata": {"namespace": "n", "name": "a", "uid": "1", "resourceVersion": "5"}
     }

@@ -80,7 +80,7 @@ class Scene:
 
 @pytest.mark.parametrize("version", [5, 6])
 @pytest.mark.parametrize("is_gone", [False, True])
-async def test_who_came_before_a_withdrawal_that_was_not_told(
+async def test_withdrawal_ahead_of_the_watch_is_verified_with_a_list(
     version: int, *, is_gone: bool
 ) -> None:
     """By an own write's answer (6) it is known too early; told by the watch (5) it is enough."""
@@ -92,14 +92,14 @@ async def test_who_came_before_a_withdrawal_that_was_not_told(
     assert server.lists == (version == 6)
 
 
-async def test_nobody_else_came() -> None:
+async def test_cancellation_is_confirmed_if_no_other_request_exists() -> None:
     mine = one("mine", 2, 6, "Withdrawn")
     scene = Scene(Server(mine))
     scene.learn(mine)
     assert await scene.proves(void(mine))
 
 
-async def test_whoever_asks_again_is_heard() -> None:
+async def test_cancellation_is_not_confirmed_if_the_request_was_renewed() -> None:
     mine = one("mine", 2, 5, "Withdrawn")
     scene = Scene(Server(one("mine", 2, 7)))
     scene.told(mine)
@@ -108,7 +108,7 @@ async def test_whoever_asks_again_is_heard() -> None:
     assert known.version == 7
 
 
-async def test_what_was_seen_deleted_is_not_read() -> None:
+async def test_deletion_seen_in_the_watch_needs_no_list() -> None:
     mine = one("mine", 2, 5)
     scene = Scene(Server())
     scene.told(mine)

@@ -81,18 +81,18 @@ def labelled(fields: list[Document], **labels: str) -> Document:
     return document
 
 
-def test_a_label_of_somebody_else_is_no_requester() -> None:
+def test_requester_label_of_another_field_manager_is_ignored() -> None:
     theirs = [owned("ours"), owned("theirs", manager="kubectl-label")]
     document = labelled(theirs, ours="requester", theirs="requester", other="requester-responder")
     labels = read_eviction(document).metadata.labels
     assert labels == {"ours": "requester", "other": "requester-responder"}
 
 
-def test_where_nobody_is_known_to_own_a_label_it_is_ours() -> None:
+def test_label_without_a_field_manager_is_kept() -> None:
     assert read_eviction(labelled([], a="requester")).metadata.labels == {"a": "requester"}
 
 
-def test_a_label_of_somebody_else_is_not_taken_away_for_ever() -> None:
+def test_label_of_another_field_manager_causes_no_write() -> None:
     document = labelled([owned(manager="kubectl-label")], **{"team.io/a": "requester"})
     document["metadata"]["ownerReferences"] = []
     seen = view(evictions=[document]).snapshot(NAMESPACE, read_eviction(document), {})
@@ -106,7 +106,7 @@ def items(*works: str, key: Key = EVICTION) -> list[WorkItem]:
 # --- what is kept -------------------------------------------------------------------------------
 
 
-def test_a_pod_means_the_same_before_and_after_it_is_cut_down() -> None:
+def test_trimmed_pod_decodes_like_the_full_pod() -> None:
     ended = {"name": "c", "state": {"terminated": {"finishedAt": format_time(START)}}}
     documents = [
         pod(),
@@ -129,7 +129,7 @@ def test_a_pod_means_the_same_before_and_after_it_is_cut_down() -> None:
         (ApiMode.AUTO, {"field", "annotation"}),
     ],
 )
-def test_the_mode_says_which_declarations_of_responders_count(
+def test_api_mode_decides_which_responder_declarations_are_cached(
     mode: ApiMode, places: set[str]
 ) -> None:
     document = pod(evictionResponders=[{"name": "a.io/b", "priority": 5000}])
@@ -139,14 +139,14 @@ def test_the_mode_says_which_declarations_of_responders_count(
     assert {place for place, declared in kept.items() if declared} == places
 
 
-def test_most_of_a_pod_is_forgotten() -> None:
+def test_cached_pod_drops_unused_fields() -> None:
     document = pod(containers=[{"name": "c", "env": "x" * 10_000}])
     document["metadata"]["annotations"] = {"a": "x" * 10_000}
     document["metadata"]["managedFields"] = ["x" * 10_000]
     assert len(read_pod(document).kept) < 150
 
 
-def test_what_is_kept_of_pods_takes_no_more_memory_than_it_is_long() -> None:
+def test_cached_pod_uses_less_than_400_bytes() -> None:
     documents = [pod(containers=[{"name": "c"}]) for _ in range(1000)]
     tracemalloc.start()
     try:
@@ -157,7 +157,7 @@ def test_what_is_kept_of_pods_takes_no_more_memory_than_it_is_long() -> None:
     assert size < 400 * len(kept)
 
 
-def test_changes_that_do_not_count_do_not_show() -> None:
+def test_irrelevant_pod_change_leaves_the_cached_pod_equal() -> None:
     waiting = {**pod(), "status": {"phase": "Pending"}}
     assert read_pod(waiting).kept == read_pod(pod()).kept
 
@@ -165,7 +165,7 @@ def test_changes_that_do_not_count_do_not_show() -> None:
 # --- what a plan sees ---------------------------------------------------------------------------
 
 
-def test_a_snapshot_has_what_a_plan_depends_on() -> None:
+def test_snapshot_contains_only_the_objects_that_the_plan_needs() -> None:
     other = objects.eviction("pod-4-web", objects.target_of(objects.pod("x", 7)), 8, "")
     other["metadata"].pop("creationTimestamp")
     stranger = objects.eviction("pod-1-x", objects.target_of(objects.pod("x", 7)), 9, "")
@@ -181,7 +181,7 @@ def test_a_snapshot_has_what_a_plan_depends_on() -> None:
     assert snapshot.terminal_times == {objects.uid(3): START}
 
 
-def test_long_names_are_found_after_the_cut() -> None:
+def test_eviction_with_a_truncated_name_is_found() -> None:
     long = "a" * 253
     target = {"pod": {"name": long, "uid": UID}}
     named = objects.eviction(f"pod-1-{long}"[:253], target, 3, format_time(START))
@@ -203,7 +203,7 @@ def change(old: Document | None, new: Document | None, read: Any) -> Change[Any]
     return Change(entry(old), entry(new))
 
 
-def test_a_pod_wakes_its_eviction() -> None:
+def test_pod_deletion_enqueues_its_eviction() -> None:
     router = ChangeRouter(view(evictions=[eviction(**active())], requests=[request()]))
     deleting = pod()
     deleting["metadata"]["deletionTimestamp"] = format_time(START)
@@ -213,7 +213,7 @@ def test_a_pod_wakes_its_eviction() -> None:
     assert woken == items(EVICTOR, ReconcileKind.EVICTION)
 
 
-def test_a_pod_without_an_eviction_under_way_wakes_its_requests() -> None:
+def test_pod_without_an_active_eviction_enqueues_its_requests() -> None:
     failed = eviction(conditions=[{"type": "Failed", "status": "True", "reason": "X"}])
     for evictions in ([], [failed]):
         router = ChangeRouter(view(evictions=evictions, requests=[request()]))
@@ -222,14 +222,14 @@ def test_a_pod_without_an_eviction_under_way_wakes_its_requests() -> None:
         )
 
 
-def test_a_pod_wakes_no_eviction_that_has_ended() -> None:
+def test_pod_deletion_does_not_enqueue_a_finished_eviction() -> None:
     ended = eviction(conditions=[{"type": "Failed", "status": "True", "reason": "X"}])
     assert (
         list(ChangeRouter(view(evictions=[ended])).route_pod(change(pod(), None, read_pod))) == []
     )
 
 
-def test_an_eviction_wakes_its_requests_when_its_outcome_changes() -> None:
+def test_eviction_enqueues_its_requests_when_its_outcome_changes() -> None:
     router = ChangeRouter(view(evictions=[eviction()], requests=[request()]))
     started = eviction(**active())
     woken = list(router.route_eviction(change(eviction(), started, read_eviction)))
@@ -241,7 +241,7 @@ def test_an_eviction_wakes_its_requests_when_its_outcome_changes() -> None:
     assert set(woken) >= set(items(ReconcileKind.REQUEST, key=REQUEST))
 
 
-def test_a_status_that_settles_everything_wakes_no_plan() -> None:
+def test_own_settled_status_write_does_not_enqueue_the_eviction_again() -> None:
     seen = view(evictions=[eviction()])
     written = change(eviction(), eviction(**active()), read_eviction)
     assert written.new is not None
@@ -253,7 +253,7 @@ def test_a_status_that_settles_everything_wakes_no_plan() -> None:
     assert list(ChangeRouter(seen).route_eviction(report)) == items(ReconcileKind.EVICTION)
 
 
-def test_a_new_eviction_wakes_who_adds_what_it_lacks() -> None:
+def test_new_eviction_enqueues_a_metadata_sync_only_if_incomplete() -> None:
     router = ChangeRouter(view(requests=[request()]))
     new = eviction()
     everybody = {"imperative-eviction.k8s.io/evictor": "responder", "a.io/b": "requester"}
@@ -267,7 +267,7 @@ def test_a_new_eviction_wakes_who_adds_what_it_lacks() -> None:
         assert list(router.route_eviction(change(None, new, read_eviction))) == woken
 
 
-def test_a_request_that_is_done_is_looked_at_only_where_it_is_removed() -> None:
+def test_finished_request_is_enqueued_only_if_a_ttl_is_set() -> None:
     done = request()
     condition = {"type": "TargetEvicted", "status": "True", "reason": "PodDeleted"}
     done["status"] = {"conditions": [condition], "observedGeneration": 1}
@@ -278,20 +278,20 @@ def test_a_request_that_is_done_is_looked_at_only_where_it_is_removed() -> None:
     assert list(removing.route_request(told)) == items(ReconcileKind.REQUEST, key=REQUEST)
 
 
-def test_a_lost_label_is_put_back() -> None:
+def test_removed_label_enqueues_a_metadata_sync() -> None:
     labelled = eviction()
     labelled["metadata"]["labels"] = {"a.io/b": "requester"}
     woken = ChangeRouter(view()).route_eviction(change(labelled, eviction(), read_eviction))
     assert set(woken) >= set(items(ReconcileKind.METADATA))
 
 
-def test_an_eviction_that_is_gone_wakes_its_duplicates() -> None:
+def test_deleted_eviction_enqueues_its_duplicates() -> None:
     router = ChangeRouter(view(evictions=[eviction("pod-2-web")]))
     woken = list(router.route_eviction(change(eviction(), None, read_eviction)))
     assert woken == items(ReconcileKind.EVICTION, key=Key(NAMESPACE, "pod-2-web"))
 
 
-def test_a_request_wakes_the_eviction() -> None:
+def test_request_change_enqueues_its_eviction() -> None:
     router = ChangeRouter(view(evictions=[eviction()]))
     withdrawn = router.route_request(change(request(), request("Withdrawn"), read_request))
     own = items(ReconcileKind.REQUEST, key=REQUEST)
@@ -303,13 +303,13 @@ def test_a_request_wakes_the_eviction() -> None:
     assert both >= set(items(ReconcileKind.EVICTION, ReconcileKind.METADATA))
 
 
-def test_a_change_of_mind_wakes_the_evictor() -> None:
+def test_renewed_request_enqueues_the_evictor() -> None:
     router = ChangeRouter(view(evictions=[eviction(**active())]))
     back = router.route_request(change(request("Withdrawn"), request(), read_request))
     assert set(back) >= set(items(EVICTOR, ReconcileKind.EVICTION))
 
 
-def test_who_starts_looks_at_everything() -> None:
+def test_startup_enqueues_every_eviction_and_request() -> None:
     router = ChangeRouter(view(evictions=[eviction(**active())], requests=[request()]))
     assert set(router.all_items()) == {
         *items(ReconcileKind.EVICTION, ReconcileKind.METADATA, EVICTOR),
@@ -332,7 +332,7 @@ def deferred(
     return [write.resource for write in planned.writes], planned.requeue_after
 
 
-def test_a_young_request_waits_for_its_eviction() -> None:
+def test_interim_status_of_a_new_request_is_deferred() -> None:
     assert deferred(view(pods=[pod()], requests=[request()]), timedelta(hours=1)) == (
         ["evictions"],
         INTERIM_DELAY,
@@ -342,20 +342,20 @@ def test_a_young_request_waits_for_its_eviction() -> None:
     assert deferred(seen, INTERIM_DELAY) == (["evictionrequests"], None)
 
 
-def test_whose_pod_has_responders_is_told_at_once() -> None:
+def test_request_status_is_not_deferred_if_the_pod_has_responders() -> None:
     status = active()
     status["targetResponders"].insert(0, {"name": "db.acme.io/failover", "priority": 5000})
     seen = view(pods=[pod()], evictions=[eviction(**status)], requests=[request()])
     assert deferred(seen, timedelta(seconds=1)) == (["evictionrequests"], None)
 
 
-def test_an_outcome_does_not_wait() -> None:
+def test_final_request_status_is_not_deferred() -> None:
     status = {"conditions": [{"type": "TargetEvicted", "status": "True", "reason": "PodDeleted"}]}
     seen = view(evictions=[eviction(**status)], requests=[request()])
     assert deferred(seen, timedelta(seconds=1)) == (["evictionrequests"], None)
 
 
-def test_awaiting_the_last_report_is_not_written() -> None:
+def test_interim_status_is_deferred_while_the_last_report_is_awaited() -> None:
     seen = view(evictions=[eviction(**active())], requests=[request()])
     second = timedelta(seconds=1)
     assert deferred(seen, second, sync=ReconcileKind.EVICTION) == ([], 5 * second)

@@ -31,7 +31,7 @@ def test_an_item_added_twice_is_taken_once() -> None:
     assert schedule.dequeue(3, "") is None
 
 
-def test_lower_stages_go_first_and_equals_in_order() -> None:
+def test_items_are_taken_by_priority_and_then_in_order() -> None:
     schedule: QueueState[Thing] = QueueState()
     late = Thing("late", "late", priority=2)
     for item in (late, B, A):
@@ -39,7 +39,7 @@ def test_lower_stages_go_first_and_equals_in_order() -> None:
     assert [taken(schedule, 0) for _ in range(3)] == [B, A, late]
 
 
-def test_a_busy_lane_waits() -> None:
+def test_items_of_one_lane_are_not_processed_concurrently() -> None:
     schedule: QueueState[Thing] = QueueState()
     first, second = Thing("1", "flow"), Thing("2", "flow")
     schedule.add(first, 0)
@@ -53,7 +53,7 @@ def test_a_busy_lane_waits() -> None:
     assert taken(schedule, 0) == first
 
 
-def test_delays_are_kept_and_the_earlier_one_wins() -> None:
+def test_item_added_with_several_delays_is_due_at_the_earliest() -> None:
     schedule: QueueState[Thing] = QueueState()
     schedule.add(A, 0, delay=10)
     schedule.add(A, 0, delay=20)
@@ -68,7 +68,7 @@ def test_delays_are_kept_and_the_earlier_one_wins() -> None:
     assert (schedule.next_due(), schedule.dequeue(30, "")) == (None, None)
 
 
-def test_what_is_due_now_is_not_due_later_as_well() -> None:
+def test_immediate_add_replaces_a_delayed_one() -> None:
     schedule: QueueState[Thing] = QueueState()
     schedule.add(A, 0, delay=10)
     schedule.add(A, 0)
@@ -78,7 +78,7 @@ def test_what_is_due_now_is_not_due_later_as_well() -> None:
     assert (schedule.delayed_count, schedule.next_due()) == (0, None)
 
 
-def test_backoff_doubles_up_to_its_end_and_is_forgotten() -> None:
+def test_backoff_doubles_up_to_its_cap_and_can_be_reset() -> None:
     schedule: QueueState[Thing] = QueueState()
     delays = [schedule.record_failure(A) for _ in range(60)]
     assert delays[:3] == [FIRST_BACKOFF, 2 * FIRST_BACKOFF, 4 * FIRST_BACKOFF]
@@ -114,7 +114,7 @@ async def test_workers_share_the_items() -> None:
     assert sorted(done) == sorted(names)
 
 
-async def test_a_worker_that_is_cancelled_loses_nothing() -> None:
+async def test_canceled_worker_loses_no_item() -> None:
     queue: WorkQueue[Thing] = WorkQueue()
     first = asyncio.create_task(queue.get(""))
     second = asyncio.create_task(queue.get(""))
@@ -126,7 +126,7 @@ async def test_a_worker_that_is_cancelled_loses_nothing() -> None:
     assert first.cancelled()
 
 
-async def test_who_comes_first_when_something_is_due_wakes_others_for_it() -> None:
+async def test_worker_that_finds_a_due_item_of_another_pool_wakes_that_pool() -> None:
     """The timer may be late: a worker for other items looks before it has rung."""
     now = 0.0
     queue: WorkQueue[Thing] = WorkQueue(lambda: now)
@@ -140,7 +140,7 @@ async def test_who_comes_first_when_something_is_due_wakes_others_for_it() -> No
     looks.cancel()
 
 
-async def test_retry_waits_as_long_as_the_server_wants() -> None:
+async def test_retry_honors_the_minimum_delay() -> None:
     queue: WorkQueue[Thing] = WorkQueue()
     assert queue.retry(A, at_least=7) == 7
     assert queue.retry(B) == FIRST_BACKOFF
@@ -148,7 +148,7 @@ async def test_retry_waits_as_long_as_the_server_wants() -> None:
     assert queue.schedule.delayed_count == 0
 
 
-def test_namespaces_take_turns() -> None:
+def test_namespaces_are_served_round_robin() -> None:
     schedule: QueueState[Thing] = QueueState()
     for number in range(100):
         schedule.add(Thing(str(number), str(number), namespace="crowd"), 0)
@@ -160,7 +160,7 @@ def test_namespaces_take_turns() -> None:
     assert [thing.name for thing in found if thing] == ["0", "late 0", "1", "late 2", "2"]
 
 
-def test_what_is_urgent_goes_before_all_others() -> None:
+def test_urgent_item_is_taken_first() -> None:
     schedule: QueueState[Thing] = QueueState()
     schedule.add(Thing("1", "1", namespace="a"), 0)
     schedule.add(Thing("urgent", "2", priority=-1, namespace="z"), 0)
@@ -168,7 +168,7 @@ def test_what_is_urgent_goes_before_all_others() -> None:
     assert [thing.name for thing in found if thing] == ["urgent", "1"]
 
 
-def test_pools_share_lanes_but_no_workers() -> None:
+def test_pools_have_separate_workers_but_share_lane_exclusion() -> None:
     schedule: QueueState[Thing] = QueueState()
     slow, quick = Thing("slow", "flow", pool="slow"), Thing("quick", "flow")
     other = Thing("other", "other")
@@ -207,7 +207,7 @@ class Counted:
         return "one"
 
 
-def test_a_long_lane_costs_no_more_than_a_short_one() -> None:
+def test_dequeue_cost_does_not_grow_with_lane_length() -> None:
     looks = []
     for number in (500, 1000, 2000):
         schedule: QueueState[Counted] = QueueState()

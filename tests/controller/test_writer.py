@@ -53,7 +53,7 @@ class _Cluster:
     ("subresource", "exists", "uid"),
     [("", True, "u"), ("", False, None), ("status", True, None)],
 )
-async def test_a_change_of_what_exists_makes_nothing_new(
+async def test_update_carries_the_uid_so_it_cannot_recreate_the_object(
     subresource: str, *, exists: bool, uid: str | None
 ) -> None:
     cluster = _Cluster()
@@ -65,7 +65,9 @@ async def test_a_change_of_what_exists_makes_nothing_new(
 
 
 @pytest.mark.parametrize("second", [Conflict("modified"), Rejected("invalid")])
-async def test_a_refusal_counts_for_the_version_that_was_judged(second: ClusterFailure) -> None:
+async def test_rejected_write_is_retried_with_the_cached_resource_version(
+    second: ClusterFailure,
+) -> None:
     cluster = _Cluster(Rejected("invalid"), second)
     with pytest.raises(type(second)):
         await _apply(cluster, "", exists=True)
@@ -74,7 +76,7 @@ async def test_a_refusal_counts_for_the_version_that_was_judged(second: ClusterF
     assert again == {**first, "metadata": {**first["metadata"], "resourceVersion": "7"}}
 
 
-async def test_the_status_of_an_eviction_is_for_the_version_that_was_judged() -> None:
+async def test_eviction_status_write_carries_the_cached_resource_version() -> None:
     cluster = _Cluster(Rejected("invalid"))
     with pytest.raises(Rejected):
         await _apply(cluster, "status", exists=True)
@@ -82,7 +84,7 @@ async def test_the_status_of_an_eviction_is_for_the_version_that_was_judged() ->
     assert sent["metadata"]["resourceVersion"] == "7"
 
 
-async def test_what_has_come_between_is_learned_from_a_conflict() -> None:
+async def test_conflict_refreshes_the_cached_object() -> None:
     cluster = _Cluster(Conflict("modified"))
     learned: list[Mapping[str, Any]] = []
     with pytest.raises(Conflict):
@@ -90,14 +92,14 @@ async def test_what_has_come_between_is_learned_from_a_conflict() -> None:
     assert learned == [_NEWER]
 
 
-async def test_a_refused_creation_is_refused() -> None:
+async def test_rejected_creation_is_not_retried() -> None:
     cluster = _Cluster(Rejected("invalid"), is_there=False)
     with pytest.raises(Rejected):
         await _apply(cluster, "", exists=False)
     assert len(cluster.sent) == 1
 
 
-async def test_what_was_planned_before_a_jump_is_planned_again_at_once() -> None:
+async def test_rejection_after_a_clock_jump_is_treated_as_a_conflict() -> None:
     cluster = _Cluster()
     refuse = cluster.apply
 

@@ -50,12 +50,12 @@ def inherited(budgets: ZoneRateLimiter, clocks: Clocks) -> ZoneRateLimiter:
     return made
 
 
-def test_time_goes_by(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
+def test_tokens_accumulate_over_time(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
     clocks.pass_by(5)
     assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
 
 
-def test_a_clock_that_jumps_earns_what_has_elapsed(
+def test_clock_jump_earns_tokens_only_for_elapsed_time(
     budgets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
     clocks.pass_by(5)
@@ -63,7 +63,9 @@ def test_a_clock_that_jumps_earns_what_has_elapsed(
     assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
 
 
-def test_what_is_on_its_way_stops_one_zone(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
+def test_request_in_flight_stops_refill_of_its_zone_only(
+    budgets: ZoneRateLimiter, clocks: Clocks
+) -> None:
     budgets.begin_request(A)
     clocks.pass_by(5)
     assert budgets.buckets_before_refill(clocks.now())[A] == ZoneBucket(clocks.now(), 0, RATE)
@@ -75,14 +77,16 @@ def test_what_is_on_its_way_stops_one_zone(budgets: ZoneRateLimiter, clocks: Clo
     assert (found[A].tokens, found[B].tokens) == (pytest.approx(0.2), pytest.approx(0.7))
 
 
-def test_what_has_not_arrived_costs_nothing(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
+def test_request_that_never_arrived_does_not_reduce_tokens(
+    budgets: ZoneRateLimiter, clocks: Clocks
+) -> None:
     clocks.pass_by(5)
     budgets.begin_request(A)
     budgets.end_request(A, has_arrived=False)
     assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
 
 
-def test_a_turn_that_did_not_come_to_be_is_given_back(budgets: ZoneRateLimiter) -> None:
+def test_refund_restores_the_token_and_queue_position(budgets: ZoneRateLimiter) -> None:
     budgets.update({A: ZoneBucket(START, CAPACITY, RATE, {"n1": START}).spend_token("n2")}, None)
     budgets.refund_token(A, "n2")
     assert budgets.buckets_before_refill(START)[A] == ZoneBucket(
@@ -90,7 +94,7 @@ def test_a_turn_that_did_not_come_to_be_is_given_back(budgets: ZoneRateLimiter) 
     )
 
 
-def test_the_next_leader_goes_on(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
+def test_next_leader_inherits_the_tokens(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
     clocks.pass_by(5)
     heir = inherited(budgets, clocks)
     found = heir.buckets_before_refill(clocks.now())[A]
@@ -99,7 +103,7 @@ def test_the_next_leader_goes_on(budgets: ZoneRateLimiter, clocks: Clocks) -> No
     assert heir.serialize() == budgets.serialize()  # until it has planned itself
 
 
-def test_the_next_leader_waits_for_what_may_be_on_its_way(
+def test_next_leader_waits_for_requests_that_may_be_in_flight(
     budgets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
     budgets.begin_request(A)
@@ -109,7 +113,7 @@ def test_the_next_leader_waits_for_what_may_be_on_its_way(
 
 
 @pytest.mark.parametrize("is_over", [False, True])
-def test_the_next_leader_knows_of_the_last_outage(
+def test_next_leader_inherits_the_last_outage(
     budgets: ZoneRateLimiter, clocks: Clocks, *, is_over: bool
 ) -> None:
     """In whole seconds, of which the later one is the careful one."""
@@ -118,7 +122,7 @@ def test_the_next_leader_knows_of_the_last_outage(
     assert inherited(budgets, clocks).outage == Outage(seen=START + SECOND, is_over=is_over)
 
 
-def test_what_is_stored_without_an_outage_has_none(
+def test_state_stored_without_an_outage_restores_none(
     budgets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
     assert "outage" not in budgets.serialize()
@@ -126,6 +130,8 @@ def test_what_is_stored_without_an_outage_has_none(
 
 
 @pytest.mark.parametrize("inherited", ["{", "[]", '{"zones": [{"tokens": 2}]}'])
-def test_what_can_not_be_read_is_worth_nothing(budgets: ZoneRateLimiter, inherited: str) -> None:
+def test_unreadable_stored_state_restores_no_buckets(
+    budgets: ZoneRateLimiter, inherited: str
+) -> None:
     budgets.restore(inherited)
     assert budgets.buckets_before_refill(START) == {}

@@ -38,19 +38,19 @@ def test_every_limit_can_be_set() -> None:
     assert [status.rate for status in large.zones.values()] == [1, 2]
 
 
-def test_no_nodes_are_no_outage() -> None:
+def test_cluster_without_nodes_is_not_down() -> None:
     assert assess_zones([]).zones == {}
     assert not assess_zones([]).is_down
 
 
-def test_a_node_that_moves_counts_where_it_is_now() -> None:
+def test_moved_node_counts_in_its_new_zone() -> None:
     listed = [*nodes(A, 2, 1), *nodes(B, 3)]
     moved = [Node(n.name, B, n.health, n.since) if not n.is_healthy else n for n in listed]
     assert [s.unhealthy for s in assess_zones(listed).zones.values()] == [1, 0]
     assert [(s.nodes, s.unhealthy) for s in assess_zones(moved).zones.values()] == [(1, 0), (4, 1)]
 
 
-def test_a_new_zone_may_be_what_keeps_the_cluster_up() -> None:
+def test_healthy_node_in_a_new_zone_ends_a_total_outage() -> None:
     failed = nodes(A, 3, 3)
     assert assess_zones(failed).zones[A].rate == 0
     assert assess_zones([*failed, *nodes(B, 1)]).zones[A].rate == 0.1
@@ -63,7 +63,7 @@ def excluded(node: Node) -> Node:
     return replace(node, is_excluded=True)
 
 
-def test_an_excluded_node_does_not_stand_for_a_connection() -> None:
+def test_healthy_excluded_nodes_do_not_prevent_a_total_outage() -> None:
     status = assess_zones([*nodes(A, 40, 40), *nodes(B, 40, 40), *map(excluded, nodes(C, 3))])
     assert status.is_down
     assert {zone.rate for zone in status.zones.values()} == {0}
@@ -74,13 +74,13 @@ def test_an_excluded_node_counts_for_no_threshold() -> None:
     assert (status.nodes, status.unhealthy, status.rate) == (20, 11, 0)
 
 
-def test_a_zone_of_excluded_nodes_is_normal_and_has_its_turns() -> None:
+def test_zone_of_excluded_nodes_has_the_normal_rate() -> None:
     status = assess_zones([*nodes(A, 3), *map(excluded, nodes(B, 2, 2))]).zones[B]
     assert (status.nodes, status.unhealthy, status.unhealthy_fraction) == (0, 0, 0)
     assert (status.state, status.rate) == (ZoneState.NORMAL, 0.1)
 
 
-def test_where_all_are_excluded_all_count() -> None:
+def test_all_nodes_count_if_all_are_excluded() -> None:
     assert assess_zones(map(excluded, nodes(A, 3, 3))).is_down
     assert not assess_zones(map(excluded, nodes(A, 3, 2))).is_down
 
@@ -130,7 +130,9 @@ def test_unhealthy_means_that_ready_is_unknown_or_false(status: str, health: Hea
         ({REGION: "eu-1", ZONE: "a"}, A, "eu-1/a"),
     ],
 )
-def test_a_zone_is_a_region_and_a_zone(labels: dict[str, str], zone: Zone, name: str) -> None:
+def test_zone_is_read_from_the_region_and_zone_labels(
+    labels: dict[str, str], zone: Zone, name: str
+) -> None:
     assert node("True", labels).zone == zone
     assert str(zone) == name
 
@@ -145,26 +147,28 @@ def test_a_zone_is_a_region_and_a_zone(labels: dict[str, str], zone: Zone, name:
         ([taint("unreachable", 2, "NoSchedule")], 0),
     ],
 )
-def test_the_taint_tells_since_when(taints: list[Any], minutes: int) -> None:
+def test_failure_time_comes_from_the_taint_if_that_is_later(
+    taints: list[Any], minutes: int
+) -> None:
     assert node("Unknown", {}, *taints).since == START + timedelta(minutes=minutes)
 
 
-def test_nobody_knows_since_when() -> None:
+def test_node_without_a_ready_condition_has_no_failure_time() -> None:
     assert node(None).since is None
 
 
 @pytest.mark.parametrize("value", ["", "true", "false"])
-def test_the_label_excludes_whatever_its_value(value: str) -> None:
+def test_exclusion_label_applies_with_any_value(value: str) -> None:
     assert node("True", {EXCLUDED_LABEL: value}).is_excluded
     assert not node("True").is_excluded
 
 
-def test_labels_of_old_are_not_honoured() -> None:
+def test_deprecated_zone_labels_are_ignored() -> None:
     old = "failure-domain.beta.kubernetes.io"
     assert node("True", {f"{old}/region": "eu-1", f"{old}/zone": "a"}).zone == Zone()
 
 
-def test_other_taints_are_those_that_are_about_something_else() -> None:
+def test_custom_taints_are_the_no_execute_taints_not_about_health() -> None:
     added = format_time(START)
     mine = {"key": "a.io/b", "value": "c", "effect": "NoExecute"}
     soft = {"key": "a.io/d", "effect": "NoSchedule"}

@@ -48,7 +48,7 @@ def names(count: int, zone: str = "a") -> list[str]:
 
 
 @pytest.mark.parametrize("zone", [A, UNLABELLED], ids=["labels", "no-labels"])
-def test_a_cluster_of_one_zone(zone: Zone) -> None:
+def test_rate_of_a_single_zone_cluster_follows_its_unhealthy_fraction(zone: Zone) -> None:
     """Some failed: the normal rate; then most of 60; then all; then one is back."""
     found = turns(
         (0, failed(zone, 60, 3)),
@@ -64,7 +64,7 @@ def test_a_cluster_of_one_zone(zone: Zone) -> None:
     assert found == list(zip(expected, order, strict=True))
 
 
-def test_nodes_without_labels_are_a_zone_beside_the_others() -> None:
+def test_nodes_without_zone_labels_form_their_own_zone() -> None:
     found = turns((0, [*failed(A, 20, 2), *failed(UNLABELLED, 20, 20)]), (40, ()))
     assert found == [
         (10, "node-000"),
@@ -75,26 +75,26 @@ def test_nodes_without_labels_are_a_zone_beside_the_others() -> None:
     ]
 
 
-def test_all_zones_are_down_and_one_comes_back() -> None:
+def test_evictions_resume_when_one_zone_recovers_from_a_total_outage() -> None:
     down = [*failed(A, 3, 3), *failed(B, 3, 3)]
     found = turns((0, down), (1000, [*failed(A, 3, 3), *failed(B, 3, 0)]), (1035, ()))
     assert found == [(1010, "a-000"), (1020, "a-001"), (1030, "a-002")]
 
 
-def test_an_outage_that_comes_and_goes_is_never_a_burst() -> None:
+def test_flapping_total_outage_evicts_nothing() -> None:
     """Up for less than ten seconds each time: nobody saves anything up for nobody knows what."""
     down, up = [*failed(A, 3, 3), *failed(B, 3, 3)], [*failed(A, 3, 3), *failed(B, 3, 0)]
     stages = [(second, down if second % 20 else up) for second in range(0, 200, 10)]
     assert turns(*stages) == []
 
 
-def test_a_cluster_that_grows_beyond_50_nodes_goes_on_slowly() -> None:
+def test_cluster_that_grows_beyond_50_nodes_resumes_at_the_secondary_rate() -> None:
     small, large = [*failed(A, 20, 12), *nodes(B, 30)], [*failed(A, 20, 12), *nodes(B, 31)]
     found = turns((0, small), (500, large), (750, ()))
     assert found == [(600, "a-000"), (700, "a-001")]
 
 
-def test_a_cluster_that_shrinks_to_50_nodes_stops_at_once_and_keeps_nothing() -> None:
+def test_cluster_that_shrinks_to_50_nodes_stops_and_loses_its_tokens() -> None:
     """After 99 seconds of saving, a second with 50 nodes means to begin anew."""
     small, large = [*failed(A, 20, 12), *nodes(B, 30)], [*failed(A, 20, 12), *nodes(B, 31)]
     found = turns((0, large), (99, small), (100, large), (199, small), (200, large), (301, ()))
@@ -108,7 +108,7 @@ def test_a_threshold_that_is_crossed_again_and_again_keeps_the_lower_rate() -> N
     assert [second for second, _ in turns(*stages)] == [100, 200]
 
 
-def test_a_node_that_moves_takes_its_place_in_the_other_queue() -> None:
+def test_moved_node_joins_the_queue_of_its_new_zone() -> None:
     first, second = failed(A, 9, 2)[:2]
     later = nodes(B, 9, 2, since=LONG_AGO + SECOND)
     found = turns(
@@ -119,7 +119,7 @@ def test_a_node_that_moves_takes_its_place_in_the_other_queue() -> None:
     assert found == [(10, "a-000"), (10, "b-000"), (20, "a-001"), (30, "b-001")]
 
 
-def test_nodes_that_move_to_and_fro_do_not_raise_the_rate() -> None:
+def test_nodes_that_keep_changing_zones_do_not_raise_the_rate() -> None:
     """Every 5 seconds the failed nodes are in another zone, which is forgotten when it is empty."""
     listed = failed(A, 20, 20)
     moved = [replace(node, zone=B) for node in listed]
@@ -129,7 +129,7 @@ def test_nodes_that_move_to_and_fro_do_not_raise_the_rate() -> None:
     assert turns(*stages) == []
 
 
-def test_a_zone_of_which_healthy_nodes_move_away_is_judged_by_those_that_stay() -> None:
+def test_zone_is_rated_by_its_remaining_nodes_after_healthy_ones_move() -> None:
     listed = failed(A, 40, 15)
     moved = [replace(node, zone=B) if node.is_healthy else node for node in listed[:30]]
     found = turns((0, listed), (15, [*moved, *listed[30:], *nodes(C, 20)]), (230, ()))
@@ -138,7 +138,7 @@ def test_a_zone_of_which_healthy_nodes_move_away_is_judged_by_those_that_stay() 
     assert found == [(10, "a-000"), (74, "a-001"), (174, "a-002")]
 
 
-def test_a_new_zone_begins_with_nothing_and_others_do_not_notice() -> None:
+def test_new_zone_starts_without_tokens_and_leaves_other_zones_unaffected() -> None:
     listed = [*failed(A, 20, 3), *nodes(C, 9)]
     found = turns((0, listed), (25, [*listed, *failed(B, 5, 5)]), (50, ()))
     assert found == [
@@ -150,13 +150,13 @@ def test_a_new_zone_begins_with_nothing_and_others_do_not_notice() -> None:
     ]
 
 
-def test_a_zone_that_is_gone_for_a_while_begins_anew() -> None:
+def test_zone_that_disappears_and_returns_starts_without_tokens() -> None:
     listed, others = failed(B, 5, 5), nodes(C, 9)
     found = turns((0, [*listed, *others]), (9, others), (10, [*listed, *others]), (21, ()))
     assert found == [(20, "b-000")]
 
 
-def test_a_node_that_is_replaced_under_its_name_is_another_one() -> None:
+def test_node_replaced_under_the_same_name_is_evicted_only_when_it_fails() -> None:
     (old,) = failed(A, 1, 1)
     young = Node(old.name, A, Health.READY, START)
     others = nodes(C, 9)
