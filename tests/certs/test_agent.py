@@ -32,7 +32,7 @@ def value(agent: Agent, name: str, /, **labels: str) -> float | None:
     return agent.metrics.registry.get_sample_value(_PREFIX + name, labels)
 
 
-def test_validity_is_told() -> None:
+def test_certificate_validity_is_exported_as_metrics() -> None:
     world = World()
     replica = Replica(world, 0)
     settle(world, replica)
@@ -62,7 +62,7 @@ def test_only_what_this_agent_issued_is_counted() -> None:
     assert value(one.agent, "authorities") == 2
 
 
-def test_emptied_bundles_are_out_of_sync_until_they_are_written() -> None:
+def test_emptied_ca_bundle_is_reported_out_of_sync_until_rewritten() -> None:
     world = World()
     replica = Replica(world, 0)
     settle(world, replica)
@@ -82,7 +82,7 @@ def test_emptied_bundles_are_out_of_sync_until_they_are_written() -> None:
     assert value(replica.agent, "ca_bundle_writes_total") == written + 1
 
 
-def test_an_agent_is_ready_when_there_is_a_pair_that_clients_accept() -> None:
+def test_agent_is_ready_only_with_a_valid_key_pair() -> None:
     world = World()
     replica = Replica(world, 0)
     assert replica.agent.not_ready() == ["no key pair yet"]
@@ -94,7 +94,7 @@ def test_an_agent_is_ready_when_there_is_a_pair_that_clients_accept() -> None:
     assert replica.agent.not_ready() == []
 
 
-def test_a_pair_that_cannot_be_written_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unwritable_key_pair_makes_the_agent_not_ready(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: Any) -> None:
         raise OSError("no room")
 
@@ -106,7 +106,7 @@ def test_a_pair_that_cannot_be_written_is_said(monkeypatch: pytest.MonkeyPatch) 
     assert value(replica.agent, "failures_total", work="output", kind="OSError")
 
 
-def test_with_nothing_left_but_bundles_a_pair_takes_little_more_than_the_wait() -> None:
+def test_lost_secret_is_replaced_soon_after_the_propagation_wait() -> None:
     world = World()
     replicas = [Replica(world, index) for index in range(3)]
     settle(world, *replicas)
@@ -131,7 +131,7 @@ class _Unreachable:
         raise Unreachable("nobody is there")
 
 
-async def test_failures_are_counted_by_kind_and_named_while_there_is_no_pair() -> None:
+async def test_store_failure_is_counted_and_makes_the_agent_not_ready() -> None:
     store: Any = _Unreachable()
     agent = Agent(store, CaBundleClient(None, ()), Settings(NAMES), lambda: START)
     running = asyncio.create_task(agent.run())
@@ -170,7 +170,7 @@ def run(tmp_path: Path) -> Iterator[Callable[..., Program]]:
 
 
 @pytest.mark.slow
-def test_the_kubelet_and_prometheus_are_answered(
+def test_agent_serves_health_checks_and_metrics(
     run: Callable[..., Program], tmp_path: Path
 ) -> None:
     port = free_port()

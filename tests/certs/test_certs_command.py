@@ -34,7 +34,7 @@ def _at(monkeypatch: pytest.MonkeyPatch, days: float) -> None:
     monkeypatch.setattr("cluster.clock.now", lambda: instant)
 
 
-def test_issue_inspect_rotate(usher: Usher) -> None:
+def test_issue_inspect_and_rotate_work_on_a_directory(usher: Usher) -> None:
     run = usher(*_ISSUE, "--name", "::1", "--service", "ns/web")
     assert run.exit_code == 0, run.stderr
     assert _held().serving is not None
@@ -68,7 +68,7 @@ def test_issue_inspect_rotate(usher: Usher) -> None:
         (-1, "CA: is not valid yet"),
     ],
 )
-def test_inspect_tells_what_is_left(
+def test_inspect_reports_expiring_and_expired_certificates(
     usher: Usher, monkeypatch: pytest.MonkeyPatch, days: float, problem: str | None
 ) -> None:
     _at(monkeypatch, 0)
@@ -111,7 +111,7 @@ def test_the_json_is_as_documented(usher: Usher, monkeypatch: pytest.MonkeyPatch
         ("tls.crt", b"", "there is no usable serving certificate"),
     ],
 )
-def test_inspect_tells_what_is_broken(
+def test_inspect_reports_broken_files_and_issue_repairs_them(
     usher: Usher, name: str, content: bytes, problem: str
 ) -> None:
     usher(*_ISSUE)
@@ -124,7 +124,7 @@ def test_inspect_tells_what_is_broken(
     assert usher("certs", "inspect", "--dir", "d").exit_code == 0
 
 
-def test_inspect_compares_names(usher: Usher) -> None:
+def test_inspect_reports_a_missing_dns_name(usher: Usher) -> None:
     usher(*_ISSUE)
     run = usher("certs", "inspect", "--dir", "d", "--name", "b")
     assert run.exit_code == 1
@@ -166,7 +166,7 @@ def _serving(folder: str, *, reloads: bool = False) -> Iterator[str]:
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_inspect_looks_at_what_is_served(usher: Usher) -> None:
+def test_inspect_verifies_the_certificate_served_at_an_address(usher: Usher) -> None:
     usher(*_ISSUE)
     usher("certs", "issue", "--dir", "other", "--name", "localhost")
     with _serving("d") as address:
@@ -183,7 +183,7 @@ def test_inspect_looks_at_what_is_served(usher: Usher) -> None:
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_an_old_authority_goes_once_the_new_certificate_is_served(
+def test_old_ca_is_removed_once_the_new_certificate_is_served(
     usher: Usher, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     usher(*_ISSUE)
@@ -248,7 +248,7 @@ def test_help_mentions_every_option_and_has_an_example(usher: Usher, name: str) 
             assert variable in (parameter.envvar, f"USHER_{parameter.name}".upper())
 
 
-def test_flags_may_stand_in_a_file_and_in_the_environment(usher: Usher) -> None:
+def test_flags_can_be_set_in_a_config_file_or_the_environment(usher: Usher) -> None:
     Path("usher.yaml").write_text("name: [localhost, b]\nport: 1\n", encoding="utf-8")
     environment = {"USHER_DIR": "d"}
     run = usher("certs", "issue", "--config", "usher.yaml", env=environment)

@@ -51,7 +51,7 @@ def site(started: Site) -> Iterator[Site]:
     started.stop()
 
 
-def test_five_agents_at_once_end_with_one_authority(site: Site, tmp_path: Path) -> None:
+def test_five_concurrent_agents_agree_on_one_ca(site: Site, tmp_path: Path) -> None:
     folders = [tmp_path / str(number) for number in range(5)]
     agents = [site.agent("--dir", str(folder)) for folder in folders]
     eventually(site.agrees, "there is a pair that the bundles verify")
@@ -75,14 +75,14 @@ def test_five_agents_at_once_end_with_one_authority(site: Site, tmp_path: Path) 
         assert "failurePolicy" not in managers["usher-certs"]
 
 
-def test_agents_end_on_sigterm(site: Site, tmp_path: Path) -> None:
+def test_agent_exits_0_on_sigterm(site: Site, tmp_path: Path) -> None:
     agent = site.agent("--dir", str(tmp_path))
     eventually(site.agrees, "all is well")
     agent.terminate()
     assert "status 0" in eventually(agent.status, "the agent ends")
 
 
-def test_emptied_bundles_are_filled_again(site: Site) -> None:
+def test_emptied_ca_bundles_are_restored(site: Site) -> None:
     site.agent()
     eventually(site.agrees, "all is well")
     authorities = site.held().authorities
@@ -93,7 +93,9 @@ def test_emptied_bundles_are_filled_again(site: Site) -> None:
 
 
 @pytest.mark.parametrize("name", ["tls_crt", "tls_key", "ca_crt", "ca_key"])
-def test_a_broken_secret_recovers_while_calls_go_on(site: Site, tmp_path: Path, name: str) -> None:
+def test_broken_secret_is_repaired_without_failing_webhook_calls(
+    site: Site, tmp_path: Path, name: str
+) -> None:
     port = free_port()
     site.reset(port)
     site.agent("--dir", str(tmp_path), "--wait", "5s", "--served", f"localhost:{port}")
@@ -112,7 +114,7 @@ def _is_sound(site: Site) -> bool:
     return not held.flaws and held.issuer == held.newest and site.agrees()
 
 
-def test_an_expired_authority_is_replaced(site: Site, tmp_path: Path) -> None:
+def test_expired_ca_is_replaced(site: Site, tmp_path: Path) -> None:
     port = free_port()
     site.reset(port)
     long_ago = datetime.now(UTC) - timedelta(days=400)
@@ -132,7 +134,9 @@ def test_an_expired_authority_is_replaced(site: Site, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("hours", [-2, 2])
-def test_a_clock_that_is_two_hours_off_does_no_harm(site: Site, tmp_path: Path, hours: int) -> None:
+def test_agent_with_a_skewed_clock_issues_by_api_server_time(
+    site: Site, tmp_path: Path, hours: int
+) -> None:
     port = free_port()
     site.reset(port)
     agent = site.agent("--dir", str(tmp_path), "--served", f"localhost:{port}", hours_ahead=hours)
@@ -145,7 +149,7 @@ def test_a_clock_that_is_two_hours_off_does_no_harm(site: Site, tmp_path: Path, 
     assert abs(issued - datetime.now(UTC)) < timedelta(minutes=30), "by the API server's clock"
 
 
-def test_the_agent_tells_what_it_sees(site: Site, tmp_path: Path) -> None:
+def test_agent_metrics_show_that_ca_bundles_are_in_sync(site: Site, tmp_path: Path) -> None:
     port = free_port()
     health = ("--health-bind", "127.0.0.1", "--health-port", str(port))
     site.agent("--dir", str(tmp_path), *health)
@@ -170,7 +174,9 @@ def test_the_agent_tells_what_it_sees(site: Site, tmp_path: Path) -> None:
     eventually(in_sync, "the metrics say that the bundles are in sync")
 
 
-def test_a_deleted_secret_fails_no_call(site: Site, tmp_path: Path) -> None:
+def test_deleted_secret_is_recreated_without_failing_webhook_calls(
+    site: Site, tmp_path: Path
+) -> None:
     port = free_port()
     site.reset(port)
     site.agent("--dir", str(tmp_path), "--wait", "5s")
@@ -227,7 +233,7 @@ def readiness(webhook: Program) -> AbstractContextManager[list[str]]:
     return repeatedly(ask, 0.2)
 
 
-def test_rotate_and_inspect(site: Site, tmp_path: Path) -> None:
+def test_rotate_and_inspect_work_on_a_secret_and_ca_bundles(site: Site, tmp_path: Path) -> None:
     assert _usher(site, "issue", "--name", "localhost")[0] == 0
     status, text = _usher(site, "inspect", "-o", "json")
     assert (status, json.loads(text)["problems"]) == (0, [])
@@ -258,7 +264,7 @@ def _runbook(section: str) -> tuple[str, ...]:
 
 
 @pytest.mark.parametrize("leaked", [CA_KEY, KEY])
-def test_what_has_leaked_is_worth_nothing_after_the_runbook(
+def test_leaked_key_is_untrusted_after_following_the_runbook(
     site: Site, tmp_path: Path, leaked: str
 ) -> None:
     port = free_port()
@@ -301,7 +307,9 @@ def _run(*arguments: str) -> tuple[int, str]:
     return run.exit_code, run.stdout
 
 
-def test_a_directory_may_be_the_store(site: Site, tmp_path: Path) -> None:
+def test_agent_can_store_certificates_in_a_directory_instead_of_a_secret(
+    site: Site, tmp_path: Path
+) -> None:
     flags = ("--dir", str(tmp_path), *PLACE[2:], *site.as_agent(), "--name", "localhost")
     site.run("certs", "agent", *flags)
 
@@ -336,7 +344,7 @@ def test_a_missing_permission_is_named(site: Site) -> None:
     assert f"Error: {wanted}" in run.stderr
 
 
-def test_nothing_but_its_own_is_touched(site: Site) -> None:
+def test_foreign_secret_keys_are_kept_and_other_secrets_are_forbidden(site: Site) -> None:
     body = {
         "metadata": {"name": "usher-tls"},
         "data": {"more": base64.b64encode(b"kept").decode()},

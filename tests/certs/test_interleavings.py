@@ -82,7 +82,7 @@ def _happen(world: World, replicas: list[Replica], event: tuple[Any, ...]) -> No
 
 @settings(max_examples=60)
 @given(_histories)
-def test_no_client_meets_a_leaf_that_its_bundle_does_not_verify(
+def test_served_certificate_always_verifies_against_the_ca_bundle(
     history: list[tuple[Any, ...]],
 ) -> None:
     world = World()
@@ -109,7 +109,7 @@ def _assert_all_is_well(world: World) -> None:
 
 @settings(max_examples=30)
 @given(st.lists(_steps, max_size=120))
-def test_replicas_that_start_at_once_end_with_one_authority(
+def test_concurrently_started_replicas_create_one_ca(
     history: list[tuple[str, int]],
 ) -> None:
     world = World()
@@ -121,7 +121,7 @@ def test_replicas_that_start_at_once_end_with_one_authority(
     _assert_all_is_well(world)
 
 
-def test_years_go_by_and_nothing_expires() -> None:
+def test_certificates_are_renewed_before_expiry_over_years() -> None:
     world = World()
     replicas = [Replica(world, index) for index in range(_REPLICAS)]
     settle(world, *replicas)
@@ -136,7 +136,7 @@ def test_years_go_by_and_nothing_expires() -> None:
 
 @pytest.mark.parametrize("act", _DISTURBANCES)
 @pytest.mark.parametrize("in_rotation", [False, True])
-def test_every_disturbance_is_repaired_without_a_new_one(
+def test_every_disturbance_is_repaired_and_the_result_is_stable(
     act: Callable[[World], None], *, in_rotation: bool
 ) -> None:
     world = World()
@@ -156,7 +156,7 @@ def test_every_disturbance_is_repaired_without_a_new_one(
 
 @pytest.mark.parametrize("awaits", range(1, 6))
 @pytest.mark.parametrize("index", [0, 1])
-def test_who_wakes_up_late_does_no_harm(awaits: int, index: int) -> None:
+def test_replica_that_resumes_with_stale_state_breaks_nothing(awaits: int, index: int) -> None:
     world = World()
     late, other = Replica(world, 0), Replica(world, 1)
     settle(world, late, other)
@@ -173,7 +173,7 @@ def test_who_wakes_up_late_does_no_harm(awaits: int, index: int) -> None:
 
 @pytest.mark.parametrize("hours", [-2, 2])
 @pytest.mark.parametrize("who", [[0], [0, 1, 2]])
-def test_clocks_that_are_two_hours_off_do_harm_no_longer_than_that(
+def test_certificates_recover_after_a_two_hour_clock_error_is_corrected(
     hours: int, who: list[int]
 ) -> None:
     world = World()
@@ -187,7 +187,7 @@ def test_clocks_that_are_two_hours_off_do_harm_no_longer_than_that(
     _assert_all_is_well(world)
 
 
-def test_a_clock_that_was_just_set_is_not_believed() -> None:
+def test_agent_writes_nothing_right_after_a_clock_jump() -> None:
     world = World()
     replica = Replica(world, 0)
     settle(world, replica)
@@ -217,7 +217,7 @@ def test_bundles_are_repaired_where_the_pair_cannot_be_written(
     assert world.served == {}
 
 
-def test_no_leaf_is_forced_in_the_middle_of_a_rotation() -> None:
+def test_forced_certificate_renewal_is_refused_during_a_ca_rotation() -> None:
     world = World()
     replica = Replica(world, 0)
     settle(world, replica)

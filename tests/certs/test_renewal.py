@@ -111,7 +111,7 @@ _CASES: Final = [
 
 
 @pytest.mark.parametrize("case", _CASES, ids=lambda case: case.id)
-def test_the_next_step(case: _Case) -> None:
+def test_next_renewal_step_matches_the_table(case: _Case) -> None:
     decision = decide(
         case.holdings,
         case.now,
@@ -123,7 +123,7 @@ def test_the_next_step(case: _Case) -> None:
     assert decision.is_up_to_date == (case.step is Step.NONE and not case.reason)
 
 
-def test_the_numbers() -> None:
+def test_default_lifetimes_and_renewal_times() -> None:
     assert (timedelta(days=365), timedelta(days=90)) == (AUTHORITY_LIFETIME, LEAF_LIFETIME)
     assert (timedelta(hours=1), timedelta(minutes=2)) == (CLOCK_SLACK, WAIT)
     assert Fraction(2, 3) == RENEW_AT
@@ -133,7 +133,7 @@ def test_the_numbers() -> None:
     assert issued_at(_FRESH.serving.leaf) == START
 
 
-def test_a_new_authority_stands_beside_the_old_one_and_alone_has_a_key() -> None:
+def test_rotation_keeps_the_old_ca_but_only_the_new_ca_key() -> None:
     new, old = _ROTATING.authorities
     assert (old,) == _FRESH.authorities
     assert _ROTATING.signer is not None
@@ -142,12 +142,12 @@ def test_a_new_authority_stands_beside_the_old_one_and_alone_has_a_key() -> None
     assert _ROTATED.issuer == new
 
 
-def test_an_expired_authority_is_replaced() -> None:
+def test_expired_ca_is_replaced() -> None:
     (only,) = _take(_FRESH, _at(365), Step.ADD_AUTHORITY).authorities
     assert only not in _FRESH.authorities
 
 
-def test_what_clients_trust_stays_trusted_when_the_store_is_lost() -> None:
+def test_cas_in_the_bundles_stay_trusted_when_the_store_is_lost() -> None:
     trusted = [*_FRESH.authorities, *_FRESH.authorities, _foreign()]
     holdings = apply_step(Step.ADD_AUTHORITY, Holdings(), START, names=NAMES, trusted=trusted)
     assert holdings.authorities[1:] == _FRESH.authorities
@@ -159,14 +159,14 @@ def _foreign() -> x509.Certificate:
     return _FRESH.serving.leaf
 
 
-def test_the_old_authority_goes_when_its_last_leaf_has_expired() -> None:
+def test_old_ca_is_dropped_once_its_last_certificate_has_expired() -> None:
     late = _take(_ROTATED, _at(334), Step.DROP_AUTHORITIES)
     assert late.authorities == _ROTATED.authorities[:1]
     assert _take(_ROTATED, _at(333), Step.DROP_AUTHORITIES) == _ROTATED
 
 
 @pytest.mark.parametrize("make", [lambda: _FRESH, lambda: _ROTATING, lambda: _ROTATED])
-def test_files_hold_everything(make: Callable[[], Holdings]) -> None:
+def test_certificates_survive_encoding_and_decoding(make: Callable[[], Holdings]) -> None:
     held = decode(encode(make()))
     assert (held.authorities, held.serving, held.flaws) == (
         make().authorities,
@@ -178,7 +178,7 @@ def test_files_hold_everything(make: Callable[[], Holdings]) -> None:
 
 @pytest.mark.parametrize("content", [b"x", b"-----BEGIN", b"\xff\x00"])
 @pytest.mark.parametrize("name", ["ca.crt", "ca.key", "tls.crt", "tls.key"])
-def test_broken_files_are_flaws(name: str, content: bytes) -> None:
+def test_broken_file_is_reported_by_name(name: str, content: bytes) -> None:
     held = _without(_FRESH, name, content)
     assert any(flaw.startswith(name) for flaw in held.flaws)
 

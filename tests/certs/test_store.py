@@ -13,7 +13,7 @@ _FIRST: Final = {"ca.crt": b"1", "ca.key": b"1", "tls.crt": b"1", "tls.key": b"1
 _SECOND: Final = dict.fromkeys(_FIRST, b"2")
 
 
-async def test_what_is_written_is_read(tmp_path: Path) -> None:
+async def test_written_files_can_be_read_back(tmp_path: Path) -> None:
     store = DirectoryStore(tmp_path / "new" / "folder")
     empty = await store.read()
     assert not any(empty.files.values())
@@ -25,7 +25,9 @@ async def test_what_is_written_is_read(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("exists", [False, True])
-async def test_of_two_writers_one_wins(tmp_path: Path, *, exists: bool) -> None:
+async def test_second_of_two_concurrent_writers_gets_a_conflict(
+    tmp_path: Path, *, exists: bool
+) -> None:
     one, other = DirectoryStore(tmp_path), DirectoryStore(tmp_path)
     if exists:
         one.put(_FIRST)
@@ -36,7 +38,7 @@ async def test_of_two_writers_one_wins(tmp_path: Path, *, exists: bool) -> None:
     assert (await one.read()).files == _SECOND
 
 
-def test_readers_see_one_generation_through_one_link(tmp_path: Path) -> None:
+def test_all_files_are_swapped_atomically_through_one_symlink(tmp_path: Path) -> None:
     store = DirectoryStore(tmp_path)
     store.put(_FIRST)
     folder = (tmp_path / "tls.crt").resolve().parent
@@ -49,7 +51,7 @@ def test_readers_see_one_generation_through_one_link(tmp_path: Path) -> None:
     assert len(list(tmp_path.glob("..generation-*"))) == 2
 
 
-def test_keys_are_for_the_owner_alone(tmp_path: Path) -> None:
+def test_private_keys_are_readable_only_by_the_owner(tmp_path: Path) -> None:
     DirectoryStore(tmp_path).put(_FIRST)
     modes = {name: os.stat(tmp_path / name).st_mode & 0o777 for name in _FIRST}  # noqa: PTH116
     assert modes["ca.key"] == modes["tls.key"] == 0o600
@@ -65,7 +67,7 @@ async def test_plain_files_are_replaced_by_links(tmp_path: Path) -> None:
     assert (await store.read()).files == _FIRST
 
 
-async def test_a_version_depends_on_where_files_begin(tmp_path: Path) -> None:
+async def test_version_changes_when_bytes_move_between_files(tmp_path: Path) -> None:
     store = DirectoryStore(tmp_path)
     store.put({"ca.crt": b"ab", "ca.key": b""})
     one = await store.read()

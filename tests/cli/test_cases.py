@@ -67,7 +67,7 @@ def folder(usher: Usher, tmp_path: Path) -> Path:
 
 
 @pytest.mark.usefixtures("folder")
-def test_a_table_that_is_right(usher: Usher) -> None:
+def test_passing_cases_exit_0_with_a_summary(usher: Usher) -> None:
     run = usher("test", "tests/cases.yaml")
     assert (run.exit_code, run.stdout) == (0, "4 cases: 4 passed, 0 failed\n")
 
@@ -89,7 +89,7 @@ def test_a_table_that_is_right(usher: Usher) -> None:
         ("denied: [kept-fields]", "denied: [kept-fields]\n  warned: [first-sync]", "warned of by"),
     ],
 )
-def test_what_is_not_as_expected(
+def test_failing_case_exits_1_and_appears_in_junit(
     usher: Usher, folder: Path, old: str, new: str, fault: str
 ) -> None:
     (folder / "cases.yaml").write_text(TABLE.replace(old, new), encoding="utf-8")
@@ -114,7 +114,7 @@ def test_what_is_not_as_expected(
         ("rbac: [rbac/]", "rbac: [request.yaml, missing]", "missing: no such file"),
     ],
 )
-def test_tables_that_say_something_else(
+def test_invalid_case_file_exits_2_with_a_message(
     usher: Usher, folder: Path, old: str, new: str, message: str
 ) -> None:
     (folder / "cases.yaml").write_text(TABLE.replace(old, new), encoding="utf-8")

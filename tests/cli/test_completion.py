@@ -30,7 +30,7 @@ def complete(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
     return complete
 
 
-def test_kubectl_is_told_commands_options_values_and_files(complete: Complete) -> None:
+def test_kubectl_completion_offers_commands_options_values_and_files(complete: Complete) -> None:
     assert complete("resu") == ["resume\tResume evictions after 'usher pause'.", ":4"]
     assert complete("certs", "iss") == ["issue\tIssue a CA and a serving certificate.", ":4"]
     assert complete("explain", "silence-b") == ["silence-before-handover", ":4"]
@@ -52,7 +52,7 @@ def test_contexts_are_completed(
     assert complete("status", "--context", "p") == [":4"]
 
 
-def test_bash_completes(tmp_path: Path) -> None:
+def test_bash_script_completes_a_command(tmp_path: Path) -> None:
     program = tmp_path / "usher"
     program.write_text(f'#!/bin/sh\nexec {sys.executable} -m cli.main "$@"\n')
     program.chmod(0o755)
@@ -74,7 +74,7 @@ def test_every_shell_has_a_script(usher: Usher, shell: str) -> None:
     assert f"_USHER_COMPLETE={shell}_complete" in run.stdout
 
 
-def test_the_plugin_calls_itself_as_kubectls_users_do() -> None:
+def test_plugin_help_calls_the_program_kubectl_usher() -> None:
     for arguments, words in (
         (["pause", "--help"], ("Usage: kubectl usher pause", "    kubectl usher resume")),
         (["certs", "issue", "--help"], ("    kubectl usher certs issue --dir",)),

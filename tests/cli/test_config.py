@@ -23,7 +23,7 @@ def _format(usher: Usher, *arguments: str, **env: str) -> str:
     return {"{": "json", "<": "junit", "1": "text"}[run.stdout[0]]
 
 
-def test_precedence(usher: Usher) -> None:
+def test_flag_overrides_environment_which_overrides_config_file(usher: Usher) -> None:
     config = _config("output: junit\n")
     assert _format(usher) == "text"
     assert _format(usher, "--config", config) == "junit"
@@ -55,7 +55,9 @@ spec:
         ("as: alice\nas-group: [a, b]\nport: 9443\n", "warning"),
     ],
 )
-def test_every_flag_can_stand_in_the_file(usher: Usher, config: str, severity: str | None) -> None:
+def test_flags_can_be_set_in_the_config_file(
+    usher: Usher, config: str, severity: str | None
+) -> None:
     run = usher("validate", "--config", _config(config), "-", stdin=SIX)
     assert run.exit_code == (1 if severity == "error" else 0), run.stderr
     assert (f" {severity}: " in run.stdout) == (severity is not None)
@@ -79,7 +81,9 @@ def test_every_flag_can_stand_in_the_file(usher: Usher, config: str, severity: s
         ("a: [\n", "must be valid YAML"),
     ],
 )
-def test_mistakes_in_the_file(usher: Usher, config: str, message: str) -> None:
+def test_invalid_config_file_exits_2_with_a_message(
+    usher: Usher, config: str, message: str
+) -> None:
     run = usher("validate", "--config", _config(config), "-", stdin=CLEAN)
     assert run.exit_code == 2
     assert message in run.stderr
@@ -95,13 +99,13 @@ def test_one_file_serves_commands_with_different_choices(usher: Usher, command: 
     assert ("sarif" in run.stdout) == (command == "validate")
 
 
-def test_a_missing_file(usher: Usher) -> None:
+def test_missing_config_file_exits_2(usher: Usher) -> None:
     run = usher("validate", "--config", "missing.yaml", "-", stdin=CLEAN)
     assert run.exit_code == 2
     assert "missing.yaml: No such file or directory" in run.stderr
 
 
-def test_the_common_flags_are_those_of_the_interface() -> None:
+def test_common_flags_are_config_log_format_and_log_level() -> None:
     def command() -> None:
         pass
 
@@ -132,7 +136,7 @@ def test_all_invalid_flags_are_reported(usher):
     ]
 
 
-def test_all_conflicts_are_reported_with_the_lines_in_force(usher):
+def test_conflicting_settings_are_reported_with_their_lines(usher):
     config = _config("retry-period: 1s\nrenew-deadline: 1m\nnode-health-dry-run: true\n")
     run = usher("controller", "--config", config, "--retry-period=2s")
     assert run.exit_code == 2
@@ -158,7 +162,7 @@ def test_an_invalid_value_of_an_unused_key_is_a_warning(usher):
     assert run.stderr.startswith("Warning: config.yaml:1: port: 'https' is not")
 
 
-def test_a_dry_run_is_never_skipped(usher):
+def test_invalid_dry_run_value_is_an_error_and_not_skipped(usher):
     run = usher("restore", "missing.jsonl", "--config", _config("dry-run: server\n"))
     assert run.stderr.startswith("Error: config.yaml:1: dry-run: ")
 
@@ -199,7 +203,7 @@ ALIASES = "enforce:\n  a0: &a0 [x]\n" + "".join(
     [(ALIASES, "alias"), ("[" * 2000 + "]" * 2000, "nest")],
     ids=["alias", "deep"],
 )
-def test_limits_are_named(usher, text, limit):
+def test_config_file_over_a_parser_limit_exits_2_and_names_the_limit(usher, text, limit):
     run = usher("version", "--config", _config(text))
     assert run.exit_code == 2
     assert limit in run.stderr

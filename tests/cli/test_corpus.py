@@ -13,7 +13,7 @@ ALL = tuple(cases())
 
 
 @pytest.mark.parametrize("case", ALL, ids=lambda case: f"{case.place}: {case.name}")
-def test_what_is_said_of_it(case: Case) -> None:
+def test_each_manifest_gets_its_expected_verdict(case: Case) -> None:
     outcome, found = judged(case)
     assert case.expected.startswith(outcome), found
     assert found == case.settings.get("found", [])
@@ -24,7 +24,7 @@ NO_MANIFEST = ("Object 'Kind' is missing", "cannot unmarshal array")
 
 
 @pytest.mark.e2e
-def test_kubectl_reads_the_same(tmp_path: Path) -> None:
+def test_kubectl_agrees_on_which_manifests_are_readable(tmp_path: Path) -> None:
     files = {f"{number:03}-{case.file_name}": case for number, case in enumerate(ALL)}
     for name, case in files.items():
         (tmp_path / name).write_bytes(case.data)
@@ -63,6 +63,6 @@ def test_kubectl_reads_the_same(tmp_path: Path) -> None:
     assert wrong == {}
 
 
-def test_the_corpus_is_large_and_says_why() -> None:
+def test_corpus_has_200_distinct_cases_and_explains_each_deviation() -> None:
     assert len({case.key for case in ALL}) == len(ALL) >= 200
     assert all(case.expected.startswith("right") or "because" in case.expected for case in ALL)

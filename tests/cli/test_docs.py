@@ -102,7 +102,9 @@ def test_every_shell_block_runs(repository: Path, script: str) -> None:
 
 
 @pytest.mark.parametrize("script", _blocks("sh")[1:3])
-def test_the_old_and_new_blocks_find_a_forbidden_change(repository: Path, script: str) -> None:
+def test_documented_old_flag_examples_detect_a_forbidden_change(
+    repository: Path, script: str
+) -> None:
     assert "--old" in script
     _shell("sed -i s/ops.acme.io/vpa.acme.io/ manifests/drain.yaml", repository)
     run = _shell(script, repository)
@@ -160,7 +162,7 @@ def _run_job(steps: list[str], repository: Path, runner: Path) -> subprocess.Com
     )
 
 
-def test_github_actions(repository: Path, runner: Path) -> None:
+def test_documented_github_actions_job_writes_valid_sarif(repository: Path, runner: Path) -> None:
     steps = _yaml_block("codeql-action")["jobs"]["usher"]["steps"]
     _shell("sed -i s/Withdrawn/x/ manifests/drain.yaml", repository)
     run = _run_job([step["run"] for step in steps if "run" in step], repository, runner)
@@ -175,7 +177,7 @@ def test_github_actions(repository: Path, runner: Path) -> None:
     assert location["artifactLocation"]["uri"] == "manifests/drain.yaml"
 
 
-def test_gitlab(repository: Path, runner: Path) -> None:
+def test_documented_gitlab_job_writes_valid_junit(repository: Path, runner: Path) -> None:
     job = _yaml_block("reports:")["manifests"]
     run = _run_job(job["script"], repository, runner)
     assert run.returncode == 0, run.stderr
@@ -184,7 +186,7 @@ def test_gitlab(repository: Path, runner: Path) -> None:
     xmlschema.XMLSchema(str(SCHEMAS / "junit-10.xsd")).validate(str(report))
 
 
-def test_the_pre_commit_hook(repository: Path) -> None:
+def test_documented_pre_commit_hook_runs(repository: Path) -> None:
     (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_bytes())
     used = _yaml_block(".pre-commit-config")["repos"][0]["hooks"][0]
     assert hook["id"] == used["id"]
@@ -192,7 +194,7 @@ def test_the_pre_commit_hook(repository: Path) -> None:
     assert _shell(command, repository).returncode == 0
 
 
-def test_the_json_example_is_what_comes_out(usher: Usher) -> None:
+def test_documented_json_example_matches_the_output(usher: Usher) -> None:
     (example,) = map(json.loads, _blocks("json"))
     Path("manifests").mkdir()
     Path("manifests/drain.yaml").write_text(REQUEST.replace("intent: Eviction", "intent: evict"))
@@ -212,6 +214,6 @@ def test_every_flag_that_the_page_names_exists() -> None:
     assert set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) <= known
 
 
-def test_the_configuration_example(repository: Path) -> None:
+def test_documented_configuration_example_works(repository: Path) -> None:
     run = _shell("usher validate --config usher.yaml manifests/", repository)
     assert run.returncode == 0, run.stderr

@@ -82,12 +82,12 @@ def _all_values(read: Any, text: str) -> Any:
 
 @settings(max_examples=1000)
 @given(_YAML)
-def test_what_is_read_quickly_is_read_as_carefully(parts: list[str]) -> None:
+def test_fast_reader_and_position_tracking_reader_agree(parts: list[str]) -> None:
     text = "".join(parts)
     assert _all_values(read_values, text) == _all_values(read_with_positions, text)
 
 
-def test_documents_are_told_apart() -> None:
+def test_file_is_split_into_documents() -> None:
     assert _values("a: 1\n---\nb: 2\n") == [{"a": 1}, {"b": 2}]
 
 
@@ -98,7 +98,7 @@ def test_empty_documents_do_not_count() -> None:
 
 
 @pytest.mark.parametrize("text", ["", "# a comment\n", "---\n"])
-def test_nothing_is_no_document(text: str) -> None:
+def test_empty_or_comment_only_file_has_no_documents(text: str) -> None:
     assert _read(text) == []
 
 
@@ -106,11 +106,11 @@ def test_nulls_are_absent_except_in_lists() -> None:
     assert _values("a: null\nb: ~\nc:\nd: [null]\ne: {f: null}\n") == [{"d": [None], "e": {}}]
 
 
-def test_times_stay_text() -> None:
+def test_timestamps_stay_strings() -> None:
     assert _values("t: 2026-07-01T12:00:00Z") == [{"t": "2026-07-01T12:00:00Z"}]
 
 
-def test_the_text_tag_makes_a_number_a_text() -> None:
+def test_str_tag_makes_a_number_a_string() -> None:
     assert _values("a: !!str 12") == [{"a": "12"}]
 
 
@@ -118,7 +118,7 @@ def test_a_byte_order_mark_is_allowed_in_yaml() -> None:
     assert _values("\ufeffa: 1") == [{"a": 1}]
 
 
-def test_windows_line_ends() -> None:
+def test_crlf_line_endings_are_accepted() -> None:
     assert _values("a: 1\r\nb:\r\n- c\r\n---\r\nd: 2\r\n") == [{"a": 1, "b": ["c"]}, {"d": 2}]
 
 
@@ -143,7 +143,7 @@ key: {&name k: 1}
     ]
 
 
-def test_a_quoted_merge_key_is_a_key() -> None:
+def test_quoted_merge_key_is_an_ordinary_key() -> None:
     assert _values('a: {"<<": 1}') == [{"a": {"<<": 1}}]
 
 
@@ -174,13 +174,15 @@ def test_json_on_a_yaml_path_may_use_surrogate_pairs() -> None:
         ("a: " + "[" * 100 + "]" * 100, "100 levels", (1, 103)),
     ],
 )
-def test_what_is_not_one_json_value(text: str, message: str, place: tuple[int, int]) -> None:
+def test_yaml_that_has_no_json_equivalent_is_reported_with_its_position(
+    text: str, message: str, place: tuple[int, int]
+) -> None:
     told, *found = _problem(text)
     assert message in told
     assert tuple(found) == place
 
 
-def test_deep_but_not_too_deep() -> None:
+def test_nesting_of_100_levels_is_accepted() -> None:
     assert _values("a: " + "[" * 99 + "]" * 99)
 
 
@@ -199,7 +201,7 @@ def test_deep_but_not_too_deep() -> None:
         ("a: " + "[" * 5000, "100 levels", 1),
     ],
 )
-def test_what_is_no_yaml(text: str, message: str, line: int) -> None:
+def test_invalid_yaml_is_reported_with_its_line(text: str, message: str, line: int) -> None:
     found = _unreadable(text)
     assert message in found.message
     assert found.line == line
@@ -217,13 +219,15 @@ def test_what_is_no_yaml(text: str, message: str, line: int) -> None:
         (b"[" * 120 + b"]" * 120, "100 levels", (1, 1)),
     ],
 )
-def test_what_is_no_json(data: bytes, message: str, place: tuple[int, int]) -> None:
+def test_invalid_json_is_reported_with_its_position(
+    data: bytes, message: str, place: tuple[int, int]
+) -> None:
     found = _unreadable(data, "file.json")
     assert message in found.message.lower() or message in found.message
     assert (found.line, found.column)[: len(place)] == place
 
 
-def test_json_that_only_yaml_readers_take() -> None:
+def test_json_file_that_is_only_valid_yaml_is_read_as_yaml() -> None:
     """kubectl asks its YAML reader, too, whatever a file is called."""
     assert _values(b'{"a": 1, // x: 2,}', "file.json") == [{"a": 1, "// x": 2}]
     (part,) = _read('{"a": 1,\n "a": 2}', "file.json")
@@ -231,24 +235,24 @@ def test_json_that_only_yaml_readers_take() -> None:
     assert [(problem.line, problem.column) for problem in part.problems] == [(2, 2)]
 
 
-def test_what_is_no_utf8() -> None:
+def test_invalid_utf8_is_reported() -> None:
     assert _unreadable(b"a: 1\nb: \xff").line == 2
     assert "UTF-8" in _unreadable("é: 1".encode("latin-1")).message
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be"])
 @pytest.mark.parametrize("name", ["file.yaml", "file.json"])
-def test_files_with_a_byte_order_mark(encoding: str, name: str) -> None:
+def test_byte_order_mark_selects_the_encoding(encoding: str, name: str) -> None:
     mark = "\ufeff" if encoding == "utf-16-be" else ""
     assert _values(f'{mark}{{"ä": 1}}'.encode(encoding), name) == [{"ä": 1}]
 
 
-def test_joined_files_with_byte_order_marks() -> None:
+def test_concatenated_files_with_byte_order_marks_are_read() -> None:
     assert _values("\ufeffa: 1\n---\n\ufeffb: 2\n") == [{"a": 1}, {"b": 2}]
 
 
 @pytest.mark.parametrize("name", ["file.yaml", "lines.json"])
-def test_json_objects_that_follow_each_other(name: str) -> None:
+def test_concatenated_json_objects_are_separate_documents(name: str) -> None:
     text = '{"a": 1}\n{"b": {"c":\n 2}} {"d": 3}\n'
     documents = _read(text, name)
     assert [part.value for part in documents if isinstance(part, Document)] == [
@@ -266,14 +270,14 @@ def test_json_documents_between_separators_are_yaml(name: str) -> None:
     assert _values('{"a": 1}\n---\n{"b": 2}\n', name) == [{"a": 1}, {"b": 2}]
 
 
-def test_helm_names_the_template_of_a_document() -> None:
+def test_helm_source_comment_sets_the_template_of_a_document() -> None:
     text = "---\n# Source: web/templates/a.yaml\n# a comment\n\na: 1\n---\nb: 2\n"
     text += "---\n# Source: web/templates/c.yaml\nc: 3\n"
     templates = [part.template for part in _read(text) if isinstance(part, Document)]
     assert templates == ["web/templates/a.yaml", "", "web/templates/c.yaml"]
 
 
-def test_what_is_too_large() -> None:
+def test_file_over_32_mib_is_refused() -> None:
     assert "32 MiB" in _unreadable(b"#" * (MAX_BYTES + 1)).message
 
 
@@ -290,18 +294,18 @@ def test_a_broken_document_does_not_stop_the_others() -> None:
     assert [part.line for part in parts if isinstance(part, UnreadableDocument)] == [4, 7]
 
 
-def test_places_behind_a_broken_document_are_right() -> None:
+def test_positions_after_a_broken_document_are_correct() -> None:
     parts = _read("a: [\n---\n\nb:\n  c: 3\n")
     assert isinstance(parts[1], Document)
     assert (parts[1].position.line, parts[1].position.column) == (4, 1)
 
 
-def test_a_document_with_the_error_in_its_first_line() -> None:
+def test_error_in_the_separator_line_affects_only_that_document() -> None:
     parts = _read("a: 1\n--- @\n---\nb: 2\n")
     assert [type(part) for part in parts] == [Document, UnreadableDocument, Document]
 
 
-def test_reading_a_hopeless_file_ends() -> None:
+def test_reader_gives_up_after_too_many_broken_documents() -> None:
     parts = _read("---\n@\n" * 50_000)
     assert len(parts) == MAX_UNREADABLE + 1
     assert isinstance(parts[-1], UnreadableDocument)
@@ -336,7 +340,7 @@ def _laughs(levels: int) -> str:
     ],
     ids=lambda text: text[:12],
 )
-def test_hostile_yaml_comes_to_little(text: str) -> None:
+def test_hostile_yaml_produces_bounded_output(text: str) -> None:
     parts = _read(text)
     assert len(parts) <= MAX_UNREADABLE + 1
     for part in parts:

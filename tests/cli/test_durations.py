@@ -25,19 +25,19 @@ from cli.durations import Duration, parse_duration
         ("1d2h3m4s", 93_784),
     ],
 )
-def test_what_is_understood(text: str, seconds: float) -> None:
+def test_valid_duration_is_parsed(text: str, seconds: float) -> None:
     assert parse_duration(text) == timedelta(seconds=seconds)
 
 
 @pytest.mark.parametrize(
     "text", ["", "s", "m15", "1m30", "9999999999d", "-1", "1e999", "nan", "1 h", "1y", "٣s", "1m\n"]
 )
-def test_what_is_not(text: str) -> None:
+def test_invalid_duration_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="must be a duration such as 90"):
         parse_duration(text)
 
 
-def test_limits() -> None:
+def test_duration_outside_the_allowed_range_is_rejected() -> None:
     kind = Duration("1s", "1h")
     assert kind.convert("60m", None, None) == timedelta(hours=1)
     for text in ("0", "61m"):

@@ -20,7 +20,7 @@ CONDITION = {
 }
 
 
-def test_random_applies_by_three_managers():
+def test_offline_apply_matches_the_api_server_for_random_applies():
     chance = random.Random(1)
     with running_cluster(Mode.CRD_1_30) as cluster:
         namespace = cluster.new_namespace()

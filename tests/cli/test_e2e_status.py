@@ -57,7 +57,7 @@ def begin(users: Users, name: str = "db-0") -> None:
     users.wait_for("evictions", f"pod-1-{name}", lambda e: states(e).get(FIRST) == "Active")
 
 
-def test_whose_turn_it_is(usher: Usher, users: Users) -> None:
+def test_status_shows_the_active_and_next_responder(usher: Usher, users: Users) -> None:
     begin(users)
     users.report("pod-1-db-0", FIRST, heartbeatTime=present(), message="syncing")
     content = shown(usher, users)
@@ -73,7 +73,7 @@ def test_whose_turn_it_is(usher: Usher, users: Users) -> None:
     assert (pod["responder"]["name"], pod["nextResponder"]) == (SECOND, EVICTOR)
 
 
-def test_a_budget_that_refuses_is_named(usher: Usher, users: Users) -> None:
+def test_status_names_the_blocking_pdb(usher: Usher, users: Users) -> None:
     pod = users.create_pod("db-0", labels=GUARDED)
     users.create_budget("one-of-db", GUARDED)
     users.request(pod, "drain")
@@ -87,7 +87,7 @@ def test_a_budget_that_refuses_is_named(usher: Usher, users: Users) -> None:
     assert "db-0 on node-0: blocked by PDB one-of-db (" in run.stdout
 
 
-def test_names_of_nodes_and_pods(usher: Usher, users: Users) -> None:
+def test_status_filters_by_node_or_pod_name(usher: Usher, users: Users) -> None:
     begin(users, "db-0")
     begin(users, "db-1")
     assert [pod["name"] for pod in shown(usher, users, NODE)["pods"]] == ["db-0", "db-1"]
@@ -98,7 +98,7 @@ def test_names_of_nodes_and_pods(usher: Usher, users: Users) -> None:
     assert f"there is no node 'none', and no pod {users.namespace}/none" in run.stderr
 
 
-def test_all_of_a_node_without_a_namespace(usher: Usher, users: Users) -> None:
+def test_status_of_a_node_covers_all_namespaces(usher: Usher, users: Users) -> None:
     begin(users)
     kubeconfig = str(users.cluster.plane.kubeconfig())
     run = usher("status", NODE, env={"KUBECONFIG": kubeconfig})
@@ -118,7 +118,7 @@ def watching(users: Users, stdout: Any) -> Iterator[subprocess.Popen[bytes]]:
             process.kill()
 
 
-def test_a_terminal_sees_a_table_that_lives(users: Users) -> None:
+def test_watch_on_a_terminal_updates_the_table_live(users: Users) -> None:
     ours, theirs = pty.openpty()
     seen = b""
     with watching(users, theirs) as process:
@@ -140,7 +140,7 @@ def test_a_terminal_sees_a_table_that_lives(users: Users) -> None:
     os.close(ours)
 
 
-def test_a_pipe_is_told_each_change_once(users: Users) -> None:
+def test_watch_into_a_pipe_prints_each_change_once(users: Users) -> None:
     with watching(users, subprocess.PIPE) as process:
         assert process.stdout is not None
         lines = (line.decode() for line in process.stdout)
@@ -154,7 +154,7 @@ def test_a_pipe_is_told_each_change_once(users: Users) -> None:
         assert process.wait() == 130
 
 
-def test_kubectl_runs_it(users: Users, tmp_path: Path) -> None:
+def test_status_runs_as_a_kubectl_plugin(users: Users, tmp_path: Path) -> None:
     begin(users)
     plugin = tmp_path / "kubectl-usher"
     program = "import sys; sys.argv[0] = 'kubectl-usher'; import cli.main as m; m.main()"
@@ -166,7 +166,7 @@ def test_kubectl_runs_it(users: Users, tmp_path: Path) -> None:
     assert f"waiting for {FIRST}" in run.stdout, run.stderr
 
 
-def test_a_right_that_is_missing_is_named_and_the_rest_is_shown(
+def test_missing_permission_is_named_and_the_rest_is_shown(
     usher: Usher, users: Users, cluster: Cluster
 ) -> None:
     """The rights of the page are enough. Each run but the last lacks one of them."""
@@ -186,7 +186,9 @@ def test_a_right_that_is_missing_is_named_and_the_rest_is_shown(
     assert f"db-0 on {NODE}" in run.stdout
 
 
-def test_the_red_button(usher: Usher, users: Users, controller: Program) -> None:
+def test_pause_stops_evictions_and_resume_continues_them(
+    usher: Usher, users: Users, controller: Program
+) -> None:
     kubeconfig = ("--kubeconfig", str(users.cluster.plane.kubeconfig()))
     run = usher("pause", "--reason", "a storm", *kubeconfig)
     assert "kube-system/usher-controller is paused; undo with 'usher resume'" in run.stdout
@@ -208,7 +210,9 @@ def test_the_red_button(usher: Usher, users: Users, controller: Program) -> None
     assert shown(usher, users)["controller"]["paused"] is None
 
 
-def test_a_cluster_that_does_not_let_one_in(usher: Usher, cluster: Cluster, tmp_path: Path) -> None:
+def test_bad_credentials_or_connection_exit_3(
+    usher: Usher, cluster: Cluster, tmp_path: Path
+) -> None:
     kubeconfig = json.loads(cluster.plane.kubeconfig().read_text())
     for accounts, server, words in (
         ([{"name": "admin", "user": {"token": "old"}}], cluster.plane.url, "(401)"),
@@ -223,7 +227,7 @@ def test_a_cluster_that_does_not_let_one_in(usher: Usher, cluster: Cluster, tmp_
             assert words in run.stderr
 
 
-def test_a_lease_that_is_not_there(usher: Usher, cluster: Cluster) -> None:
+def test_pause_and_resume_exit_2_for_a_missing_lease(usher: Usher, cluster: Cluster) -> None:
     for command in ("pause", "resume"):
         kubeconfig = str(cluster.plane.kubeconfig())
         run = usher(command, "--lease", "default/none", "--kubeconfig", kubeconfig)

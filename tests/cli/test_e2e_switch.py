@@ -107,7 +107,7 @@ def test_restore_brings_back_lost_requests(cluster: Cluster, tmp_path: Path) -> 
 
 
 @pytest.mark.needs_go
-def test_what_matters_survives_the_switch_and_the_way_back(
+def test_evictions_survive_the_switch_to_the_native_api_and_back(
     cluster: Cluster, tmp_path: Path
 ) -> None:
     file = str(tmp_path / "evictions.jsonl")

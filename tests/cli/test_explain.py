@@ -41,7 +41,9 @@ def test_no_id_is_used_twice() -> None:
 
 
 @pytest.mark.parametrize("name", rule_docs())
-def test_every_rule_says_what_why_whence_and_where(usher: Usher, name: str) -> None:
+def test_every_rule_documents_its_requirement_reason_source_and_scope(
+    usher: Usher, name: str
+) -> None:
     entry = rule_docs()[name]
     assert entry.requirement.endswith(".") or "." in entry.requirement
     assert entry.why
@@ -55,7 +57,7 @@ def test_every_rule_says_what_why_whence_and_where(usher: Usher, name: str) -> N
 
 # A declared limit is explained by the fields that declare it instead.
 @pytest.mark.parametrize("name", [name for name, entry in rule_docs().items() if not entry.fields])
-def test_behaviours_have_examples(name: str) -> None:
+def test_rules_without_fields_have_examples(name: str) -> None:
     entry = rule_docs()[name]
     changes, judges = (entry.before, entry.after), (entry.admitted, entry.refused)
     wanted, others = (changes, judges) if name in MUTATIONS else (judges, changes)
@@ -80,7 +82,7 @@ def test_guards_say_how_to_set_them(usher: Usher) -> None:
         assert enforcement in usher("explain", name).stdout
 
 
-def test_examples_are_shown_as_they_stand(usher: Usher) -> None:
+def test_rule_example_is_printed_verbatim(usher: Usher) -> None:
     example = rule_docs()["responder-identity"].example
     assert f"\n  Example:\n\n{example}\n" in usher("explain", "responder-identity").stdout
     markdown = usher("explain", "responder-identity", "-o", "markdown").stdout
@@ -95,7 +97,7 @@ def test_markdown_escapes_prose_and_leaves_code_alone(usher: Usher) -> None:
     assert re.search(r"\\[<\[*]", re.sub("`[^`]*`|```.*?```", "", markdown, flags=re.DOTALL))
 
 
-def test_a_declared_limit_names_its_fields(usher: Usher) -> None:
+def test_schema_rule_lists_its_fields_and_limits(usher: Usher) -> None:
     run = usher("explain", "max-items")
     assert "Declared by: EvictionRequest: status.conditions (100)" in run.stdout
     assert "             Eviction: status.targetResponders (11)" in run.stdout
@@ -104,7 +106,7 @@ def test_a_declared_limit_names_its_fields(usher: Usher) -> None:
     assert "spec.intent (Eviction, Withdrawn)" in usher("explain", "enum-values").stdout
 
 
-def test_what_a_rule_applies_to() -> None:
+def test_rule_lists_the_kinds_and_operations_it_applies_to() -> None:
     assert rule_docs()["immutable-fields"].applies == (
         "EvictionRequest: CREATE, UPDATE",
         "Eviction: CREATE, UPDATE",
@@ -125,13 +127,13 @@ def test_what_a_rule_applies_to() -> None:
         ("", "'usher explain' lists all of them"),
     ],
 )
-def test_an_unknown_rule_is_no_dead_end(usher: Usher, name: str, hint: str) -> None:
+def test_unknown_rule_exits_2_with_a_suggestion(usher: Usher, name: str, hint: str) -> None:
     run = usher("explain", name)
     assert run.exit_code == 2
     assert hint in run.stderr
 
 
-def test_json(usher: Usher) -> None:
+def test_json_output_lists_every_rule_with_fixed_keys(usher: Usher) -> None:
     rules = json.loads(usher("explain", "-o", "json").stdout)["rules"]
     assert [rule["name"] for rule in rules] == list(rule_docs())
     (rule,) = json.loads(usher("explain", "first-sync", "-o", "json").stdout)["rules"]
@@ -153,14 +155,14 @@ def test_json(usher: Usher) -> None:
     ]
 
 
-def test_markdown_of_one_rule(usher: Usher) -> None:
+def test_markdown_for_one_rule_contains_only_that_rule(usher: Usher) -> None:
     run = usher("explain", "first-sync", "-o", "markdown")
     assert run.stdout.startswith("# Rules\n")
     assert "\n## Guards\n" in run.stdout
     assert run.stdout.count("\n### ") == 1
 
 
-def test_the_reference_is_fresh(usher: Usher) -> None:
+def test_committed_rules_page_is_up_to_date(usher: Usher) -> None:
     stored = (DOCS / "rules.md").read_text(encoding="utf-8")
     assert usher("explain", "-o", "markdown").stdout == stored, "run 'make docs'"
 

@@ -86,7 +86,9 @@ def _examples() -> Iterator[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(("command", "printed"), list(_examples()))
-def test_what_a_command_prints(folder: Path, command: str, printed: str) -> None:
+def test_documented_command_prints_the_documented_output(
+    folder: Path, command: str, printed: str
+) -> None:
     run = run_shell(f"{command} 2>&1", folder)
     assert run.stdout == printed
     assert run.returncode == (1 if ": error: " in printed else 0)
@@ -99,12 +101,12 @@ def _scripts() -> list[str]:
 @pytest.mark.parametrize(
     "script", [script for script in _scripts() if "jq" not in script], ids=lambda s: s.split()[1]
 )
-def test_scripts(folder: Path, script: str) -> None:
+def test_documented_script_succeeds(folder: Path, script: str) -> None:
     run = run_shell(script, folder, folder / "fake")
     assert run.returncode == 0, run.stdout + run.stderr
 
 
-def test_the_review_asks_what_the_guard_asks(folder: Path) -> None:
+def test_documented_subject_access_review_matches_the_guards_permission(folder: Path) -> None:
     (script,) = (script for script in _scripts() if "SubjectAccessReview" in script)
     run_shell(script, folder, folder / "fake")
     asked = yaml.safe_load((folder / "asked.yaml").read_text())["spec"]["resourceAttributes"]
@@ -119,7 +121,7 @@ def test_the_review_asks_what_the_guard_asks(folder: Path) -> None:
 
 
 @pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
-def test_who_it_was(folder: Path) -> None:
+def test_documented_jq_queries_find_the_user_behind_a_violation(folder: Path) -> None:
     logs, audit = (script for script in _scripts() if "jq" in script)
     run = run_shell(f"{logs}\necho ---\n{audit}", folder, folder / "fake")
     from_logs, _, from_audit = run.stdout.partition("---\n")
@@ -145,7 +147,7 @@ def _metrics() -> dict[str, set[str]]:
 
 
 @pytest.mark.parametrize("query", blocks(ROLLOUT, "promql"))
-def test_queries_name_what_is_measured(query: str) -> None:
+def test_documented_promql_uses_existing_metrics_and_labels(query: str) -> None:
     known = _metrics()
     found = re.findall(r"(usher_\w+)(?:{([^}]*)})?", query)
     assert found
@@ -166,7 +168,7 @@ def test_every_flag_exists(name: str) -> None:
     assert set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) <= known
 
 
-def test_the_pages_know_every_guard_that_asks() -> None:
+def test_guides_mention_every_guard_that_queries_the_cluster() -> None:
     asking = {name for name, rule in GUARDS.items() if rule.asks is not None}
     for text in PAGES.values():
         assert asking <= set(re.findall(r"`([a-z-]+)`", text))

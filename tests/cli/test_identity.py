@@ -76,7 +76,7 @@ def _left_out(run: Run) -> list[str]:
 REFUSED = ("responder-identity", "new.yaml", 10, "status.responders[0]")
 
 
-def test_who_may_respond(usher: Usher) -> None:
+def test_only_a_user_with_the_rbac_permission_may_respond(usher: Usher) -> None:
     rbac = _write(RBAC, "rbac.yaml")
     run = _heartbeat(usher, "--as", OPERATOR, "--rbac", rbac)
     assert (run.exit_code, _found(run), _left_out(run)) == (0, [], [])
@@ -88,7 +88,7 @@ def test_who_may_respond(usher: Usher) -> None:
     )
 
 
-def test_the_rule_in_a_refusal_grants_it(usher: Usher) -> None:
+def test_rbac_rule_suggested_in_a_denial_grants_the_permission(usher: Usher) -> None:
     rbac = _write(RBAC.replace("failover]", "other]"), "rbac.yaml")
     refused = _heartbeat(usher, "--as", OPERATOR, "--rbac", rbac)
     (finding,) = json.loads(refused.stdout)["findings"]
@@ -97,7 +97,7 @@ def test_the_rule_in_a_refusal_grants_it(usher: Usher) -> None:
     assert _heartbeat(usher, "--as", OPERATOR, "--rbac", rbac).exit_code == 0
 
 
-def test_groups_are_given_or_implied(usher: Usher) -> None:
+def test_explicit_and_implied_groups_are_authorized(usher: Usher) -> None:
     group = "{kind: Group, name: dba}"
     rbac = _write(
         RBAC.replace("{kind: ServiceAccount, name: operator, namespace: shop}", group), "r.yaml"
@@ -110,7 +110,7 @@ def test_groups_are_given_or_implied(usher: Usher) -> None:
     assert _heartbeat(usher, env=environment).exit_code == 0
 
 
-def test_directories_lists_and_many_flags(usher: Usher) -> None:
+def test_rbac_is_read_from_directories_lists_and_repeated_flags(usher: Usher) -> None:
     role, binding = RBAC.split("---\n")
     items = ",".join(json.dumps(item) for item in _loaded(binding, "kind: Secret\ndata: {a: 5}\n"))
     _write(f'{{"apiVersion": "v1", "kind": "List", "items": [{items}]}}', "rbac/deep/list.json")
@@ -124,7 +124,7 @@ def _loaded(*texts: str) -> list[Any]:
     return [yaml.safe_load(text) for text in texts]
 
 
-def test_a_list_as_api_servers_have_it(usher: Usher) -> None:
+def test_rbac_is_read_from_typed_lists_without_item_kinds(usher: Usher) -> None:
     (role, binding) = _loaded(*RBAC.split("---\n"))
     for item in (role, binding):
         del item["kind"], item["apiVersion"]
@@ -136,7 +136,7 @@ def test_a_list_as_api_servers_have_it(usher: Usher) -> None:
     assert _heartbeat(usher, "--as", OPERATOR, "--rbac", "r").exit_code == 0
 
 
-def test_a_namespace_that_nobody_names_is_kubectls(usher: Usher) -> None:
+def test_object_without_a_namespace_gets_the_flag_or_default_namespace(usher: Usher) -> None:
     rbac = _write(RBAC.replace(", namespace: shop}\nr", "}\nr"), "rbac.yaml")
     assert "metadata: {name: failover}" in Path(rbac).read_text()
     bare = EVICTION.replace(", namespace: shop", ""), HEARTBEAT.replace(", namespace: shop", "")
@@ -151,7 +151,7 @@ def test_a_namespace_that_nobody_names_is_kubectls(usher: Usher) -> None:
     assert run.exit_code == 0
 
 
-def test_requesters(usher: Usher) -> None:
+def test_requester_needs_both_request_and_evict_permissions(usher: Usher) -> None:
     rule = "{apiGroups: [lifecycle.k8s.io], resources: [evictionrequesters], verbs: [request]}"
     evict = '{apiGroups: [""], resources: [pods/eviction], verbs: [create]}'
     _write(REQUEST, "request.yaml")
@@ -171,7 +171,7 @@ def test_requesters(usher: Usher) -> None:
     assert rules(rule, evict) == []
 
 
-def test_controllers_and_break_glass(usher: Usher) -> None:
+def test_controllers_and_break_glass_flags_relax_the_guards(usher: Usher) -> None:
     rbac = _write(RBAC, "rbac.yaml")
 
     def rules(*flags: str) -> list[tuple[str, str]]:
@@ -206,7 +206,7 @@ def _told(run: Run) -> dict[str, str]:
     return {found["rule"]: f"{found['field']}: {found['message']}" for found in findings}
 
 
-def test_the_example_of_responder_identity(usher: Usher) -> None:
+def test_responder_identity_example_fixes_its_denial(usher: Usher) -> None:
     _write(EVICTION.replace(*IN_DB), "old.yaml")
     _write(HEARTBEAT.replace(*IN_DB), "new.yaml")
     change = ("-o", "json", "--now", NOW, "--old", "old.yaml", "--subresource", "status")
@@ -218,7 +218,7 @@ def test_the_example_of_responder_identity(usher: Usher) -> None:
     assert _told(usher("validate", *change, *user, "--rbac", "rbac.yaml", "new.yaml")) == {}
 
 
-def test_the_examples_for_requesters(usher: Usher) -> None:
+def test_requester_guard_examples_fix_their_denials(usher: Usher) -> None:
     request = REQUEST.replace("ops.acme.io", "nodes.acme.io")
     flags = ("-o", "json", "-n", "db", "--as", DRAINER, "--rbac", "rbac")
     _write(request, "request.yaml")
@@ -231,7 +231,7 @@ def test_the_examples_for_requesters(usher: Usher) -> None:
     assert _told(usher("validate", *flags, "request.yaml")) == {}
 
 
-def test_the_example_of_controller_fields(usher: Usher) -> None:
+def test_controller_fields_example_fixes_its_denial(usher: Usher) -> None:
     guard, user = "controller-fields", ("--as", "system:serviceaccount:db:operator")
     assert _told(_heartbeat(usher, *user, new=FORGED))[guard] == _refusal(guard)
     config = _write(rule_docs()[guard].example, "usher.yaml")
@@ -261,7 +261,7 @@ def _judged(new: str, old: str | None, **pods: LivePod) -> list[str]:
     return [str(found.error) for found in inquiry.verdict(Facts(answers)).violations]
 
 
-def test_the_examples_about_the_target() -> None:
+def test_target_guard_examples_fix_their_denials() -> None:
     uid = "9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11"
     (truth,) = _loaded(rule_docs()["target-truth"].example)
     (condition,) = truth["status"]["conditions"]
@@ -279,11 +279,11 @@ def test_the_examples_about_the_target() -> None:
 # --- what is left out ---------------------------------------------------------------------------
 
 
-def test_every_guard_that_asks_has_a_way_to_be_answered() -> None:
+def test_every_guard_that_needs_cluster_data_declares_what_it_needs() -> None:
     assert set(NEEDS) == {name for name, rule in GUARDS.items() if rule.asks is not None}
 
 
-def test_guards_left_out_are_named_once_with_what_they_need(usher: Usher) -> None:
+def test_skipped_guards_are_named_once_with_what_they_need(usher: Usher) -> None:
     rbac = _write(RBAC, "rbac.yaml")
 
     def left_out(*flags: str) -> list[str]:
@@ -313,12 +313,12 @@ def test_guards_left_out_are_named_once_with_what_they_need(usher: Usher) -> Non
     )
 
 
-def test_what_asks_nobody_leaves_nothing_out(usher: Usher) -> None:
+def test_write_that_needs_no_lookup_skips_no_guard(usher: Usher) -> None:
     run = _heartbeat(usher, new=EVICTION)
     assert (run.exit_code, _left_out(run)) == (0, [])
 
 
-def test_a_binding_without_its_role_is_told_to_its_subjects(usher: Usher) -> None:
+def test_binding_to_a_missing_role_is_reported_only_for_its_subjects(usher: Usher) -> None:
     rbac = _write(RBAC.replace("kind: Role, name: f", "kind: ClusterRole, name: F"), "rbac.yaml")
     run = _heartbeat(usher, "--as", OPERATOR, "--rbac", rbac)
     assert run.exit_code == 1
@@ -348,7 +348,7 @@ def test_a_binding_without_its_role_is_told_to_its_subjects(usher: Usher) -> Non
         ("---", f"---\n{ROLE}---", "sound-rbac", 12, "metadata.name"),
     ],
 )
-def test_broken_rbac_ends_with_2_and_a_line(
+def test_invalid_rbac_file_exits_2_with_a_line_number(
     usher: Usher, old: str, new: str, rule: str, line: int, field: str
 ) -> None:
     rbac = _write(RBAC.replace(old, new, 1), "rbac.yaml")
@@ -360,7 +360,7 @@ def test_broken_rbac_ends_with_2_and_a_line(
     assert _left_out(run) == ["guards skipped: responder-identity (missing --rbac FILE)"]
 
 
-def test_an_unreadable_file(usher: Usher) -> None:
+def test_unreadable_rbac_file_exits_2(usher: Usher) -> None:
     Path("rbac").mkdir()
     Path("rbac/gone.yaml").symlink_to("nowhere")
     run = _heartbeat(usher, "--as", "jane", "--rbac", "rbac")
@@ -369,7 +369,7 @@ def test_an_unreadable_file(usher: Usher) -> None:
     assert finding["message"] == "could not be read: No such file or directory"
 
 
-def test_what_is_judged_anyway_is_told_once(usher: Usher) -> None:
+def test_broken_file_given_as_both_rbac_and_input_is_reported_once(usher: Usher) -> None:
     _write(RBAC, "all/rbac.yaml")
     _write("a: [\n", "all/broken.yaml")
     _write(REQUEST, "all/request.yaml")

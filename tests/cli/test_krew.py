@@ -31,7 +31,7 @@ def unpacked(folder: Path, tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_the_manifest_is_one_that_krew_takes(folder: Path, unpacked: Path) -> None:
+def test_manifest_passes_krews_validation(folder: Path, unpacked: Path) -> None:
     """What ``ValidatePlugin`` of krew asks for (internal/index/validation/validate.go)."""
     manifest: dict[str, Any] = yaml.safe_load((folder / "usher.yaml").read_text())
     assert manifest["apiVersion"] == "krew.googlecontainertools.github.com/v1alpha2"
@@ -46,7 +46,7 @@ def test_the_manifest_is_one_that_krew_takes(folder: Path, unpacked: Path) -> No
     assert (unpacked / "LICENSE").is_file()
 
 
-def test_the_plugin_runs_from_an_environment_of_its_own(unpacked: Path, tmp_path: Path) -> None:
+def test_plugin_runs_from_its_cached_virtual_environment(unpacked: Path, tmp_path: Path) -> None:
     """One that is ready is used; how pip makes it is pip's affair."""
     (wheel,) = unpacked.glob("*.whl")
     environment = tmp_path / "cache" / "usher" / wheel.stem
@@ -64,7 +64,7 @@ def test_the_plugin_runs_from_an_environment_of_its_own(unpacked: Path, tmp_path
     assert run.stdout == "status -A\n"
 
 
-def test_an_old_python_is_refused_with_a_way_out(unpacked: Path, tmp_path: Path) -> None:
+def test_unsupported_python_exits_2_with_a_hint(unpacked: Path, tmp_path: Path) -> None:
     variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "USHER_PYTHON": "false"}
     run = subprocess.run(
         [unpacked / "kubectl-usher"], env=variables, capture_output=True, text=True, check=False

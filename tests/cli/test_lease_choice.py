@@ -43,7 +43,7 @@ CHOICES = {
 
 
 @pytest.mark.parametrize(("documents", "registered", "chosen"), CHOICES.values(), ids=CHOICES)
-def test_choice(documents, registered, chosen):
+def test_expected_lease_is_chosen_among_the_candidates(documents, registered, chosen):
     assert FoundLeases(DEFAULTS, documents, NOW, registered).choose().lease == chosen
 
 

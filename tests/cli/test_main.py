@@ -49,13 +49,13 @@ def test_the_overview_lists_the_commands_without_importing_them() -> None:
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_the_overview_says_what_the_commands_say_of_themselves(name: str) -> None:
+def test_overview_matches_each_commands_short_help(name: str) -> None:
     context = click.Context(group)
     summaries = {item.value: item.help for item in group.shell_complete(context, "")}
     assert summaries[name] == _command(name).get_short_help_str(limit=OVERVIEW_WIDTH)
 
 
-def test_validate_does_without_heavy_imports(tmp_path: Path) -> None:
+def test_validate_avoids_heavy_imports(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("apiVersion: v1\nkind: Pod\n", encoding="utf-8")
     program = (
         "import sys; from cli.main import main\n"
@@ -68,7 +68,7 @@ def test_validate_does_without_heavy_imports(tmp_path: Path) -> None:
     assert run.stdout.endswith("[]\n")
 
 
-def test_python_m_webhook_is_the_same(tmp_path: Path) -> None:
+def test_cli_runs_as_a_python_module(tmp_path: Path) -> None:
     run = subprocess.run(
         [sys.executable, "-m", "cli.main", "validate", str(tmp_path)],
         cwd=ROOT,
@@ -113,19 +113,19 @@ def test_files_are_completed_wherever_one_is_wanted() -> None:
         assert isinstance(option.type, click.Path), (command, option.name)
 
 
-def test_a_flag_is_a_flag_everywhere() -> None:
+def test_option_is_boolean_in_all_commands_or_in_none() -> None:
     """One configuration file serves all commands."""
     flags = {option.name for _, option in _options() if option.is_flag}
     others = {option.name for _, option in _options() if not option.is_flag}
     assert flags & others == {"dry_run"}  # kubectl's drain has three kinds of it
 
 
-def test_help_is_a_command_too(usher: Usher) -> None:
+def test_help_command_equals_the_help_flag(usher: Usher) -> None:
     assert usher("help", "validate") == usher("validate", "--help")
     assert usher("help") == usher("--help")
 
 
-def test_the_version(usher: Usher) -> None:
+def test_version_flag_and_command_print_the_version(usher: Usher) -> None:
     assert usher("--version").stdout.startswith("usher 0.")
     assert usher("-V").stdout == usher("--version").stdout
     about = json.loads(usher("version", "-o", "json").stdout)
@@ -133,21 +133,19 @@ def test_the_version(usher: Usher) -> None:
     assert usher("version").stdout.startswith(f"usher {about['version']}: ")
 
 
-def test_a_mistyped_command(usher: Usher) -> None:
+def test_mistyped_command_exits_2_with_a_suggestion(usher: Usher) -> None:
     run = usher("valdate")
     assert run.exit_code == 2
     assert "no command 'valdate'; did you mean 'validate'?" in run.stderr
 
 
-def test_a_mistyped_option_before_the_command(usher: Usher) -> None:
+def test_mistyped_global_option_exits_2_with_a_suggestion(usher: Usher) -> None:
     run = usher("--verson")
     assert run.exit_code == 2
     assert "--version" in run.stderr
 
 
-def test_a_bug_of_ours_is_3_and_never_a_verdict(
-    usher: Usher, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_internal_error_exits_3(usher: Usher, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: Any, **__: Any) -> None:
         raise RuntimeError("a bug")
 
@@ -159,7 +157,7 @@ def test_a_bug_of_ours_is_3_and_never_a_verdict(
     assert "internal error; please report it" in run.stderr
 
 
-def test_interruption_is_no_verdict(usher: Usher, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_keyboard_interrupt_exits_130(usher: Usher, monkeypatch: pytest.MonkeyPatch) -> None:
     def interrupt(*_: Any, **__: Any) -> None:
         raise KeyboardInterrupt
 
@@ -168,7 +166,7 @@ def test_interruption_is_no_verdict(usher: Usher, monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.slow
-def test_a_closed_pipe_is_no_verdict_and_no_traceback(tmp_path: Path) -> None:
+def test_closed_pipe_exits_141_without_a_traceback(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("---\nkind: Pod\nspec: {}\n" * 20_000, encoding="utf-8")
     run = subprocess.run(
         [

@@ -74,14 +74,14 @@ def folder(tmp_path: Path) -> Path:
 @pytest.mark.parametrize(
     "shown", [text for b in blocks(PAGE, "console") for text in re.split(r"(?m)^\$ ", b)[1:]]
 )
-def test_what_a_command_prints(folder: Path, shown: str) -> None:
+def test_documented_command_prints_the_documented_output(folder: Path, shown: str) -> None:
     command, _, printed = shown.partition("\n")
     run = run_shell(command, folder)
     assert (run.stdout, run.returncode) == (printed, 0), run.stderr
 
 
 @pytest.mark.slow
-def test_the_pictures(folder: Path) -> None:
+def test_documented_svg_commands_draw_every_zone(folder: Path) -> None:
     (script,) = (block for block in blocks(PAGE, "sh") if "svg" in block)
     run = run_shell(script, folder)
     assert run.returncode == 0, run.stderr
@@ -93,7 +93,7 @@ def test_the_pictures(folder: Path) -> None:
         assert {"eu-1/a", "eu-1/b", "eu-1/c", "unhealthy nodes"} <= set(texts)
 
 
-def test_the_picture_shows_who_is_evicted(usher: Usher, folder: Path) -> None:
+def test_svg_shows_evicted_and_recovered_nodes(usher: Usher, folder: Path) -> None:
     """15 nodes of the third zone have a turn; 10 of them recover, and 5 of 20 are left."""
     run = usher("nodes", "cluster.json", "--simulate", "outage.yaml", "-o", "svg")
     root = ET.fromstring(run.stdout)
@@ -104,7 +104,9 @@ def test_the_picture_shows_who_is_evicted(usher: Usher, folder: Path) -> None:
     assert "30 evictions requested in 15 rounds, 20 withdrawn" in run.stdout
 
 
-def test_help_mentions_every_option_and_its_timeline_is_one(usher: Usher, folder: Path) -> None:
+def test_help_lists_every_option_and_its_example_timeline_is_valid(
+    usher: Usher, folder: Path
+) -> None:
     run = usher("nodes", "--help")
     for parameter in nodes.command.params:
         for option in parameter.opts if isinstance(parameter, click.Option) else ():
@@ -127,7 +129,7 @@ def shown(usher: Usher, *arguments: str, stdin: str | None = None) -> dict[str, 
     return content
 
 
-def test_json(usher: Usher, folder: Path) -> None:
+def test_json_output_has_the_documented_fields(usher: Usher, folder: Path) -> None:
     content = shown(usher, "cluster.json")
     assert (content["isDown"], content["podsKnown"]) == (False, True)
     zone = content["zones"][0]
@@ -154,7 +156,7 @@ def test_json(usher: Usher, folder: Path) -> None:
         assert f"`{name}`" in PAGE
 
 
-def test_withdrawals_are_told(usher: Usher, folder: Path) -> None:
+def test_simulation_reports_withdrawals(usher: Usher, folder: Path) -> None:
     content = shown(usher, "cluster.json", "--simulate", "outage.yaml")
     assert len(content["withdrawals"]) == 10
     text = usher("nodes", "cluster.json", "--simulate", "outage.yaml").stdout
@@ -175,7 +177,7 @@ def test_flags_change_the_rates(usher: Usher, folder: Path) -> None:
     assert "1 node in 50 s" in usher("nodes", "cluster.json", *NOW, *slow).stdout
 
 
-def test_nothing_to_do_and_everything_down(usher: Usher) -> None:
+def test_healthy_cluster_and_total_outage_are_explained(usher: Usher) -> None:
     healthy = dump([node("c", number) for number in range(3)])
     assert "\nNothing would be evicted until 2026-07-01T13:00:00Z.\n" in (
         usher("nodes", "-", *NOW, stdin=healthy).stdout
@@ -184,7 +186,7 @@ def test_nothing_to_do_and_everything_down(usher: Usher) -> None:
     assert "the control plane may be partitioned" in usher("nodes", "-", *NOW, stdin=down).stdout
 
 
-def test_own_requests_are_not_made_again(usher: Usher) -> None:
+def test_pods_with_an_existing_node_health_request_are_not_counted(usher: Usher) -> None:
     target = {"pod": {"name": "b-00-0", "uid": "b-00-0"}}
     spec = {"target": target, "requester": "node-health.usher.dev/controller", "intent": "Eviction"}
     request = {
@@ -208,7 +210,7 @@ def test_own_requests_are_not_made_again(usher: Usher) -> None:
         assert found["evictions"][0]["pods"] == wanted
 
 
-def test_names_cannot_write_to_the_terminal(usher: Usher) -> None:
+def test_control_characters_and_markup_in_names_are_escaped(usher: Usher) -> None:
     evil = node("a", 0)
     evil["metadata"] |= {
         "name": "\x1b[31m<b>",
@@ -234,7 +236,7 @@ def test_names_cannot_write_to_the_terminal(usher: Usher) -> None:
     ],
     ids=["json", "typed-list", "yaml", "documents", "other-kinds"],
 )
-def test_all_forms_of_a_dump(usher: Usher, text: str) -> None:
+def test_nodes_are_read_from_every_dump_format(usher: Usher, text: str) -> None:
     run = usher("nodes", "-", *NOW, "-o", "json", stdin=text)
     assert run.exit_code == 0, run.stderr
     assert [zone["nodes"] for zone in json.loads(run.stdout)["zones"]] == [20, 20, 20]
@@ -242,12 +244,12 @@ def test_all_forms_of_a_dump(usher: Usher, text: str) -> None:
     assert run.stderr == "no pods in the input: one on each node is assumed\n"
 
 
-def test_a_single_node(usher: Usher) -> None:
+def test_single_node_object_is_accepted_as_a_dump(usher: Usher) -> None:
     text = json.dumps(node("c", 0))
     assert [zone["nodes"] for zone in shown(usher, "-", stdin=text)["zones"]] == [1]
 
 
-def test_a_file_of_nodes_and_one_of_pods(usher: Usher) -> None:
+def test_nodes_and_pods_can_come_from_separate_files(usher: Usher) -> None:
     Path("nodes.json").write_text(dump(NODES))
     Path("pods.json").write_text(dump(PODS))
     assert shown(usher, "nodes.json", "pods.json")["podsKnown"]
@@ -267,7 +269,7 @@ def test_a_file_of_nodes_and_one_of_pods(usher: Usher) -> None:
         (dump([{"kind": "Pod", "metadata": {"name": "p"}, "spec": 1}]), "Pod 'p': spec: must be"),
     ],
 )
-def test_bad_dumps(usher: Usher, text: str, message: str) -> None:
+def test_invalid_dump_exits_2_with_a_message(usher: Usher, text: str, message: str) -> None:
     run = usher("nodes", "-", stdin=text)
     assert run.exit_code == 2
     assert message in run.stderr
@@ -287,14 +289,16 @@ def test_bad_dumps(usher: Usher, text: str, message: str) -> None:
         ("- 1", "must be a mapping"),
     ],
 )
-def test_bad_timelines(usher: Usher, folder: Path, text: str, message: str) -> None:
+def test_invalid_timeline_exits_2_with_a_message(
+    usher: Usher, folder: Path, text: str, message: str
+) -> None:
     Path("t.yaml").write_text(text)
     run = usher("nodes", "cluster.json", "--simulate", "t.yaml")
     assert run.exit_code == 2
     assert message in run.stderr
 
 
-def test_bad_usage(usher: Usher, folder: Path) -> None:
+def test_bad_arguments_exit_2_with_a_message(usher: Usher, folder: Path) -> None:
     for arguments, message in (
         (("--kubeconfig", "nowhere"), "nowhere: there is no such kubeconfig"),
         (("cluster.json", "--kubeconfig", "x"), "cannot be combined with FILE"),

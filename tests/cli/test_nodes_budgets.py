@@ -54,7 +54,7 @@ def shown(usher: Usher, tmp_path: Path) -> Any:
     return run
 
 
-def test_two_dead_replicas_of_three(shown: Any) -> None:
+def test_pdb_blocks_two_dead_replicas_of_three(shown: Any) -> None:
     """The third one is healthy, and the budget wants two: the dead ones are kept for ever."""
     items = [pod("db-0", "a-05", "True"), pod("db-1"), pod("db-2"), budget()]
     wanted = "it needs 2 healthy pods and has 1"
@@ -84,7 +84,7 @@ def test_two_dead_replicas_of_three(shown: Any) -> None:
         (pod(), {**budget(), "spec": {}}),
     ],
 )
-def test_who_gets_away(shown: Any, one: Any, guard: Any) -> None:
+def test_pod_that_its_pdb_allows_is_not_listed_as_refused(shown: Any, one: Any, guard: Any) -> None:
     assert shown(one, guard)["refusedByBudgets"] == []
 
 
@@ -109,11 +109,13 @@ def test_who_gets_away(shown: Any, one: Any, guard: Any) -> None:
         ),
     ],
 )
-def test_who_does_not(shown: Any, one: Any, guards: Any, reason: str) -> None:
+def test_pod_that_its_pdb_blocks_is_listed_with_the_reason(
+    shown: Any, one: Any, guards: Any, reason: str
+) -> None:
     (refused,) = shown(one, *guards)["refusedByBudgets"]
     assert refused["reason"] == reason
 
 
-def test_without_budgets_in_the_dump_nothing_is_known(shown: Any) -> None:
+def test_dump_without_pdbs_reports_refusals_as_unknown(shown: Any) -> None:
     assert shown(pod())["refusedByBudgets"] is None
     assert "PodDisruptionBudget" not in shown(pod(), output="text")

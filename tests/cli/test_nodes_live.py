@@ -67,7 +67,7 @@ def called(usher: Usher, cluster: Cluster, *arguments: str, identity: str = "adm
     return usher("nodes", "--kubeconfig", cluster.plane.kubeconfig(identity), *LEASE, *arguments)
 
 
-def test_the_cluster_is_shown_as_it_stands(usher: Usher, bed: Bed) -> None:
+def test_zone_states_are_read_from_a_live_cluster(usher: Usher, bed: Bed) -> None:
     for node in bed.nodes("a"):
         for number in range(3):
             bed.create_pod(f"{node}-pod-{number}")
@@ -93,7 +93,7 @@ def test_the_cluster_is_shown_as_it_stands(usher: Usher, bed: Bed) -> None:
     )
 
 
-def test_pods_that_a_budget_would_keep(usher: Usher, bed: Bed) -> None:
+def test_pod_blocked_by_a_pdb_is_listed(usher: Usher, bed: Bed) -> None:
     bed.create_budget("db")
     bed.create_pod("a-00-pod-0", labels={"app": "db"})
     bed.turn(Health.UNREACHABLE, "a-00")
@@ -105,7 +105,7 @@ def test_pods_that_a_budget_would_keep(usher: Usher, bed: Bed) -> None:
     assert (one["name"], one["node"], one["budget"]) == ("a-00-pod-0", "a-00", "db")
 
 
-def test_a_timeline_on_the_living_cluster(usher: Usher, bed: Bed, tmp_path: Path) -> None:
+def test_timeline_is_simulated_on_a_live_cluster(usher: Usher, bed: Bed, tmp_path: Path) -> None:
     bed.create_pod("c-00-pod-0")
     events = [{"afterSeconds": 30, "nodes": ["c-00"], "state": "not-ready"}]
     Path("outage.yaml").write_text(yaml.safe_dump({"untilSeconds": 60, "events": events}))
@@ -113,7 +113,9 @@ def test_a_timeline_on_the_living_cluster(usher: Usher, bed: Bed, tmp_path: Path
     assert [(each["node"], each["pods"]) for each in content["evictions"]] == [("c-00", 1)]
 
 
-def test_what_the_running_controller_has_saved_up(usher: Usher, bed: Bed, tmp_path: Path) -> None:
+def test_tokens_of_the_running_controller_are_read_from_its_lease(
+    usher: Usher, bed: Bed, tmp_path: Path
+) -> None:
     """A rate at which nothing is ever saved up for a node, so that the pods of one only wait."""
     slow = ("--node-eviction-rate", "0.000001")
     seen = (*slow, "--lease", "kube-system/nodes-budgets")
@@ -139,7 +141,9 @@ def test_what_the_running_controller_has_saved_up(usher: Usher, bed: Bed, tmp_pa
     assert budgets()[0] is not None
 
 
-def test_own_requests_are_known(usher: Usher, bed: Bed, tmp_path: Path) -> None:
+def test_pods_already_requested_by_the_controller_are_not_listed(
+    usher: Usher, bed: Bed, tmp_path: Path
+) -> None:
     bed.create_pod("b-00-pod-0", ["db.acme.io/failover"])
     lease = ("--lease", "kube-system/nodes-own-requests")
     flags = ("--node-health", "--node-eviction-rate", "2", "--lease-name", "nodes-own-requests")
@@ -185,7 +189,7 @@ def ensure_namespace(cluster: Cluster, name: str) -> None:
     assert answer.ok or answer.code == 409, answer.message
 
 
-def test_the_rights_of_the_page_are_enough(usher: Usher, bed: Bed) -> None:
+def test_documented_permissions_are_sufficient(usher: Usher, bed: Bed) -> None:
     grant_the_roles_of_the_page(bed.cluster)
     kubeconfig = bed.cluster.plane.kubeconfig(READER)
     run = usher("nodes", "--kubeconfig", kubeconfig, "--lease", "usher-system/usher-controller")
@@ -193,7 +197,7 @@ def test_the_rights_of_the_page_are_enough(usher: Usher, bed: Bed) -> None:
     assert "no Lease usher-system/usher-controller" in run.stderr
 
 
-def test_the_command_of_the_page(bed: Bed, tmp_path: Path) -> None:
+def test_documented_command_works_on_a_live_cluster(bed: Bed, tmp_path: Path) -> None:
     (script,) = (block for block in blocks(PAGE_OF_DOCS, "sh") if block.startswith("usher nodes\n"))
     (tmp_path / ".kube").mkdir()
     config = bed.cluster.plane.kubeconfig().read_text()
@@ -235,7 +239,7 @@ def test_a_missing_permission_is_named(usher: Usher, bed: Bed, missing: str) -> 
     assert bool(run.stdout) == can_go_without
 
 
-def test_a_credential_that_is_none(usher: Usher, bed: Bed, tmp_path: Path) -> None:
+def test_invalid_credentials_exit_3(usher: Usher, bed: Bed, tmp_path: Path) -> None:
     config = yaml.safe_load(bed.cluster.plane.kubeconfig().read_text())
     config["users"][0]["user"] = {"token": "wrong"}
     path = tmp_path / "wrong"
@@ -245,7 +249,7 @@ def test_a_credential_that_is_none(usher: Usher, bed: Bed, tmp_path: Path) -> No
     assert "Unauthorized" in run.stderr
 
 
-def test_the_api_server_is_away(usher: Usher, bed: Bed, tmp_path: Path) -> None:
+def test_unreachable_api_server_exits_3(usher: Usher, bed: Bed, tmp_path: Path) -> None:
     config = yaml.safe_load(bed.cluster.plane.kubeconfig().read_text())
     config["clusters"][0]["cluster"]["server"] = "https://127.0.0.1:1"
     path = tmp_path / "away"
@@ -255,7 +259,7 @@ def test_the_api_server_is_away(usher: Usher, bed: Bed, tmp_path: Path) -> None:
     assert "127.0.0.1:1: Connection refused. Is the API server up, and its address" in run.stderr
 
 
-def test_without_the_api_the_zones_are_shown_all_the_same(usher: Usher) -> None:
+def test_zones_are_shown_even_if_the_eviction_api_is_not_served(usher: Usher) -> None:
     """Neither definitions nor the native API; and no node at first."""
     with ControlPlane(Mode.CRD_1_34) as plane:
         empty = usher("nodes", "--kubeconfig", plane.kubeconfig())

@@ -55,7 +55,9 @@ def simulated(usher: Usher, tmp_path: Path) -> Any:
 
 
 @pytest.mark.parametrize(("labels", "evicted"), [(EXCLUDED, 0), ({}, 120)])
-def test_all_workers_are_cut_off(simulated: Any, labels: dict[str, str], evicted: int) -> None:
+def test_unreachable_workers_are_a_total_outage_if_control_plane_is_excluded(
+    simulated: Any, labels: dict[str, str], evicted: int
+) -> None:
     """The control plane's nodes are healthy; labelled, they don't stand against the rule."""
     nodes = workers(40)
     names = [each["metadata"]["name"] for each in nodes]
@@ -72,7 +74,7 @@ def test_nodes_that_come_back_one_by_one_keep_their_pods(simulated: Any) -> None
     assert found["evictions"] == []
 
 
-def test_who_does_not_come_back_goes_after_a_new_grace(simulated: Any) -> None:
+def test_node_still_down_after_an_outage_is_evicted_after_a_new_toleration(simulated: Any) -> None:
     nodes = workers(40)
     names = [each["metadata"]["name"] for each in nodes]
     events = [event(0, "unreachable", *names), event(600, "ready", *names[1:])]
@@ -80,7 +82,7 @@ def test_who_does_not_come_back_goes_after_a_new_grace(simulated: Any) -> None:
     assert (eviction["node"], eviction["time"]) == ("a-00", "2026-07-01T12:15:00Z")
 
 
-def test_a_node_that_fails_now_in_this_way_and_now_in_that_goes_in_time(simulated: Any) -> None:
+def test_node_flapping_between_not_ready_and_unreachable_is_evicted_on_time(simulated: Any) -> None:
     """A kubelet that crashes again and again; every 4 minutes, for 2 hours."""
     states = ["unreachable", "not-ready"] * 15
     events = [event(5 + 240 * n, state, "a-00") for n, state in enumerate(states)]
@@ -88,7 +90,7 @@ def test_a_node_that_fails_now_in_this_way_and_now_in_that_goes_in_time(simulate
     assert (eviction["node"], eviction["time"]) == ("a-00", "2026-07-01T12:05:05Z")
 
 
-def test_only_being_ready_ends_being_down(simulated: Any) -> None:
+def test_becoming_ready_resets_the_failure_time(simulated: Any) -> None:
     events = [event(5, "unreachable", "a-00"), event(240, "ready", "a-00")]
     events += [event(245, "not-ready", "a-00")]
     (eviction,) = simulated(workers(4), events, 7200)["evictions"]

@@ -31,7 +31,7 @@ def started(folder: Path, stderr: int) -> subprocess.Popen[bytes]:
     )
 
 
-def test_a_terminal_is_told_how_far_it_is(folder: Path) -> None:
+def test_progress_is_shown_on_a_terminal(folder: Path) -> None:
     ours, theirs = pty.openpty()
     shown = b""
     with started(folder, theirs) as process:
@@ -48,7 +48,7 @@ def test_a_terminal_is_told_how_far_it_is(folder: Path) -> None:
     assert b"simulating" not in printed
 
 
-def test_a_pipe_is_told_nothing(folder: Path) -> None:
+def test_progress_is_not_written_to_a_pipe(folder: Path) -> None:
     with started(folder, subprocess.PIPE) as process:
         printed, told = process.communicate()
     assert (process.returncode, told) == (0, b"")

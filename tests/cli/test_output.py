@@ -68,7 +68,7 @@ def _run(usher: Usher, format_: str, *arguments: str) -> str:
 
 
 @pytest.mark.usefixtures("manifests")
-def test_json(usher: Usher) -> None:
+def test_json_report_has_the_expected_keys_and_findings(usher: Usher) -> None:
     report = json.loads(_run(usher, "json"))
     assert list(report) == ["now", "summary", "notices", "leftOut", "findings"]
     assert report["now"] == NOW
@@ -168,7 +168,7 @@ def test_sarif_is_valid_and_complete(usher: Usher) -> None:
     }
 
 
-def test_sarif_without_findings(usher: Usher) -> None:
+def test_sarif_without_findings_is_valid(usher: Usher) -> None:
     Path("clean.yaml").write_text(MANIFESTS["clean.yaml"], encoding="utf-8")
     run = usher("validate", "-o", "sarif", "clean.yaml")
     log = json.loads(run.stdout)
@@ -199,7 +199,7 @@ def test_github_commands_are_escaped(usher: Usher) -> None:
     assert commands[2].startswith("::warning file=")
 
 
-def test_github_notices(usher: Usher) -> None:
+def test_notes_become_github_notices(usher: Usher) -> None:
     text = MANIFESTS["clean.yaml"].replace("ops.acme.io", "a.k8s.io")
     run = usher("validate", "--audit-only", "-o", "github", "-", stdin=text)
     assert run.stdout.startswith("::notice file=<stdin>,line=6,")
@@ -230,7 +230,7 @@ def test_a_warning_that_fails_the_run_is_shown_as_a_failure(
     assert (strict.exit_code, failure in strict.stdout, warning in strict.stdout) == (1, 1, 0)
 
 
-def test_several_reports_of_one_run(usher: Usher) -> None:
+def test_one_run_can_write_several_report_formats(usher: Usher) -> None:
     Path("file.yaml").write_text(WARNED, encoding="utf-8")
     run = usher("validate", "-o", "junit=usher.xml", "-o", "text", "-o", "json=a.json", "file.yaml")
     finding, summary = run.stdout.splitlines()
@@ -263,13 +263,13 @@ def test_a_finding_that_has_only_moved_keeps_its_fingerprint(usher: Usher) -> No
     assert first == moved != other
 
 
-def test_links_to_a_published_reference(usher: Usher) -> None:
+def test_rules_url_sets_the_sarif_help_links(usher: Usher) -> None:
     run = _results(usher, WARNED, "--rules-url", "https://docs.example.com/rules.html")
     (rule,) = run["tool"]["driver"]["rules"]
     assert rule["helpUri"] == "https://docs.example.com/rules.html#known-fields"
 
 
-def test_findings_in_what_helm_has_rendered_stand_at_the_template(usher: Usher) -> None:
+def test_findings_in_helm_output_point_to_the_template(usher: Usher) -> None:
     text = f"---\n# Source: web/templates/drain.yaml\n{WARNED}"
     run = usher("validate", "-", stdin=text)
     assert run.stdout.startswith("<stdin>:9:")
@@ -301,7 +301,9 @@ def test_an_accepted_finding_is_reported_as_suppressed(usher: Usher) -> None:
 @pytest.mark.parametrize(
     ("rule", "hint"), [("prefixed-keys", ""), ("known-feilds", "did you mean 'known-fields'?")]
 )
-def test_what_cannot_be_accepted(usher: Usher, rule: str, hint: str) -> None:
+def test_ignoring_a_built_in_or_unknown_rule_is_an_error(
+    usher: Usher, rule: str, hint: str
+) -> None:
     accepted = f"metadata: {{annotations: {{ignore.usher.dev/{rule}: x}}, "
     text = MANIFESTS["clean.yaml"].replace("metadata: {", accepted)
     run = usher("validate", "-", stdin=text.replace("ops.acme.io/", ""))

@@ -39,7 +39,7 @@ def _judge(usher: Usher, type_: str, patch: Any, *arguments: str) -> Run:
     return usher("validate", *old, "--patch", type_, *arguments, "-", stdin=text)
 
 
-def test_the_report_of_the_page_is_admitted(usher: Usher) -> None:
+def test_documented_responder_patch_is_admitted(usher: Usher) -> None:
     assert "heartbeatTime" in REPORT
     run = _judge(usher, "apply", REPORT)
     assert (run.exit_code, run.stdout) == (
@@ -48,7 +48,7 @@ def test_the_report_of_the_page_is_admitted(usher: Usher) -> None:
     )
 
 
-def test_findings_stand_in_the_patch(usher: Usher) -> None:
+def test_findings_point_to_lines_of_the_patch(usher: Usher) -> None:
     run = _judge(usher, "apply", REPORT.replace("12:02:00", "12:03:00"))
     assert run.exit_code == 1
     line = REPORT.splitlines().index('      heartbeatTime: "2026-07-01T12:02:00Z"') + 1
@@ -70,7 +70,7 @@ MANAGED = """\
 """.replace("k:{", "'k:{").replace('"}:', "\"}':")
 
 
-def test_what_its_manager_leaves_out_is_removed(usher: Usher) -> None:
+def test_apply_removes_fields_that_their_manager_omits(usher: Usher) -> None:
     silent = "".join(
         line for line in REPORT.splitlines(keepends=True) if "heartbeatTime" not in line
     )
@@ -108,12 +108,14 @@ def test_a_merge_patch_replaces_lists(usher: Usher) -> None:
         ({"op": "add"}, 2, "must be a list of steps"),
     ],
 )
-def test_a_json_patch(usher: Usher, steps: Any, code: int, message: str) -> None:
+def test_json_patch_is_applied_and_validated(
+    usher: Usher, steps: Any, code: int, message: str
+) -> None:
     run = _judge(usher, "json", steps)
     assert (run.exit_code, message in run.stdout) == (code, True), run.stdout
 
 
-def test_a_patch_needs_something_that_it_changes(usher: Usher) -> None:
+def test_patch_requires_a_matching_old_object(usher: Usher) -> None:
     run = usher("validate", "--patch", "merge", "-", stdin="{}")
     assert "--patch requires --old" in run.stderr
     other = REPORT.replace("pod-1-db-0", "pod-2-db-1")
@@ -130,7 +132,7 @@ _JSON = st.recursive(
 
 @given(_JSON, _JSON)
 @pytest.mark.slow
-def test_a_merge_patch_of_everything_makes_everything(stored: Any, wanted: Any) -> None:
+def test_merge_patch_is_idempotent(stored: Any, wanted: Any) -> None:
     """RFC 7386: a patch without nulls, applied twice, changes nothing the second time."""
     once = merge(stored, wanted)
     assert merge(once, wanted) == once
@@ -139,7 +141,7 @@ def test_a_merge_patch_of_everything_makes_everything(stored: Any, wanted: Any) 
 
 
 @given(_JSON, st.sampled_from(["", "/a", "/a/0", "/~1/~0", "/b/-"]), _JSON)
-def test_json_patches_change_a_copy_or_say_why_not(stored: Any, path: str, value: Any) -> None:
+def test_json_patch_never_modifies_its_input(stored: Any, path: str, value: Any) -> None:
     before = json.dumps(stored)
     try:
         changed = apply_json_patch(stored, [{"op": "add", "path": path, "value": value}])
@@ -151,7 +153,7 @@ def test_json_patches_change_a_copy_or_say_why_not(stored: Any, path: str, value
     assert json.dumps(stored) == before
 
 
-def test_items_of_others_stay_where_they_are() -> None:
+def test_apply_keeps_list_items_of_other_managers() -> None:
     stored = {"status": {"responders": [{"name": "a", "message": "x"}, {"name": "b"}]}}
     statement = {"status": {"responders": [{"name": "b", "message": "y"}, {"name": "c"}]}}
     applied = apply(stored, statement, schema_of("Eviction"), "me")

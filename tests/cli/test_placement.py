@@ -78,7 +78,7 @@ def _found(usher: Usher, text: str, *arguments: str) -> list[tuple[str, str, str
         ),
     ],
 )
-def test_responders_that_nobody_reads(
+def test_misplaced_responders_are_reported(
     usher: Usher, text: str, strict: tuple[str, ...], part: str, written: str, field: str, rule: str
 ) -> None:
     manifest = text % (PARTS | {part: written})
@@ -90,7 +90,9 @@ def test_responders_that_nobody_reads(
 
 @pytest.mark.parametrize("text", [DEPLOYMENT, ROLLOUT], ids=["Deployment", "Rollout"])
 @pytest.mark.parametrize(("part", "written"), [("metadata", ANNOTATION), ("pod", f"{FIELD},")])
-def test_responders_in_the_right_place(usher: Usher, text: str, part: str, written: str) -> None:
+def test_responders_in_the_pod_template_are_validated(
+    usher: Usher, text: str, part: str, written: str
+) -> None:
     assert _found(usher, text % (PARTS | {part: written})) == []
     (found,) = _found(usher, text % (PARTS | {part: written.replace("10000", "5")}))
     assert found[0] == "error"
@@ -98,7 +100,7 @@ def test_responders_in_the_right_place(usher: Usher, text: str, part: str, writt
     assert found[2] == "unreserved-priorities"
 
 
-def test_an_annotation_on_everything_of_a_release(usher: Usher) -> None:
+def test_common_annotation_outside_the_pod_template_is_at_most_a_note(usher: Usher) -> None:
     """As Kustomize's commonAnnotations make it: the pods have it, too."""
     both = {"own": f", {ANNOTATION}", "metadata": ANNOTATION}
     assert _found(usher, DEPLOYMENT % (PARTS | both)) == []
@@ -107,7 +109,7 @@ def test_an_annotation_on_everything_of_a_release(usher: Usher) -> None:
     assert (severity, rule) == ("note", "effective-responders")
 
 
-def test_templates_anywhere_in_an_object(usher: Usher) -> None:
+def test_nested_pod_templates_of_unknown_kinds_are_validated(usher: Usher) -> None:
     text = f"""\
 apiVersion: jobset.x-k8s.io/v1alpha2
 kind: JobSet
@@ -123,7 +125,7 @@ spec:
     assert _found(usher, text) == [("error", field, "unreserved-priorities")]
 
 
-def test_a_list_where_the_annotation_wants_text(usher: Usher) -> None:
+def test_annotation_given_as_a_yaml_list_exits_2(usher: Usher) -> None:
     text = DEPLOYMENT % (PARTS | {"metadata": ANNOTATION.replace("'", "")})
     run = usher("validate", "-", stdin=text)
     assert run.exit_code == 2
@@ -139,7 +141,9 @@ def test_a_list_where_the_annotation_wants_text(usher: Usher) -> None:
         ("usher.io/v1alpha1", "ResponderPolicy", "usher.dev/v1alpha1"),
     ],
 )
-def test_a_misspelt_group(usher: Usher, api_version: str, kind: str, meant: str) -> None:
+def test_misspelled_api_group_exits_2_with_the_correct_one(
+    usher: Usher, api_version: str, kind: str, meant: str
+) -> None:
     text = f"apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: x}}\n"
     run = usher("validate", "-", stdin=text)
     assert run.exit_code == 2

@@ -73,11 +73,11 @@ status:
         ("[", (2, 1)),
     ],
 )
-def test_block_style(path: str, place: tuple[int, int]) -> None:
+def test_field_is_located_in_block_style_yaml(path: str, place: tuple[int, int]) -> None:
     assert _locate(BLOCK, path) == place
 
 
-def test_windows_line_ends() -> None:
+def test_field_is_located_with_crlf_line_endings() -> None:
     assert _locate(BLOCK.replace("\n", "\r\n"), "status.responders[1].message") == (17, 6)
 
 
@@ -91,7 +91,7 @@ def test_a_later_document_counts_from_the_top_of_the_file() -> None:
     assert locate_field_path(documents[1].position, "b[0].c").line == 5
 
 
-def test_an_alias_stands_where_it_is_used_and_its_content_where_it_is_defined() -> None:
+def test_alias_is_located_at_its_use_and_its_fields_at_the_anchor() -> None:
     text = "a: &a\n  b: 1\nc: *a\nd:\n  <<: *a\n"
     assert _locate(text, "c") == (3, 1)
     assert _locate(text, "c.b") == (2, 3)
@@ -121,7 +121,7 @@ JSON = """\
         ("😀", (5, 2)),
     ],
 )
-def test_json(path: str, place: tuple[int, int]) -> None:
+def test_field_is_located_in_json(path: str, place: tuple[int, int]) -> None:
     assert _locate(JSON, path, "file.json") == place
 
 
@@ -132,7 +132,11 @@ _JSON = st.recursive(
 
 
 @given(_JSON, st.sampled_from([None, 1]), st.booleans())
-def test_every_place_in_json_is_right(value: Any, indent: int | None, ascii_only: bool) -> None:  # noqa: FBT001
+def test_every_position_in_random_json_is_correct(
+    value: Any,
+    indent: int | None,
+    ascii_only: bool,  # noqa: FBT001
+) -> None:
     text = json.dumps(value, indent=indent, ensure_ascii=ascii_only)
     lines = text.split("\n")
     pending = [(json_positions(text), value)]

@@ -86,14 +86,16 @@ def test_unknown_field_that_changes_a_policy_is_an_error(usher, spec, field):
 
 
 @pytest.mark.parametrize("port", [True, 1.5, ["admin"], 2**31])
-def test_port_of_the_wrong_type(usher, port):
+def test_port_of_the_wrong_type_is_an_error(usher, port):
     document = policy(wait={**WAIT, "until": {"httpGet": {"port": port}}})
     wanted = [("error", "field-types", "spec.wait.until.httpGet.port")]
     assert findings(usher, document, "validate") == (2, wanted)
 
 
 @pytest.mark.parametrize(("template_labels", "count"), [({}, 1), (SURGE, 0)])
-def test_surge_label_on_a_deployment(usher, template_labels, count):
+def test_surge_label_on_a_deployment_but_not_its_template_is_a_warning(
+    usher, template_labels, count
+):
     deployment = {
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -105,7 +107,7 @@ def test_surge_label_on_a_deployment(usher, template_labels, count):
 
 
 @pytest.mark.parametrize(("name", "count"), [("responders-unblock", 0), ("responders-unlock", 1)])
-def test_annotation_of_a_pdb(usher, name, count):
+def test_misspelled_pdb_annotation_is_a_finding(usher, name, count):
     metadata = {"name": "db", "annotations": {f"usher.dev/{name}": "true"}}
     budget = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata}
     assert len(findings(usher, budget, "validate")[1]) == count
@@ -128,7 +130,9 @@ def test_eviction_hold_in_a_dump_is_skipped(usher, command):
         ("usher.dev/v1alpha1", "EvictionHold", "annotations", "usher.dev/release"),
     ],
 )
-def test_switch_must_be_true_or_false(usher, api_version, kind, part, key, value, count):
+def test_boolean_label_or_annotation_must_be_true_or_false(
+    usher, api_version, kind, part, key, value, count
+):
     metadata = {"name": "a", part: {key: value}}
     document = {"apiVersion": api_version, "kind": kind, "metadata": metadata}
     _, found = findings(usher, document, "validate")

@@ -113,7 +113,7 @@ def _is_granted(
     ],
     ids=str,
 )
-def test_what_a_rule_grants(change: dict[str, Any], granted: bool) -> None:  # noqa: FBT001
+def test_rule_grants_by_group_resource_verb_and_name(change: dict[str, Any], granted: bool) -> None:  # noqa: FBT001
     assert _is_granted([_role(RULE | change), _binding(JANE)]) is granted
 
 
@@ -131,7 +131,7 @@ def test_what_a_rule_grants(change: dict[str, Any], granted: bool) -> None:  # n
         ("nodes/eviction", False),
     ],
 )
-def test_subresources(resource: str, granted: bool) -> None:  # noqa: FBT001
+def test_subresource_permission_matches_as_in_kubernetes(resource: str, granted: bool) -> None:  # noqa: FBT001
     rule = {"apiGroups": [""], "resources": [resource], "verbs": ["create"]}
     objects = [_role(rule), _binding(JANE)]
     assert _is_granted(objects, permission=EVICT) is granted
@@ -141,7 +141,7 @@ def test_subresources(resource: str, granted: bool) -> None:  # noqa: FBT001
     assert not _is_granted(other, permission=EVICT)
 
 
-def test_one_rule_must_grant_all_of_it() -> None:
+def test_partial_rules_do_not_add_up_to_a_permission() -> None:
     halves = [RULE | {"verbs": ["get"]}, RULE | {"resources": ["evictionrequesters"]}]
     assert not _is_granted([_role(*halves), _binding(JANE)])
     assert _is_granted([_role(*halves, RULE), _binding(JANE)])
@@ -177,12 +177,16 @@ OTHER_HOME = {"kind": "ServiceAccount", "name": "operator", "namespace": "ops"}
     ],
     ids=str,
 )
-def test_to_whom(subject: dict[str, str], user: User, granted: bool) -> None:  # noqa: FBT001
+def test_binding_grants_only_to_matching_subjects(
+    subject: dict[str, str],
+    user: User,
+    granted: bool,  # noqa: FBT001
+) -> None:
     objects = [_role(RULE), _binding(subject)]
     assert _is_granted(objects, with_implied_groups(user)) is granted
 
 
-def test_a_cluster_role_binding_has_no_namespace_to_lend() -> None:
+def test_service_account_in_a_cluster_role_binding_needs_a_namespace() -> None:
     nowhere = {"kind": "ServiceAccount", "name": "operator"}
     objects = [_cluster_role(RULE), _cluster_binding(nowhere)]
     assert not _is_granted(objects, OPERATOR)
@@ -190,12 +194,12 @@ def test_a_cluster_role_binding_has_no_namespace_to_lend() -> None:
     assert _is_granted(objects, OPERATOR)
 
 
-def test_superusers_pass() -> None:
+def test_system_masters_group_has_every_permission() -> None:
     assert _is_granted([], User("root", ("system:masters",)))
     assert not _is_granted([], User("system:masters"))
 
 
-def test_named_groups_are_kept_and_none_is_twice() -> None:
+def test_implied_groups_are_added_without_duplicates() -> None:
     user = with_implied_groups(User("jane", ("dev", "system:authenticated")))
     assert user.groups == ("dev", "system:authenticated")
     assert with_implied_groups(User("x", ("system:unauthenticated",))).groups == (
@@ -206,7 +210,7 @@ def test_named_groups_are_kept_and_none_is_twice() -> None:
 # --- bindings -----------------------------------------------------------------------------------
 
 
-def test_where_a_binding_grants() -> None:
+def test_role_binding_grants_in_its_namespace_and_cluster_binding_everywhere() -> None:
     elsewhere = responder_permission("db.acme.io/failover", "ops")
     local = [_role(RULE), _binding(JANE)]
     assert _is_granted(local)
@@ -231,7 +235,7 @@ def test_where_a_binding_grants() -> None:
         [_role(RULE), _cluster_binding(JANE)],
     ],
 )
-def test_what_does_not_fit_together_grants_nothing(objects: list[RbacObject]) -> None:
+def test_role_and_binding_that_do_not_match_grant_nothing(objects: list[RbacObject]) -> None:
     assert not _is_granted(objects)
 
 
@@ -275,12 +279,15 @@ def _sum(*selectors: dict[str, Any], **fields: Any) -> ClusterRole:
     ],
     ids=str,
 )
-def test_aggregation_by_labels(selector: dict[str, Any], granted: bool) -> None:  # noqa: FBT001
+def test_cluster_role_aggregates_rules_by_label_selector(
+    selector: dict[str, Any],
+    granted: bool,  # noqa: FBT001
+) -> None:
     part = _cluster_role(RULE, name="part", labels={"to": "x", "a": "b"})
     assert _is_granted([part, _sum(selector), _cluster_binding(JANE)]) is granted
 
 
-def test_any_selector_will_do_and_own_rules_do_not_count() -> None:
+def test_aggregation_uses_any_selector_and_ignores_the_roles_own_rules() -> None:
     part = _cluster_role(RULE, name="part", labels={"to": "x"})
     wanted, other = {"matchLabels": {"to": "x"}}, {"matchLabels": {"to": "y"}}
     assert _is_granted([part, _sum(other, wanted), _cluster_binding(JANE)])
@@ -288,7 +295,7 @@ def test_any_selector_will_do_and_own_rules_do_not_count() -> None:
     assert not _is_granted([part, own, _cluster_binding(JANE)])
 
 
-def test_sums_of_sums_even_in_a_circle() -> None:
+def test_nested_and_cyclic_aggregation_is_resolved() -> None:
     part = _cluster_role(RULE, name="part", labels={"level": "1"})
     inner = _sum({"matchLabels": {"level": "1"}}, name="inner", labels={"level": "2"})
     outer = _sum(
@@ -301,7 +308,7 @@ def test_sums_of_sums_even_in_a_circle() -> None:
 # --- facts --------------------------------------------------------------------------------------
 
 
-def test_only_questions_about_permissions_are_answered() -> None:
+def test_authorizer_answers_permission_checks_but_not_pod_lookups() -> None:
     request = requester_permission("ops.acme.io/drain", "db")
     authorizer = Authorizer([_role(RULE), _binding(JANE)])
     facts = authorizer.check_permissions(User("jane"), [RESPOND, request, PodLookup("db", "db-0")])
@@ -377,7 +384,9 @@ SELECTORS = "aggregationRule.clusterRoleSelectors"
     ],
     ids=str,
 )
-def test_what_an_api_server_refuses(kind: str, document: dict[str, Any], paths: list[str]) -> None:
+def test_invalid_rbac_object_gives_the_api_servers_field_errors(
+    kind: str, document: dict[str, Any], paths: list[str]
+) -> None:
     whole = {"metadata": {"name": "x"}}
     if kind.endswith("Binding"):
         whole["roleRef"] = {"kind": "ClusterRole", "name": "x"}
@@ -445,5 +454,5 @@ def test_the_order_of_objects_does_not_matter(
 
 
 @given(_worlds, _permissions)
-def test_nobody_may_what_is_bound_to_nobody(world: list[RbacObject], permission: Any) -> None:
+def test_unbound_user_has_no_permission(world: list[RbacObject], permission: Any) -> None:
     assert not _is_granted(world, User("nobody"), permission)

@@ -77,13 +77,13 @@ def test_answers_are_reviews_in_order(usher: Usher) -> None:
     assert run.stderr.splitlines()[-1] == "3 answered, 1 of them denied"
 
 
-def test_denials_can_fail(usher: Usher) -> None:
+def test_fail_on_deny_exits_1_for_a_denial(usher: Usher) -> None:
     assert usher("replay", "-", "--fail-on-deny", stdin=_lines(_request())).exit_code == 0
     refused = _lines(_request(intent="x"))
     assert usher("replay", "-", "--fail-on-deny", stdin=refused).exit_code == 1
 
 
-def test_several_files_and_blank_lines(usher: Usher) -> None:
+def test_several_files_are_read_in_order_and_blank_lines_skipped(usher: Usher) -> None:
     Path("a.jsonl").write_text(_lines(_request("a")) + "\n \n", encoding="utf-8")
     Path("b.jsonl").write_text(json.dumps(_request("b")), encoding="utf-8")
     run = usher("replay", "a.jsonl", "-", "b.jsonl", stdin=_lines(_request("c")))
@@ -144,7 +144,7 @@ def test_other_kinds_are_admitted(usher: Usher) -> None:
     ],
     ids=lambda value: value[:30],
 )
-def test_a_bad_line_is_told_about_and_the_others_are_answered(
+def test_invalid_line_is_reported_and_the_other_lines_are_answered(
     usher: Usher, line: str, message: str
 ) -> None:
     stdin = f"{_lines(_request('a'))}\n{line}\n{_lines(_request('b'))}"
@@ -173,7 +173,9 @@ def test_a_bad_line_is_told_about_and_the_others_are_answered(
         (["-", "--rbac", "-"], "can be read only once"),
     ],
 )
-def test_bad_usage(usher: Usher, arguments: list[str], message: str) -> None:
+def test_bad_arguments_exit_2_with_a_message(
+    usher: Usher, arguments: list[str], message: str
+) -> None:
     run = usher("replay", *arguments)
     assert run.exit_code == 2
     assert message in run.stderr
@@ -193,7 +195,7 @@ def _causes(answer: dict[str, Any]) -> list[str]:
     return [cause["field"] for cause in status["details"]["causes"]]
 
 
-def test_guards_that_nobody_answers_are_named_once(usher: Usher) -> None:
+def test_skipped_guards_are_named_once(usher: Usher) -> None:
     requests = _lines(_request("a"), _request("b"), _completion("jane"))
     run = usher("replay", "-", stdin=requests)
     assert all(answer["response"]["allowed"] for answer in _answers(run))
@@ -209,7 +211,7 @@ def test_guards_that_nobody_answers_are_named_once(usher: Usher) -> None:
     )
 
 
-def test_the_user_of_a_review_is_judged(usher: Usher) -> None:
+def test_guards_use_the_user_of_each_review(usher: Usher) -> None:
     forged = _completion("jane")
     status = forged["review"]["request"]["object"]["status"]
     status["conditions"] = [
@@ -242,7 +244,7 @@ roleRef: {kind: Role, name: responder}
 """
 
 
-def test_rbac_answers_for_every_user_of_a_recording(usher: Usher) -> None:
+def test_rbac_file_authorizes_every_user_of_a_recording(usher: Usher) -> None:
     Path("rbac.yaml").write_text(RBAC)
     requests = _lines(
         _completion("jane"),
@@ -287,7 +289,7 @@ def _recorded(uid: str, *causes: tuple[str, str]) -> dict[str, Any]:
 UNSUPPORTED: Final = ("FieldValueNotSupported", "spec.intent")
 
 
-def test_the_same_answers_are_no_difference(usher: Usher) -> None:
+def test_diff_of_identical_answers_exits_0(usher: Usher) -> None:
     requests = _lines(_request("a"), _request("b", intent="x"))
     recorded = _lines(_recorded("a"), {"now": NOW, "review": _recorded("b", UNSUPPORTED)})
     assert _compared(usher, requests, recorded) == (
@@ -299,7 +301,7 @@ def test_the_same_answers_are_no_difference(usher: Usher) -> None:
     assert _compared(usher, requests, answers)[0] == 0
 
 
-def test_differences_are_told_line_by_line(usher: Usher) -> None:
+def test_diff_reports_each_differing_line(usher: Usher) -> None:
     requests = _lines(*(_request(name, intent="x") for name in "abcd"))
     recorded = _lines(
         _recorded("a"),
@@ -328,13 +330,13 @@ def test_missing_answers_and_requests_are_differences(usher: Usher) -> None:
 
 
 @pytest.mark.parametrize("recorded", ["{", "{}", '{"response": {"allowed": "yes"}}', "[]"])
-def test_a_bad_recorded_answer(usher: Usher, recorded: str) -> None:
+def test_invalid_recorded_answer_exits_2(usher: Usher, recorded: str) -> None:
     code, lines, summary = _compared(usher, _lines(_request("a")), recorded + "\n")
     assert (code, lines) == (2, [])
     assert "1 line could not be read" in summary
 
 
-def test_strange_details_of_a_recorded_answer_count_as_none(usher: Usher) -> None:
+def test_malformed_details_of_a_recorded_answer_are_ignored(usher: Usher) -> None:
     recorded = [
         {"response": {"allowed": True, "status": "text"}},
         {"response": {"allowed": True, "status": {"details": []}}},
@@ -378,7 +380,7 @@ def test_vectors_are_answered_as_by_kubernetes(usher: Usher) -> None:
 # --- streams ------------------------------------------------------------------------------------
 
 
-def test_answers_come_while_requests_still_do() -> None:
+def test_answers_are_streamed_before_the_input_ends() -> None:
     with subprocess.Popen(
         [sys.executable, "-m", "cli.main", "replay", "-"],
         cwd=ROOT,
@@ -440,7 +442,7 @@ def test_indented_reviews_are_read_like_lines(usher: Usher) -> None:
     assert run.exit_code == 2
 
 
-def test_a_recording_needs_answers_to_be_compared(usher: Usher) -> None:
+def test_diff_of_a_recording_without_responses_exits_2(usher: Usher) -> None:
     run = usher("replay", "--diff", "-", stdin=_lines(_request("a")))
     assert run.exit_code == 2
     assert "<stdin>:1: must be an AdmissionReview with a response" in run.stderr

@@ -107,7 +107,7 @@ def test_alias_can_be_a_key(usher):
 
 
 @pytest.mark.parametrize("paths", [["."], ["base/db.yaml"], ["prod/patch.yaml"], ["prod"]])
-def test_overlay_completes_a_base(usher, kustomize, paths):
+def test_incomplete_base_passes_if_its_overlay_completes_it(usher, kustomize, paths):
     write_base(INCOMPLETE_POLICY)
     write_overlay(POLICY_PATCH)
     assert validate(usher, "--fail-on-warnings", *paths)[0] == 0
@@ -123,7 +123,7 @@ def test_incomplete_base_fails_alone_or_if_one_overlay_leaves_it(usher, kustomiz
     assert validate(usher, "test")[:2] == expected
 
 
-def test_error_in_a_base_stands_without_kustomize(usher, no_kustomize):
+def test_error_in_a_base_is_reported_if_kustomize_is_missing(usher, no_kustomize):
     write_base(INCOMPLETE_POLICY)
     write_overlay(POLICY_PATCH)
     code, found, report = validate(usher, ".")
@@ -152,7 +152,9 @@ def test_failed_build_is_a_warning_and_the_files_are_still_validated(usher, kust
         ),
     ],
 )
-def test_component_introduces_invalid_responders(usher, with_and_without_kustomize, files, place):
+def test_invalid_responders_added_by_a_component_are_reported(
+    usher, with_and_without_kustomize, files, place
+):
     write_base(DEPLOYMENT)
     patches = "patches: [{path: p.yaml, target: {kind: Deployment}}]\n"
     write({"c/kustomization.yaml": COMPONENT + patches} | files)
@@ -161,7 +163,7 @@ def test_component_introduces_invalid_responders(usher, with_and_without_kustomi
 
 
 @pytest.mark.parametrize("path", [".", "prod/kustomization.yaml"])
-def test_overlay_removes_a_required_field(usher, kustomize, path):
+def test_required_field_removed_by_an_overlay_is_reported(usher, kustomize, path):
     write_base(POLICY)
     patch = inline_patch("ResponderPolicy", "- {op: remove, path: /spec/wait/atMost}")
     write({"prod/kustomization.yaml": OVERLAY + patch})
@@ -194,7 +196,7 @@ def test_components_of_flux_and_argo_cd_are_applied(usher, kustomize, applicatio
     assert validate(usher, ".")[:2] == (1, ["app.yaml:1 error required-fields"])
 
 
-def test_patch_sets_an_invalid_value(usher, with_and_without_kustomize):
+def test_invalid_value_set_by_a_patch_is_reported(usher, with_and_without_kustomize):
     write_base(POLICY)
     write_overlay(POLICY_PATCH.replace("1h", "soon"))
     code, _, report = validate(usher, "prod/patch.yaml")

@@ -87,13 +87,15 @@ ENDED: Final = condition("TargetEvicted", "PodDeleted")
         (eviction(), "it has no active EvictionRequest"),
     ],
 )
-def test_what_matters_is_made_again(document: dict[str, Any], reason: str) -> None:
+def test_only_requests_that_still_have_an_effect_are_restored(
+    document: dict[str, Any], reason: str
+) -> None:
     (found,) = plan_restoration([document])
     assert found.reason == reason
     assert (found.create is None) == bool(reason)
 
 
-def test_what_people_wrote_is_kept_and_the_rest_is_not() -> None:
+def test_user_metadata_and_spec_are_restored_and_server_fields_dropped() -> None:
     own = {
         "labels": {"team": "db"},
         "annotations": {"acme.io/why": "upgrade"},
@@ -119,7 +121,7 @@ def test_what_people_wrote_is_kept_and_the_rest_is_not() -> None:
         ([], "it has no active EvictionRequest"),
     ],
 )
-def test_an_eviction_in_progress_depends_on_its_requests(
+def test_running_eviction_is_skipped_with_a_reason_based_on_its_requests(
     others: list[dict[str, Any]], ending: str
 ) -> None:
     going_on = eviction(states={"a.io/x": "Completed", "a.io/y": "Active"})
@@ -140,7 +142,7 @@ def test_an_eviction_in_progress_depends_on_its_requests(
         {**request("a"), "spec": {"intent": 1}},
     ],
 )
-def test_anything_else_is_no_export(document: Any) -> None:
+def test_object_of_another_kind_or_version_fails_to_decode(document: Any) -> None:
     with pytest.raises(DecodeError):
         decode_backup_object(document)
 
@@ -244,7 +246,7 @@ def test_the_json_is_as_documented(usher: Usher, exported: str) -> None:
 
 
 @pytest.mark.parametrize(("status", "text"), [(500, "said 500"), (403, "the permission to create")])
-def test_a_failing_cluster_is_left_in_peace(
+def test_restore_stops_at_the_first_server_or_permission_error(
     usher: Usher, exported: str, status: int, text: str
 ) -> None:
     with api(201, status) as made:
@@ -255,7 +257,7 @@ def test_a_failing_cluster_is_left_in_peace(
     assert "safe to run the command again" in run.stderr
 
 
-def test_a_dry_run_makes_nothing(usher: Usher, exported: str) -> None:
+def test_dry_run_creates_nothing(usher: Usher, exported: str) -> None:
     with api(201, 201) as made:
         run = usher("restore", exported, "--dry-run", *_K)
     assert (run.exit_code, made) == (0, [])
@@ -263,7 +265,7 @@ def test_a_dry_run_makes_nothing(usher: Usher, exported: str) -> None:
     assert "(dry run)" in run.stderr
 
 
-def test_of_a_damaged_file_nothing_is_restored(usher: Usher, exported: str) -> None:
+def test_nothing_is_restored_from_a_damaged_file(usher: Usher, exported: str) -> None:
     with Path(exported).open("a") as file:
         file.write('{"kind": "Evic')
     with api() as made:
@@ -274,7 +276,7 @@ def test_of_a_damaged_file_nothing_is_restored(usher: Usher, exported: str) -> N
 
 
 @pytest.mark.parametrize("command", ["export", "restore"])
-def test_an_api_that_is_not_served_is_said(usher: Usher, exported: str, command: str) -> None:
+def test_unserved_api_exits_3_with_a_message(usher: Usher, exported: str, command: str) -> None:
     file = exported if command == "restore" else "new"
     with api(listing=404):
         run = usher(command, file, *_K)

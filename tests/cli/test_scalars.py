@@ -16,7 +16,7 @@ def test_yaml_1_1_words_are_false(word: str) -> None:
 
 
 @pytest.mark.parametrize("word", ["", "~", "null", "Null", "NULL"])
-def test_nulls(word: str) -> None:
+def test_null_spellings_parse_as_none(word: str) -> None:
     assert parse_yaml_scalar(word) is None
 
 
@@ -40,13 +40,13 @@ def test_nulls(word: str) -> None:
         ("18446744073709551615", 2**64 - 1),
     ],
 )
-def test_integers(text: str, value: int) -> None:
+def test_integer_spellings_parse_as_int(text: str, value: int) -> None:
     assert parse_yaml_scalar(text) == value
     assert type(parse_yaml_scalar(text)) is int
 
 
 @pytest.mark.parametrize(("text", "value"), [("1.5", 1.5), ("-.5", -0.5), ("1e21", 1e21)])
-def test_floats(text: str, value: float) -> None:
+def test_float_spellings_parse_as_float(text: str, value: float) -> None:
     assert parse_yaml_scalar(text) == value
     assert type(parse_yaml_scalar(text)) is float
 
@@ -69,11 +69,11 @@ def test_floats(text: str, value: float) -> None:
         "9" * 5000,
     ],
 )
-def test_everything_else_is_text(text: str) -> None:
+def test_other_scalars_stay_strings(text: str) -> None:
     assert parse_yaml_scalar(text) == text
 
 
 @pytest.mark.parametrize("text", [".nan", ".NaN", ".inf", "-.Inf", "+.INF"])
-def test_what_json_cannot_say_is_refused(text: str) -> None:
+def test_nan_and_infinity_are_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="not a JSON number"):
         parse_yaml_scalar(text)

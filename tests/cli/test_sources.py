@@ -60,12 +60,12 @@ def test_a_directory_that_cannot_be_read_is_an_error(closed: Path) -> None:
         assert "all/closed:1:1: error: could not be read" in run.stdout
 
 
-def test_stored_objects_that_cannot_be_read_are_not_nothing(closed: Path) -> None:
+def test_unreadable_old_directory_is_an_error(closed: Path) -> None:
     run = _as_somebody(closed, "--old", "all/closed/stored", "all")
     assert (run.returncode, run.stderr) == (2, "Error: all/closed/stored: Permission denied\n")
 
 
-def test_a_directory_in_which_everything_is_left_out(usher: Usher) -> None:
+def test_directory_with_only_excluded_files_exits_2(usher: Usher) -> None:
     _write(".git/x.yaml", "old/a.yaml")
     run = usher("validate", "--exclude", "old", ".")
     assert run.exit_code == 2
@@ -79,7 +79,7 @@ def test_a_link_to_a_directory_is_left_out_and_counted(usher: Usher) -> None:
     assert "1 file, 1 document" in usher("validate", "all/link").stdout
 
 
-def test_a_file_behind_it_is_one_line(closed: Path) -> None:
+def test_file_in_an_unreadable_directory_gives_a_one_line_error(closed: Path) -> None:
     run = _as_somebody(closed, "all/closed/b.yaml")
     assert (run.returncode, run.stderr) == (2, "Error: all/closed/b.yaml: Permission denied\n")
 
@@ -88,14 +88,16 @@ def test_a_file_behind_it_is_one_line(closed: Path) -> None:
 @pytest.mark.parametrize(
     ("path", "message"), [("x" * 300, "File name too long"), ("a.yaml/b", "Not a directory")]
 )
-def test_paths_that_cannot_be(usher: Usher, command: str, path: str, message: str) -> None:
+def test_invalid_path_exits_2_with_the_os_error(
+    usher: Usher, command: str, path: str, message: str
+) -> None:
     _write("a.yaml")
     run = usher(command, path)
     assert run.exit_code == 2
     assert run.stderr.endswith(f"{path}: {message}\n")
 
 
-def test_what_nobody_has_written_as_a_manifest_is_left_out_and_counted(usher: Usher) -> None:
+def test_git_node_modules_and_chart_templates_are_skipped_and_counted(usher: Usher) -> None:
     _write("a.yaml", "chart/Chart.yaml", "chart/crds/b.yaml", "templates/c.yaml")
     _write(".git/x.yaml", "node_modules/x/x.yaml", "chart/templates/x.yaml", text="{{ a }} b: [")
     run = usher("validate", ".")
@@ -116,14 +118,14 @@ def test_what_nobody_has_written_as_a_manifest_is_left_out_and_counted(usher: Us
         ("b", ["a.yaml", "team/b.json", "team/legacy/d.yaml", "team/new/c.yaml"]),
     ],
 )
-def test_patterns_leave_files_out(usher: Usher, pattern: str, left: list[str]) -> None:
+def test_exclude_patterns_skip_matching_files(usher: Usher, pattern: str, left: list[str]) -> None:
     written = ["a.yaml", "team/b.json", "team/legacy/d.yaml", "team/new/c.yaml"]
     _write(*written)
     assert [source.path for source in search(["."], [pattern]).files] == left
     assert [source.path for source in search(written, [pattern]).files] == left
 
 
-def test_patterns_may_stand_in_the_configuration(usher: Usher) -> None:
+def test_exclude_patterns_can_be_set_in_the_config_file(usher: Usher) -> None:
     _write("a.yaml")
     _write("old/b.yaml", text=BROKEN)
     _write("usher.conf", text="exclude: [old]\n")
@@ -135,7 +137,7 @@ def test_patterns_may_stand_in_the_configuration(usher: Usher) -> None:
     "arguments", ["plan -", "restore -", "replay -", "nodes -", "audit -", "validate -", "test -"]
 )
 @pytest.mark.slow
-def test_no_command_minds_a_closed_standard_input(arguments: str) -> None:
+def test_closed_standard_input_exits_2_in_every_command(arguments: str) -> None:
     run = subprocess.run(
         ["sh", "-c", f"{sys.executable} -m cli.main {arguments} <&-"],
         cwd=Path(__file__).parents[2],
@@ -148,7 +150,7 @@ def test_no_command_minds_a_closed_standard_input(arguments: str) -> None:
 
 
 @pytest.mark.parametrize("command", ["plan", "restore", "export", "audit", "test"])
-def test_no_command_minds_a_long_name(usher: Usher, command: str) -> None:
+def test_overlong_file_name_exits_2_in_every_command(usher: Usher, command: str) -> None:
     run = usher(command, "x" * 300)
     assert run.exit_code == 2
     assert "File name too long" in run.stderr

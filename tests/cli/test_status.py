@@ -48,7 +48,7 @@ def drawn(shown: Overview, width: int, *, color: bool = False) -> str:
     return file.getvalue()
 
 
-def test_the_phase_of_each_pod() -> None:
+def test_each_pod_gets_the_phase_of_its_eviction() -> None:
     assert {each.pod.name: each.phase for each in overview().evictions} == {
         "db-0": Phase.WAITING,
         "db-1": Phase.REFUSED,
@@ -59,12 +59,12 @@ def test_the_phase_of_each_pod() -> None:
     }
 
 
-def test_who_has_waited_longest_comes_first() -> None:
+def test_pods_are_sorted_by_longest_wait() -> None:
     since = [each.waiting_since for each in overview().evictions]
     assert since == sorted(since)
 
 
-def test_what_is_over_is_not_shown() -> None:
+def test_deleted_or_recreated_pod_is_not_shown() -> None:
     gone = {key: value for key, value in PODS.items() if key.name != "db-0"}
     namesake = {**PODS, Key("db", "db-0"): pod("db-0", uid="another")}
     for pods in (gone, namesake):
@@ -72,20 +72,20 @@ def test_what_is_over_is_not_shown() -> None:
         assert "db-0" not in names
 
 
-def test_an_eviction_that_was_canceled_begins_anew_when_somebody_asks() -> None:
+def test_canceled_eviction_is_shown_as_pending_after_a_new_request() -> None:
     canceled = eviction("db-0", failure="CanceledDueToNoRequesters")
     assert pod_evictions(PODS, [canceled], []) == []
     (one,) = pod_evictions(PODS, [canceled], [request("db-0")])
     assert one.phase is Phase.PENDING
 
 
-def test_without_the_right_to_read_pods_the_rest_is_known() -> None:
+def test_evictions_are_shown_without_permission_to_read_pods() -> None:
     found = pod_evictions(None, EVICTIONS, REQUESTS)
     assert {each.node for each in found} == {""}
     assert len(found) == len(overview().evictions)
 
 
-def test_a_pod_that_is_shutting_down() -> None:
+def test_terminating_pod_is_shown_as_terminating() -> None:
     pods = {Key("db", "cache-0"): pod("cache-0", deletionTimestamp=before(seconds=1))}
     (one,) = pod_evictions(pods, EVICTIONS, REQUESTS)
     assert next(overview_lines(overview(leadership=None, evictions=[one]))) == (
@@ -104,12 +104,12 @@ def test_a_pod_that_is_shutting_down() -> None:
         (PodFilter(pods=frozenset({Key("web", "db-0")})), 0),
     ],
 )
-def test_selections(selection: PodFilter, names: int) -> None:
+def test_pod_filter_selects_the_matching_evictions(selection: PodFilter, names: int) -> None:
     assert len(list(filter(selection.matches, overview().evictions))) == names
 
 
 @pytest.mark.parametrize("width", [80, 140])
-def test_the_table_says_all_that_somebody_who_waits_wants_to_know(width: int) -> None:
+def test_table_shows_progress_timeouts_and_blockers_within_the_width(width: int) -> None:
     text = drawn(overview(), width)
     assert max(map(len, text.splitlines())) <= width
     told = " ".join(text.split())
@@ -127,12 +127,12 @@ def test_the_table_says_all_that_somebody_who_waits_wants_to_know(width: int) ->
         assert words in told
 
 
-def test_colours_only_where_they_are_wanted() -> None:
+def test_table_has_colors_only_when_enabled() -> None:
     assert "\x1b[31m" in drawn(overview(), 80, color=True)
     assert "\x1b" not in drawn(overview(), 80)
 
 
-def test_nobody_steers_the_terminal_of_others() -> None:
+def test_control_characters_in_responder_messages_are_escaped() -> None:
     evil = eviction("db-0", {FAILOVER: "Active"}, startTime=before(minutes=1), message="\x1b[2Jhi")
     shown = overview(evictions=pod_evictions(PODS, [evil], [request("db-0")]))
     assert "\x1b" not in drawn(shown, 80)
@@ -154,13 +154,13 @@ def test_nobody_steers_the_terminal_of_others() -> None:
         (lease(**{PAUSED: ""}), "paused. Evictions wait"),
     ],
 )
-def test_the_controller(stored: Any, words: str) -> None:
+def test_controller_state_is_described_from_its_lease(stored: Any, words: str) -> None:
     shown = overview(leadership=read_leader_status(LEASE, stored, NOW))
     assert words in " ".join(drawn(shown, 80).split())
     assert words in "\n".join(overview_lines(shown))
 
 
-def test_what_is_not_known_is_said() -> None:
+def test_unknown_facts_are_shown_with_their_reason() -> None:
     reason = 'the permission to list pods of API group "" in namespace db is missing'
     assert f"Unknown: {reason}" in " ".join(drawn(overview(unknown=[reason]), 80).split())
 
@@ -175,7 +175,7 @@ def moved(shown: Overview, **report: Any) -> Overview:
     )
 
 
-def test_signs_of_life_are_no_change() -> None:
+def test_watch_reports_new_messages_but_not_heartbeats() -> None:
     shown = overview()
     assert len(list(changes(None, shown))) == 7  # the controller, and each pod
     message = "syncing replicas, 40 % done"
@@ -187,7 +187,7 @@ def test_signs_of_life_are_no_change() -> None:
     assert change_json(change)["pod"]["responder"]["message"] == "done soon"
 
 
-def test_what_becomes_of_a_pod() -> None:
+def test_watch_reports_whether_a_pod_stays_or_is_gone() -> None:
     shown = overview()
     rest = [each for each in shown.evictions if each.pod.name != "db-0"]
     (change,) = changes(shown, shown._replace(evictions=rest))
@@ -198,7 +198,7 @@ def test_what_becomes_of_a_pod() -> None:
     assert change_json(change)["pod"]["state"] == "gone"
 
 
-def test_a_pause_is_a_change() -> None:
+def test_watch_reports_a_pause() -> None:
     shown = overview()
     paused = read_leader_status(LEASE, lease(**{PAUSED: "why"}), NOW)
     (change,) = changes(shown, shown._replace(leadership=paused))

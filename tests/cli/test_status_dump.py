@@ -42,7 +42,7 @@ def _dump() -> dict[str, Any]:
 
 @pytest.mark.parametrize("write", [json.dumps, yaml.safe_dump])
 @pytest.mark.parametrize("names", [(), ("db-0",), ("node-1",), ("pod/db-0", "-n", "db")])
-def test_a_dump_says_who_is_waited_for(usher: Usher, write: Any, names: tuple[str, ...]) -> None:
+def test_dump_shows_the_active_responder(usher: Usher, write: Any, names: tuple[str, ...]) -> None:
     run = usher("status", "-f", "-", "--now", NOW, *names, stdin=write(_dump()))
     assert run.exit_code == 0, run.stderr
     assert run.stdout == (
@@ -55,7 +55,7 @@ def test_a_dump_says_who_is_waited_for(usher: Usher, write: Any, names: tuple[st
     assert holds.startswith("unknown: pods that a policy holds: the dump has no EvictionHolds")
 
 
-def test_what_is_not_in_the_dump(usher: Usher) -> None:
+def test_dump_filters_by_namespace_and_rejects_unknown_names_and_watch(usher: Usher) -> None:
     text = json.dumps(_dump())
     other = usher("status", "-f", "-", "-n", "web", "--now", NOW, "-o", "json", stdin=text)
     assert json.loads(other.stdout)["pods"] == []

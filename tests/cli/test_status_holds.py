@@ -175,7 +175,7 @@ def test_refused_unready_pod_names_always_allow():
         assert "set unhealthyPodEvictionPolicy: AlwaysAllow" in text
 
 
-def test_pods_left_on_a_cordoned_node():
+def test_pods_left_on_a_cordoned_node_are_listed_until_they_are_gone():
     web = "shop/Deployment/web"
     pods = [
         check_scene.pod(web, uid="1"),
@@ -217,7 +217,7 @@ def test_primary_is_not_blocked_by_its_pdb():
         assert pod.state == state
 
 
-def test_unreadable_pdbs_are_not_ruled_out():
+def test_remaining_pod_gets_no_pdb_verdict_if_pdbs_are_unreadable():
     pods = [check_scene.pod("shop/Deployment/web")]
     (pod,) = remaining_pods(pods, PreflightContext(NOW), are_pdbs_known=False)
     assert (pod.state, pod.message) == ("remaining", "")
@@ -237,7 +237,7 @@ def test_empty_list_means_no_evictions(usher):
 
 
 @pytest.mark.parametrize("env", [{}, {"FORCE_COLOR": "1", "TERM": "xterm"}], ids=["pipe", "table"])
-def test_names_in_a_dump_stay_text(usher, env):
+def test_control_characters_in_a_dump_are_escaped(usher, env):
     text = "x\x1b]0;title\x07\n::error::forged"
     active = eviction("db-0", {text: "Active"}, startTime=before(hours=1))
     run = usher("status", "-f", "-", stdin=dump(active, request("db-0"), node=text), env=env)
@@ -246,7 +246,7 @@ def test_names_in_a_dump_stay_text(usher, env):
     assert "\n::error::" not in run.stdout
 
 
-def test_status_knows_whether_surge_is_on():
+def test_surge_pod_is_shown_as_blocked_only_if_surge_is_off():
     web = "shop/Deployment/web"
     pods, pdbs = [check_scene.pod(web, 0, SURGE_RESPONDER)], (check_scene.pdb(web, 1, 1),)
     for has_surge, state in ((True, "remaining"), (False, "blocked")):

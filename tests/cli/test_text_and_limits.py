@@ -33,7 +33,7 @@ def test_redirected_output_is_utf8_in_a_windows_code_page(output):
 
 
 @pytest.mark.parametrize("name", ["config.json", "config.yaml"])
-def test_json_configuration_with_a_surrogate_pair(usher, name):
+def test_json_configuration_with_a_surrogate_pair_is_accepted(usher, name):
     Path(name).write_text(json.dumps({"reason": "upgrade 🔧", "output": "json", "quiet": True}))
     run = usher("validate", "--config", name, "-", stdin="{apiVersion: v1, kind: Pod}")
     assert (run.exit_code, run.stderr) == (0, "")

@@ -13,7 +13,7 @@ def findings(usher, text, *flags):
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.spec)
-def test_typed_policy(usher, case):
+def test_user_written_policy_gets_its_expected_finding(usher, case):
     found = findings(usher, case.manifest)
     if case.outcome == "accepted":
         assert found == []
@@ -23,7 +23,7 @@ def test_typed_policy(usher, case):
     assert any(case.text in each["message"] for each in named), found
 
 
-def test_null_label_in_a_json_list(usher):
+def test_null_label_in_a_json_list_is_reported(usher):
     spec = {"podSelector": {"matchLabels": {"a": "b", "app": None}}, "wait": {"atMost": "1h"}}
     item = {"metadata": {"name": "p"}, "spec": spec}
     document = {"apiVersion": "usher.dev/v1alpha1", "kind": "ResponderPolicyList", "items": [item]}

@@ -64,12 +64,12 @@ def _summary(run: Run) -> dict[str, int]:
     return summary
 
 
-def test_a_lawful_manifest_is_clean(usher: Usher) -> None:
+def test_valid_manifest_has_no_findings(usher: Usher) -> None:
     run = usher("validate", "--guards", "off", _write(REQUEST))
     assert run == Run(0, "1 file, 1 document: 0 errors, 0 warnings, 0 skipped\n", "")
 
 
-def test_every_violation_is_told_at_once_with_its_line(usher: Usher) -> None:
+def test_all_violations_are_reported_with_their_lines(usher: Usher) -> None:
     broken = REQUEST.replace("ops.acme.io", "x.k8s.io").replace("Eviction\n", "evict\n", 2)
     broken = broken.replace("kind: evict\n", "kind: Eviction\n").replace(
         ", uid: 9b0a7a5e", ", uid: X"
@@ -96,7 +96,7 @@ def test_text_output_reads_like_a_compiler(usher: Usher) -> None:
 # --- what is read -------------------------------------------------------------------------------
 
 
-def test_many_documents_and_kinds(usher: Usher) -> None:
+def test_summary_counts_validated_and_skipped_documents(usher: Usher) -> None:
     other = "apiVersion: v1\nkind: ConfigMap\ndata: {1: x, a: !!binary aGk=}\n"
     documents = [REQUEST, other, EVICTION, POD, "a: 1\n"]
     content = "---\n".join(documents)
@@ -132,7 +132,9 @@ def _workload(key: tuple[str, str, str], root: str) -> dict[str, Any]:
     [(key, shape.root) for key, shape in KIND_SCHEMAS.items() if shape.model is PodShape],
     ids=str,
 )
-def test_pods_in_every_workload(usher: Usher, key: tuple[str, str, str], root: str) -> None:
+def test_pod_template_of_every_workload_kind_is_validated(
+    usher: Usher, key: tuple[str, str, str], root: str
+) -> None:
     text = json.dumps(_workload(key, root), indent=1)
     run = usher("validate", "-o", "json", _write(text, "file.json"))
     line = text.splitlines().index(next(t for t in text.splitlines() if '"priority"' in t)) + 1
@@ -140,7 +142,7 @@ def test_pods_in_every_workload(usher: Usher, key: tuple[str, str, str], root: s
     assert _found(run) == [("error", line, field, "unreserved-priorities")]
 
 
-def test_a_list_of_objects(usher: Usher) -> None:
+def test_each_item_of_a_list_is_validated(usher: Usher) -> None:
     items = "".join(f"-\n{_indented(text)}" for text in (POD, "kind: Service\n", REQUEST))
     broken = items.replace("10000", "10").replace("ops.acme.io/drain", "drain")
     run = usher("validate", "-o", "json", _write(f"apiVersion: v1\nkind: List\nitems:\n{broken}"))
@@ -179,7 +181,7 @@ def test_every_problem_of_a_long_list_is_found(usher: Usher) -> None:
     assert "10000 warnings" in run.stdout
 
 
-def test_an_empty_list_is_fine(usher: Usher) -> None:
+def test_empty_list_has_no_findings(usher: Usher) -> None:
     run = usher("validate", _write("apiVersion: v1\nkind: List\nitems: []\n"))
     assert run.stdout == "1 file, 0 documents: 0 errors, 0 warnings, 0 skipped\n"
 
@@ -193,7 +195,7 @@ def test_directories_are_read_recursively_and_in_order(usher: Usher) -> None:
     assert run.stdout.splitlines()[-1].startswith("3 files, 3 documents: ")
 
 
-def test_standard_input(usher: Usher) -> None:
+def test_manifests_are_read_from_standard_input(usher: Usher) -> None:
     run = usher("validate", "-", stdin=REQUEST.replace("Eviction\n", "x\n", 9))
     assert run.exit_code == 1
     assert run.stdout.startswith("<stdin>:")
@@ -208,7 +210,7 @@ def test_empty_standard_input_is_an_error_because_a_pipe_may_have_broken(usher: 
     assert "did the command before the pipe fail?" in run.stdout
 
 
-def test_file_names_of_any_bytes(usher: Usher) -> None:
+def test_control_and_invalid_bytes_in_file_names_are_escaped(usher: Usher) -> None:
     name = "a\nb\x1b[31m\udcff.yaml"
     Path(name).write_text("a: [", encoding="utf-8")
     run = usher("validate", name)
@@ -280,7 +282,7 @@ def test_bad_usage_says_what_to_do(usher: Usher, arguments: list[str], message: 
         ("apiVersion: lifecycle.k8s.io/v1alpha1\n", "", 1, "", "known-kind"),
     ],
 )
-def test_broken_input_ends_with_2_and_a_line(
+def test_broken_input_exits_2_with_a_line_number(
     usher: Usher, old: str, new: str, line: int, field: str, rule: str
 ) -> None:
     run = usher("validate", "-o", "json", _write(REQUEST.replace(old, new, 1)))
@@ -323,7 +325,7 @@ def test_a_misspelt_kind_is_recognised(usher: Usher) -> None:
         "a: !Ref b\n",
     ],
 )
-def test_what_is_not_ours_is_skipped_whatever_is_in_it(usher: Usher, text: str) -> None:
+def test_unrelated_kinds_are_skipped_even_if_invalid(usher: Usher, text: str) -> None:
     run = usher("validate", _write(text))
     assert run.exit_code == 0
     assert "1 skipped" in run.stdout
@@ -366,7 +368,7 @@ def test_unknown_fields_are_warnings_or_with_strict_errors(usher: Usher) -> None
     assert [severity for severity, *_ in _found(strict)] == ["error", "error"]
 
 
-def test_of_a_pod_only_responders_are_known(usher: Usher) -> None:
+def test_unknown_fields_of_a_pod_are_reported_only_within_responders(usher: Usher) -> None:
     text = POD.replace("priority: 10000", "priority: 10000, prio: 1").replace(
         "{name: db-0}",
         """{name: db-0, annotations: {usher.dev/eviction-responders: '[{"nam": 1}]'}}""",
@@ -377,7 +379,7 @@ def test_of_a_pod_only_responders_are_known(usher: Usher) -> None:
     assert ("warning", 3, f"{annotation}[0].nam", "known-fields") in _found(run)
 
 
-def test_who_may_have_a_reserved_priority(usher: Usher) -> None:
+def test_reserved_priority_error_names_the_only_allowed_responder(usher: Usher) -> None:
     """A name under ``k8s.io`` is no way to one: the sentence should not sound like it."""
     responders = '[{"name": "foo.k8s.io/bar", "priority": 500}]'
     pod = f"""\
@@ -392,7 +394,7 @@ metadata:
     assert "only 'imperative-eviction.k8s.io/evictor' has one [unreserved-priorities]" in run.stdout
 
 
-def test_a_list_in_an_annotation_over_several_lines(usher: Usher) -> None:
+def test_finding_in_a_multiline_annotation_has_the_line_of_its_item(usher: Usher) -> None:
     text = """\
 apiVersion: apps/v1
 kind: Deployment
@@ -413,7 +415,7 @@ spec:
 
 
 @pytest.mark.parametrize("text", ["db.acme.io/failover", "{}", "5", '["x"]', '{"a": 1, "a": 2}'])
-def test_an_annotation_that_cannot_be_read(usher: Usher, text: str) -> None:
+def test_unparsable_responder_annotation_is_an_error(usher: Usher, text: str) -> None:
     pod = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -460,7 +462,7 @@ metadata:
 """
 
 
-def test_responders_in_a_place_that_the_cluster_does_not_read(usher: Usher) -> None:
+def test_responders_in_a_place_that_the_api_mode_ignores_are_a_warning(usher: Usher) -> None:
     native, annotated = _write(POD, "native.yaml"), _write(ANNOTATED, "annotated.yaml")
     both = _write(ANNOTATED + POD[POD.index("spec:") :], "both.yaml")
 
@@ -490,13 +492,13 @@ def _change(usher: Usher, old: str, new: str, *arguments: str) -> Run:
     )
 
 
-def test_a_change_of_spec(usher: Usher) -> None:
+def test_changed_requester_violates_immutable_fields(usher: Usher) -> None:
     run = _change(usher, REQUEST, REQUEST.replace("ops.acme.io", "vpa.acme.io"))
     assert _found(run) == [("error", 8, "spec.requester", "immutable-fields")]
     assert run.exit_code == 1
 
 
-def test_a_namespace_may_be_left_to_kubectl(usher: Usher) -> None:
+def test_omitted_namespace_matches_the_stored_object(usher: Usher) -> None:
     stored = REQUEST.replace("drain-db-0", "drain-db-0\n  namespace: shop")
     assert _found(_change(usher, stored, REQUEST)) == []
     assert _found(_change(usher, REQUEST, stored)) == []
@@ -524,7 +526,7 @@ def test_several_objects_are_matched_by_name(usher: Usher) -> None:
     assert _found(update)[1:] == [("error", 11, "", "stored-object")]
 
 
-def test_an_object_without_a_name_of_its_own_is_always_new(usher: Usher) -> None:
+def test_object_with_generate_name_is_always_treated_as_new(usher: Usher) -> None:
     unnamed = REQUEST.replace("name: drain-db-0", "generateName: drain-")
     assert _change(usher, unnamed, unnamed).exit_code == 0
     assert _change(usher, unnamed, f"{unnamed}---\n{unnamed}").exit_code == 0
@@ -548,9 +550,7 @@ def test_the_same_object_twice_in_old_is_an_error(usher: Usher) -> None:
         (REQUEST.replace("intent: Eviction", "intent: ["), "readable-file"),
     ],
 )
-def test_a_broken_stored_object_is_told_about_in_its_file(
-    usher: Usher, old: str, rule: str
-) -> None:
+def test_invalid_old_object_is_reported_in_its_own_file(usher: Usher, old: str, rule: str) -> None:
     run = _change(usher, old, REQUEST)
     assert run.exit_code == 2
     (finding,) = json.loads(run.stdout)["findings"]
@@ -560,7 +560,7 @@ def test_a_broken_stored_object_is_told_about_in_its_file(
 HEARTBEAT = EVICTION.replace("11:55:00Z", "11:55:00Z\n    heartbeatTime: 2026-07-01T12:00:00Z")
 
 
-def test_a_status_write(usher: Usher) -> None:
+def test_status_subresource_validates_status_and_ignores_spec(usher: Usher) -> None:
     status = ("--subresource", "status")
     assert _found(_change(usher, EVICTION, HEARTBEAT, *status)) == []
     late = HEARTBEAT.replace("T12:00:00Z", "T11:58:00Z")
@@ -576,7 +576,7 @@ def test_a_status_write(usher: Usher) -> None:
     ]
 
 
-def test_pods_have_no_status_that_is_judged(usher: Usher) -> None:
+def test_status_update_of_a_pod_is_skipped(usher: Usher) -> None:
     run = _change(usher, POD, POD.replace("10000", "1"), "--subresource", "status")
     assert _summary(run)["skipped"] == 1
 
@@ -591,7 +591,7 @@ def test_responders_of_a_pod_are_fixed_but_not_those_of_a_template(usher: Usher)
     assert _found(_change(usher, old, new)) == []
 
 
-def test_the_present_is_the_default_time(usher: Usher) -> None:
+def test_now_defaults_to_the_current_time(usher: Usher) -> None:
     run = usher("validate", "-o", "json", _write(REQUEST))
     assert json.loads(run.stdout)["now"] != NOW
     fixed = usher("validate", "-o", "json", "--now", NOW, "file.yaml")

@@ -41,7 +41,7 @@ def _usher(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_manifests_are_judged(tmp_path: Path) -> None:
+def test_validate_works_without_unix_only_modules(tmp_path: Path) -> None:
     (tmp_path / "request.yaml").write_text(REQUEST, encoding="utf-8")
     # A key of another command: all of them are imported to know it.
     (tmp_path / "usher.yaml").write_text("drain-seconds: 5\n", encoding="utf-8")
@@ -59,7 +59,7 @@ def test_manifests_are_judged(tmp_path: Path) -> None:
     ],
 )
 @pytest.mark.slow
-def test_what_can_not_run_says_where_it_can(
+def test_unix_only_commands_exit_2_and_name_the_supported_platforms(
     tmp_path: Path, arguments: tuple[str, ...], missing: str
 ) -> None:
     run = _usher(tmp_path, *arguments)
@@ -67,7 +67,7 @@ def test_what_can_not_run_says_where_it_can(
     assert f"Error: this needs Linux or macOS: {missing} is unavailable\n" in run.stderr
 
 
-def test_nothing_is_asked_for_that_windows_has_not() -> None:
+def test_no_unix_only_dependency_is_required_on_windows() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     wanted = {
         requirement.name

@@ -24,7 +24,7 @@ def _found(run: Run) -> list[tuple[str, str, str]]:
 
 
 @pytest.mark.slow
-def test_what_has_been_admitted_may_stand() -> None:
+def test_every_admitted_status_passes_stored_validation() -> None:
     """Every status write that Kubernetes admits in the vectors, at once and a day later."""
     wrong = []
     for vector in admission_vectors():
@@ -81,7 +81,7 @@ TWO = EVICTION.replace("  responders:\n", f"{SECOND}  responders:\n  - {{name: b
         ("name: db-0, uid", "name: DB, uid", "spec.target.pod.name", "long-names"),
     ],
 )
-def test_a_stored_object_that_is_wrong(
+def test_invalid_stored_status_is_reported(
     usher: Usher, old: str, new: str, field: str, rule: str
 ) -> None:
     arguments = ("validate", "-o", "json", "--now", NOW, "-")
@@ -93,7 +93,7 @@ def test_a_stored_object_that_is_wrong(
     assert ("error", field, rule) in _found(run)
 
 
-def test_a_status_that_is_ignored_is_told(usher: Usher) -> None:
+def test_ignored_status_gives_a_notice(usher: Usher) -> None:
     text = f"{EVICTION}---\n{REQUEST}"
     run = usher("validate", "-", stdin=text)
     assert "the status of 1 object was ignored" in run.stderr
@@ -105,7 +105,7 @@ def test_a_status_that_is_ignored_is_told(usher: Usher) -> None:
     assert "was ignored" not in usher("validate", "--stored", "-", stdin=text).stderr
 
 
-def test_nobody_is_asked_who_writes_what_stands(usher: Usher) -> None:
+def test_stored_objects_need_no_user_identity(usher: Usher) -> None:
     run = usher("validate", "--stored", "-", stdin=REQUEST)
     assert "--as USER" not in run.stderr
 
@@ -127,7 +127,7 @@ roleRef: {kind: Role, name: drainer, apiGroup: rbac.authorization.k8s.io}
 """
 
 
-def test_deletions_are_judged(usher: Usher) -> None:
+def test_deletion_is_checked_against_requester_identity(usher: Usher) -> None:
     Path("rbac.yaml").write_text(ROLE, encoding="utf-8")
     arguments = ("validate", "--operation", "delete", "--rbac", "rbac.yaml", "-o", "json", "-")
     assert usher(*arguments, "--as", "jane", stdin=REQUEST).exit_code == 0
@@ -141,7 +141,7 @@ def test_deletions_are_judged(usher: Usher) -> None:
 WITHOUT_UID = REQUEST.replace(", uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11", "")
 
 
-def test_usher_fills_uids_in(usher: Usher) -> None:
+def test_missing_uid_is_a_note_only_if_the_webhook_would_fill_it_in(usher: Usher) -> None:
     arguments = ("validate", "-o", "json", "-")
     run = usher(*arguments, "--fail-on-warnings", stdin=WITHOUT_UID)
     assert (run.exit_code, _found(run)) == (
@@ -160,7 +160,7 @@ def test_usher_fills_uids_in(usher: Usher) -> None:
 
 
 @pytest.mark.parametrize("base", ["missing", "empty"])
-def test_a_pull_request_that_adds_the_directory(usher: Usher, base: str) -> None:
+def test_missing_or_empty_old_directory_treats_all_objects_as_new(usher: Usher, base: str) -> None:
     Path("empty").mkdir()
     Path("empty/README.md").touch()
     Path("new").mkdir()
@@ -170,7 +170,7 @@ def test_a_pull_request_that_adds_the_directory(usher: Usher, base: str) -> None
     assert f"{base} contains no manifests" in run.stderr
 
 
-def test_a_pull_request_that_replaces_the_only_object(usher: Usher) -> None:
+def test_renamed_object_is_new_in_a_directory_but_an_update_in_a_file_pair(usher: Usher) -> None:
     for name, text in (("old", REQUEST), ("new", REQUEST.replace("drain-db-0", "other"))):
         Path(name).mkdir()
         Path(name, "a.yaml").write_text(text, encoding="utf-8")
@@ -182,7 +182,7 @@ def test_a_pull_request_that_replaces_the_only_object(usher: Usher) -> None:
 # --- nothing at all -----------------------------------------------------------------------------
 
 
-def test_a_run_in_which_nothing_was_judged(usher: Usher) -> None:
+def test_run_with_only_skipped_documents_warns_that_nothing_was_validated(usher: Usher) -> None:
     Path("d").mkdir()
     Path("d/a.yaml").write_text("apiVersion: v1\nkind: Secret\n", encoding="utf-8")
     run = usher("validate", "--fail-on-warnings", "d")
@@ -204,7 +204,7 @@ def test_a_run_in_which_nothing_was_judged(usher: Usher) -> None:
         ("kind: List\nitems: [{kind: List, items: []}]\n", "does not support nested Lists"),
     ],
 )
-def test_documents_that_are_no_objects(usher: Usher, text: str, message: str) -> None:
+def test_document_that_is_not_an_object_exits_2(usher: Usher, text: str, message: str) -> None:
     run = usher("validate", "-", stdin=text)
     assert (run.exit_code, message in run.stdout) == (2, True)
 
@@ -220,7 +220,7 @@ def test_list_of_data_that_only_mentions_a_kind_is_skipped(usher: Usher) -> None
     assert (run.exit_code, "1 skipped" in run.stdout) == (0, True)
 
 
-def test_patches_of_kustomize_are_left_alone(usher: Usher) -> None:
+def test_kustomize_json_patch_is_skipped(usher: Usher) -> None:
     run = usher("validate", "-", stdin="- {op: replace, path: /spec/replicas, value: 2}\n")
     assert (run.exit_code, "1 skipped" in run.stdout) == (0, True)
 
@@ -235,14 +235,12 @@ def test_patches_of_kustomize_are_left_alone(usher: Usher) -> None:
         (["--enforce", "heartbeat-times=off"], "'heartbeat-times' is Kubernetes' own rule"),
     ],
 )
-def test_usage_that_would_do_something_else(
-    usher: Usher, arguments: list[str], message: str
-) -> None:
+def test_misleading_flag_values_exit_2(usher: Usher, arguments: list[str], message: str) -> None:
     run = usher("validate", *arguments, "-", stdin=REQUEST)
     assert (run.exit_code, message in run.stderr) == (2, True)
 
 
-def test_another_namespace_than_the_flag_names(usher: Usher) -> None:
+def test_namespace_that_differs_from_the_flag_is_an_error(usher: Usher) -> None:
     for namespace, code in (("shop", 0), ("db", 2)):
         run = usher("validate", "-n", namespace, "-", stdin=EVICTION)
         assert run.exit_code == code, run.stdout
@@ -251,13 +249,13 @@ def test_another_namespace_than_the_flag_names(usher: Usher) -> None:
     assert usher("validate", "-", stdin=EVICTION, env={"USHER_NAMESPACE": "db"}).exit_code == 0
 
 
-def test_roles_that_are_none(usher: Usher) -> None:
+def test_rbac_file_without_roles_gives_a_warning(usher: Usher) -> None:
     Path("other.yaml").write_text("apiVersion: v1\nkind: Secret\n", encoding="utf-8")
     run = usher("validate", "--as", "jane", "--rbac", "other.yaml", "-", stdin=REQUEST)
     assert "--rbac contains no roles or bindings" in run.stderr
 
 
-def test_characters_that_turn_a_text_around_are_written_out(usher: Usher) -> None:
+def test_bidirectional_control_characters_are_escaped(usher: Usher) -> None:
     text = REQUEST.replace("intent: Eviction", r'intent: "\u202etcivE\u2066"')
     run = usher("validate", "-", stdin=text)
     assert r"\u202etcivE\u2066" in run.stdout

@@ -160,7 +160,9 @@ async def token_sent(connected):
         (HOST, "", False),
     ],
 )
-async def test_no_proxy(network, connected, host, no_proxy, is_proxied):
+async def test_no_proxy_decides_whether_the_proxy_is_used(
+    network, connected, host, no_proxy, is_proxied
+):
     network.use_kubeconfig(host, {"tls-server-name": SERVICE_IP})
     os.environ |= {"HTTPS_PROXY": network.proxy, "NO_PROXY": no_proxy.format(port=network.port)}
     assert await token_sent(connected) == "first"
@@ -169,7 +171,7 @@ async def test_no_proxy(network, connected, host, no_proxy, is_proxied):
 
 @both
 @pytest.mark.parametrize(("no_proxy", "is_proxied"), [("192.0.2.0/24", False), (".svc", True)])
-async def test_no_proxy_in_a_pod(network, connected, no_proxy, is_proxied):
+async def test_no_proxy_is_honored_in_a_pod(network, connected, no_proxy, is_proxied):
     network.use_service_account()
     os.environ |= {"https_proxy": f"http://{network.proxy}", "no_proxy": no_proxy}
     assert await token_sent(connected) == "first"

@@ -78,7 +78,9 @@ async def cluster(server: Server) -> AsyncIterator[Cluster]:
         yield cluster
 
 
-async def test_an_apply_says_who_and_what(server: Server, cluster: Cluster) -> None:
+async def test_apply_sends_field_manager_credentials_and_body(
+    server: Server, cluster: Cluster
+) -> None:
     document = {"metadata": {"name": KEY.name}, "umlaut": "ü"}
     answer = await cluster.apply(EVICTIONS, KEY, document, subresource="status", manager="me")
     assert msgspec.json.decode(answer) == document
@@ -90,7 +92,7 @@ async def test_an_apply_says_who_and_what(server: Server, cluster: Cluster) -> N
     assert request.headers["User-Agent"] == "usher-test"
 
 
-async def test_continue_tokens_arrive_as_they_were_given(server: Server, cluster: Cluster) -> None:
+async def test_continue_token_is_sent_back_unchanged(server: Server, cluster: Cluster) -> None:
     token = "a+b/c==&x=1"
 
     async def page(request: web.Request) -> web.Response:
@@ -129,7 +131,7 @@ _PROTOBUF: Final = "application/vnd.kubernetes.protobuf"
         (200, "application/json", False),
     ],
 )
-async def test_who_serves_a_resource_shows_in_the_answer(
+async def test_built_in_resource_is_detected_by_its_protobuf_response(
     server: Server, cluster: Cluster, status: int, content_type: str, *, built_in: bool
 ) -> None:
     async def answer(_: web.Request) -> web.Response:
@@ -142,9 +144,7 @@ async def test_who_serves_a_resource_shows_in_the_answer(
     assert request.headers["Accept"] == _PROTOBUF
 
 
-async def test_without_an_answer_nobody_knows_who_serves_a_resource(
-    server: Server, cluster: Cluster
-) -> None:
+async def test_built_in_check_raises_on_an_error_response(server: Server, cluster: Cluster) -> None:
     statuses = iter([403, 403, 401, 401, 401, 401, 500, 500])
 
     async def answer(request: web.Request) -> web.Response:
@@ -160,7 +160,7 @@ async def test_without_an_answer_nobody_knows_who_serves_a_resource(
             await cluster.is_built_in(EVICTIONS)
 
 
-async def test_who_serves_a_resource_is_asked_with_new_credentials(
+async def test_built_in_check_retries_with_reloaded_credentials(
     server: Server, cluster: Cluster
 ) -> None:
     async def pick(request: web.Request) -> web.Response:
@@ -172,13 +172,13 @@ async def test_who_serves_a_resource_is_asked_with_new_credentials(
     assert await cluster.is_built_in(EVICTIONS)
 
 
-async def test_a_dry_run_says_so(server: Server, cluster: Cluster) -> None:
+async def test_dry_run_sets_the_query_parameter(server: Server, cluster: Cluster) -> None:
     await cluster.create(EVICTIONS, "default", {}, dry_run=True)
     await cluster.create(EVICTIONS, "default", {})
     assert [request.query_string for request in server.requests] == ["dryRun=All", ""]
 
 
-async def test_the_clocks_are_compared(
+async def test_clock_skew_is_measured_from_the_date_header(
     server: Server, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     dates = ["Wed, 01 Jul 2026 12:00:00 GMT", "", "nonsense"]
@@ -234,7 +234,9 @@ async def test_each_request_is_observed_once(server: Server) -> None:
     ]
 
 
-async def test_it_is_known_since_when_nobody_is_answered(server: Server, cluster: Cluster) -> None:
+async def test_unreachable_time_grows_until_a_request_succeeds(
+    server: Server, cluster: Cluster
+) -> None:
     answering = server.handler
 
     async def lose(request: web.Request) -> web.Response:
@@ -300,32 +302,34 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watch_module, "_WATCH_TIMEOUT_SECONDS", 1.0)
 
 
-async def test_no_answer_in_time(hasty: None, server: Server, cluster: Cluster) -> None:
+async def test_request_timeout_raises_unreachable(
+    hasty: None, server: Server, cluster: Cluster
+) -> None:
     server.handler = never
     with pytest.raises(Unreachable):
         await cluster.get(EVICTIONS, KEY)
 
 
-async def test_half_an_answer(server: Server, cluster: Cluster) -> None:
+async def test_truncated_response_raises_unreachable(server: Server, cluster: Cluster) -> None:
     server.handler = streaming(b'{"metadata":', then=cut_off)
     with pytest.raises(Unreachable):
         await cluster.get(EVICTIONS, KEY)
 
 
-async def test_an_answer_that_is_no_json(server: Server, cluster: Cluster) -> None:
+async def test_non_json_response_raises_server_failure(server: Server, cluster: Cluster) -> None:
     server.handler = streaming(b"<html>")
     with pytest.raises(ServerFailure):
         await cluster.get(EVICTIONS, KEY)
 
 
-async def test_a_watch_that_tells_nothing_more_is_to_be_taken_up_again(
+async def test_watch_that_goes_silent_after_an_event_ends_normally(
     hasty: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = streaming(EVENT, then=never)
     assert await watched(cluster) == ["a"]
 
 
-async def test_a_watch_that_never_tells_anything(
+async def test_watch_that_times_out_without_an_event_raises_watch_stalled(
     hasty: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = streaming(then=never)
@@ -333,7 +337,7 @@ async def test_a_watch_that_never_tells_anything(
         await watched(cluster)
 
 
-async def test_a_watch_may_tell_nothing_before_its_end(
+async def test_watch_closed_by_the_server_without_an_event_ends_normally(
     hasty: None, server: Server, cluster: Cluster
 ) -> None:
     # No API server has to send bookmarks: this is longer than the silence after a sign of life.
@@ -341,7 +345,7 @@ async def test_a_watch_may_tell_nothing_before_its_end(
     assert await watched(cluster) == []
 
 
-async def test_a_watch_of_which_nothing_is_heard(
+async def test_watch_without_response_headers_raises_unreachable(
     hasty: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = never
@@ -349,7 +353,7 @@ async def test_a_watch_of_which_nothing_is_heard(
         await watched(cluster)
 
 
-async def test_watches_do_not_end_together(server: Server, cluster: Cluster) -> None:
+async def test_watch_timeouts_are_jittered(server: Server, cluster: Cluster) -> None:
     server.handler = streaming(EVENT)
     for _ in range(20):
         await watched(cluster)
@@ -359,18 +363,20 @@ async def test_watches_do_not_end_together(server: Server, cluster: Cluster) -> 
     assert max(asked) + 30 < watch_module._WATCH_TIMEOUT_SECONDS
 
 
-async def test_a_watch_that_ends_in_order(server: Server, cluster: Cluster) -> None:
+async def test_watch_yields_all_events_before_a_clean_end(server: Server, cluster: Cluster) -> None:
     server.handler = streaming(EVENT, EVENT)
     assert await watched(cluster) == ["a", "a"]
 
 
-async def test_a_watch_that_is_cut_off(server: Server, cluster: Cluster) -> None:
+async def test_watch_that_is_cut_off_raises_unreachable(server: Server, cluster: Cluster) -> None:
     server.handler = streaming(EVENT, EVENT[:20], then=cut_off)
     with pytest.raises(Unreachable):
         await watched(cluster)
 
 
-async def test_a_watch_that_ends_in_half_a_line(server: Server, cluster: Cluster) -> None:
+async def test_watch_that_ends_mid_line_raises_server_failure(
+    server: Server, cluster: Cluster
+) -> None:
     server.handler = streaming(EVENT[:20])
     with pytest.raises(ServerFailure):
         await watched(cluster)
@@ -379,7 +385,7 @@ async def test_a_watch_that_ends_in_half_a_line(server: Server, cluster: Cluster
 TOO_OLD: Final = b'{"kind":"Status","code":410,"message":"too old"}'
 
 
-async def test_a_version_that_is_too_old(server: Server, cluster: Cluster) -> None:
+async def test_watch_answered_with_410_raises_gone(server: Server, cluster: Cluster) -> None:
     async def answer(_: web.Request) -> web.Response:
         return web.Response(status=410, body=TOO_OLD, content_type="application/json")
 
@@ -388,13 +394,13 @@ async def test_a_version_that_is_too_old(server: Server, cluster: Cluster) -> No
         await watched(cluster)
 
 
-async def test_a_version_that_turns_out_to_be_too_old(server: Server, cluster: Cluster) -> None:
+async def test_watch_error_event_with_410_raises_gone(server: Server, cluster: Cluster) -> None:
     server.handler = streaming(b'{"type":"ERROR","object":' + TOO_OLD + b"}\n")
     with pytest.raises(Gone):
         await watched(cluster)
 
 
-async def test_only_objects_that_fit_are_asked_for(server: Server, cluster: Cluster) -> None:
+async def test_list_sends_label_and_field_selectors(server: Server, cluster: Cluster) -> None:
     pages = cluster.encoded_pages(PODS, "db", "app=db", fields="spec.nodeName=node-1")
     async with aclosing(pages):
         assert [page.items async for page in pages] == [[]]
@@ -403,7 +409,7 @@ async def test_only_objects_that_fit_are_asked_for(server: Server, cluster: Clus
     assert query == {"labelSelector": "app=db", "fieldSelector": "spec.nodeName=node-1"}
 
 
-async def test_an_apply_that_would_create_names_the_right_that_is_missing(
+async def test_forbidden_apply_names_the_missing_create_or_patch_permission(
     server: Server, cluster: Cluster
 ) -> None:
     words = 'forbidden: User "jane" cannot {} resource "evictions" in API group "lifecycle.k8s.io"'

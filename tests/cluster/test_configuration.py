@@ -169,7 +169,7 @@ ways = pytest.mark.parametrize(
 
 
 @ways
-async def test_an_authority_that_is_replaced(
+async def test_replaced_ca_is_reloaded_without_ending_open_watches(
     server: Server, client: Client, trusts: Trusting
 ) -> None:
     trusts(client, server.authority)
@@ -191,7 +191,7 @@ async def test_an_authority_that_is_replaced(
 
 
 @ways
-async def test_who_is_trusted_no_more(
+async def test_server_is_rejected_after_its_ca_is_removed(
     server: Server, client: Client, trusts: Trusting, curious: None
 ) -> None:
     trusts(client, server.authority)
@@ -202,7 +202,7 @@ async def test_who_is_trusted_no_more(
             await ask(cluster)
 
 
-async def test_files_are_not_looked_at_all_the_time(server: Server, client: Client) -> None:
+async def test_ca_file_is_not_reread_for_every_request(server: Server, client: Client) -> None:
     trusts_by_file(client, server.authority)
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
         trusts_by_file(client, OTHER)
@@ -210,7 +210,7 @@ async def test_files_are_not_looked_at_all_the_time(server: Server, client: Clie
 
 
 @pytest.mark.parametrize("content", [b"", b"nonsense", b"-----BEGIN CERTIFICATE-----\nAAAA\n"])
-async def test_a_file_that_is_half_written(
+async def test_half_written_ca_file_keeps_the_previous_ca(
     server: Server, client: Client, curious: None, content: bytes
 ) -> None:
     trusts_in_a_pod(client, server.authority)
@@ -273,7 +273,7 @@ def trusts(client: Client, authority: Signed) -> None:
 
 
 @every_way
-async def test_a_token_that_is_refused_is_read_again(
+async def test_token_is_reloaded_after_a_401(
     server: Server, client: Client, shows: Showing
 ) -> None:
     trusts(client, server.authority)
@@ -289,7 +289,7 @@ async def test_a_token_that_is_refused_is_read_again(
 
 
 @every_way
-async def test_a_watch_is_begun_with_a_new_token(
+async def test_watch_starts_with_a_reloaded_token(
     server: Server, client: Client, shows: Showing
 ) -> None:
     trusts(client, server.authority)
@@ -319,7 +319,7 @@ async def test_a_new_token_is_used_before_the_old_one_is_refused(
     assert server.asked_by == ["Bearer secret", "Bearer new"]
 
 
-async def test_many_requests_ask_for_new_credentials_once(
+async def test_concurrent_401s_reload_credentials_once(
     server: Server, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     loads = 0
@@ -340,7 +340,7 @@ async def test_many_requests_ask_for_new_credentials_once(
     assert loads == 2  # at the start, and after the first 401
 
 
-async def test_a_client_certificate_that_is_replaced(
+async def test_replaced_client_certificate_is_used(
     server: Server, client: Client, curious: None
 ) -> None:
     def shows(name: str, *, data: bool) -> None:
@@ -365,7 +365,7 @@ async def test_a_client_certificate_that_is_replaced(
     assert server.asked_by == ["CN=a", "CN=b", "CN=c", "CN=d"]
 
 
-async def test_a_new_token_leaves_connections_as_they_are(server: Server, client: Client) -> None:
+async def test_new_token_keeps_the_tls_context(server: Server, client: Client) -> None:
     trusts(client, server.authority)
     configuration = Configuration(client.kubeconfig)
     before = await configuration.load()
@@ -415,7 +415,7 @@ async def proxy(client: Client) -> AsyncIterator[list[str]]:
         await asyncio.gather(*filter(None, tasks), return_exceptions=True)
 
 
-async def test_an_authority_that_is_replaced_behind_a_proxy(
+async def test_replaced_ca_is_reloaded_behind_a_proxy(
     server: Server, client: Client, proxy: list[str]
 ) -> None:
     def trusts(authority: Signed) -> None:
@@ -436,7 +436,7 @@ async def test_an_authority_that_is_replaced_behind_a_proxy(
 # --- what is there ------------------------------------------------------------------------------
 
 
-async def test_what_a_pod_knows(
+async def test_in_cluster_configuration_reads_server_token_and_proxy(
     client: Client, server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     trusts_in_a_pod(client, server.authority)
@@ -449,7 +449,7 @@ async def test_what_a_pod_knows(
     assert access.proxy == "http://proxy.example:3128"
 
 
-async def test_what_a_kubeconfig_says(
+async def test_kubeconfig_sets_proxy_server_name_and_basic_auth(
     client: Client, server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy.example:3128")
@@ -464,7 +464,9 @@ async def test_what_a_kubeconfig_says(
     assert access.authorization == f"Basic {encoded(b'jane:secret')}"
 
 
-async def test_what_a_kubeconfig_says_no_more(client: Client, server: Server) -> None:
+async def test_settings_removed_from_the_kubeconfig_are_dropped_on_reload(
+    client: Client, server: Server
+) -> None:
     client.cluster |= {"proxy-url": "http://other.example", "insecure-skip-tls-verify": True}
     client.write()
     configuration = Configuration(client.kubeconfig)
@@ -489,7 +491,7 @@ async def test_what_a_kubeconfig_says_no_more(client: Client, server: Server) ->
         ({}, {"ca.crt": b"nonsense"}, "no usable configuration"),
     ],
 )
-async def test_a_pod_that_lacks_something(
+async def test_incomplete_in_cluster_configuration_is_an_error(
     server: Server,
     client: Client,
     monkeypatch: pytest.MonkeyPatch,
@@ -510,7 +512,7 @@ async def test_a_pod_that_lacks_something(
 
 
 @pytest.mark.parametrize("proxy", ["socks5://a:secret@b:1080", "http://", "http://[b", "a://b"])
-async def test_a_proxy_that_can_not_be_used(
+async def test_unusable_proxy_url_is_rejected_without_its_password(
     server: Server, client: Client, monkeypatch: pytest.MonkeyPatch, proxy: str
 ) -> None:
     trusts_in_a_pod(client, server.authority)
@@ -521,7 +523,7 @@ async def test_a_proxy_that_can_not_be_used(
     assert "secret" not in str(caught.value)
 
 
-def test_a_pod_imports_no_models() -> None:
+def test_servers_do_not_import_kubernetes_asyncio() -> None:
     """They take 35 MiB in each process."""
     program = "import sys, cli.main, controller.app, cluster.lookups, certs.agent\n"
     program += "assert not any(name.startswith('kubernetes_asyncio') for name in sys.modules)"

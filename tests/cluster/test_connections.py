@@ -94,7 +94,7 @@ def strict(monkeypatch: pytest.MonkeyPatch) -> None:
     ],
     ids=lambda make: make.__name__,
 )
-async def test_authorities_that_go_accepts(
+async def test_cas_that_go_accepts_are_accepted(
     strict: None, tmp_path: Path, make: Callable[[], tuple[Chain, bytes]]
 ) -> None:
     chain, authorities = make()
@@ -102,7 +102,9 @@ async def test_authorities_that_go_accepts(
     assert await asked(tmp_path, chain, trust) == "ok"
 
 
-async def test_strict_python_would_refuse(strict: None, tmp_path: Path) -> None:
+async def test_default_python_context_rejects_a_ca_without_key_identifiers(
+    strict: None, tmp_path: Path
+) -> None:
     chain, authorities = without_identifiers()
     context = ssl.create_default_context(cadata=authorities.decode())
     with pytest.raises(aiohttp.ClientConnectorCertificateError, match="Key Identifier"):
@@ -128,7 +130,7 @@ def by_no_authority() -> tuple[Chain, bytes]:
 @pytest.mark.parametrize(
     "make", [of_another_cluster, for_another_host, by_no_authority], ids=lambda make: make.__name__
 )
-async def test_certificates_that_nobody_accepts(
+async def test_invalid_certificate_is_rejected_unless_verification_is_off(
     tmp_path: Path, make: Callable[[], tuple[Chain, bytes]]
 ) -> None:
     chain, authorities = make()
@@ -162,7 +164,7 @@ async def asked(folder: Path, chain: Chain, trust: TlsSettings | ssl.SSLContext)
 TCP_OPTIONS: Final = ("TCP_KEEPIDLE", "TCP_KEEPINTVL", "TCP_KEEPCNT", "TCP_USER_TIMEOUT")
 
 
-async def test_a_live_connection_is_probed(tmp_path: Path) -> None:
+async def test_connections_use_tcp_keepalive(tmp_path: Path) -> None:
     chain, authorities = ordinary()
 
     async def begin(request: web.Request) -> web.StreamResponse:

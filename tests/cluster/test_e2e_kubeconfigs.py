@@ -170,7 +170,7 @@ def assert_both_are(plane, user, *flags):
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_same_identity_or_both_fail(plane, write, case):
+def test_kubectl_and_usher_get_the_same_identity_or_both_fail(plane, write, case):
     text, user, *flags = CASES[case]
     assert_both_are(plane, user, f"--kubeconfig={write(text)}", *flags)
 
@@ -178,14 +178,14 @@ def test_same_identity_or_both_fail(plane, write, case):
 @pytest.mark.parametrize(
     ("name", "user"), [("kubeconfig-as.yaml", "viewer"), ("kubeconfig-token-file.yaml", "admin")]
 )
-def test_sample_files(plane, write, name, user):
+def test_sample_kubeconfigs_give_the_same_identity_as_kubectl(plane, write, name, user):
     for each in ("token.txt", name):
         text = (INPUTS / each).read_text().replace("ADMIN-TOKEN", plane.token())
         file = write(text.replace("https://localhost:PORT", plane.url), each)
     assert_both_are(plane, user, f"--kubeconfig={file}")
 
 
-def test_json_with_tabs_in_the_home_folder(plane, write):
+def test_json_kubeconfig_with_tabs_is_read_from_the_home_folder(plane, write):
     write(json.dumps(yaml.safe_load(write(config()).read_text()), indent="\t"))
     assert_both_are(plane, "admin")
 
@@ -196,7 +196,7 @@ def test_first_of_merged_files_wins(plane, write, monkeypatch):
     assert_both_are(plane, "drainer")
 
 
-def test_pipe(plane, write):
+def test_kubeconfig_can_be_read_from_a_pipe(plane, write):
     content = write(CASES["CA data"][0]).read_bytes()
     reading, writing = os.pipe()
     os.write(writing, content)

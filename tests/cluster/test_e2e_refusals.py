@@ -80,13 +80,15 @@ async def failure_of(kubeconfig: Path, namespace: str) -> ClusterFailure:
     return caught.value
 
 
-async def test_a_permission_that_is_missing(cluster: Cluster, namespace: str) -> None:
+async def test_missing_permission_raises_forbidden(cluster: Cluster, namespace: str) -> None:
     failure = await failure_of(cluster.plane.kubeconfig(STRANGER), namespace)
     assert type(failure) is Forbidden
     assert f'create pods/eviction of API group "" in namespace {namespace}' in failure.explanation
 
 
-async def test_a_token_that_is_not_known(cluster: Cluster, namespace: str, tmp_path: Path) -> None:
+async def test_unknown_token_raises_unauthenticated(
+    cluster: Cluster, namespace: str, tmp_path: Path
+) -> None:
     content = yaml.safe_load(cluster.plane.kubeconfig(USER).read_text())
     content["users"][0]["user"]["token"] = "nobody's"
     (tmp_path / "kubeconfig").write_text(yaml.safe_dump(content))
@@ -97,7 +99,7 @@ async def test_a_token_that_is_not_known(cluster: Cluster, namespace: str, tmp_p
             await anext(client.watch(PODS, "0"))
 
 
-async def test_a_disruption_budget(cluster: Cluster, namespace: str) -> None:
+async def test_pdb_refusal_is_a_429_attributed_to_the_pdb(cluster: Cluster, namespace: str) -> None:
     document = pod()
     document["metadata"]["labels"] = {"app": "web"}
     pods = f"/api/v1/namespaces/{namespace}/pods"
@@ -116,7 +118,9 @@ async def test_a_disruption_budget(cluster: Cluster, namespace: str) -> None:
     assert failure.causes
 
 
-async def test_a_server_that_has_too_much_to_do(cluster: Cluster, namespace: str) -> None:
+async def test_priority_and_fairness_refusal_is_a_429_attributed_to_the_server(
+    cluster: Cluster, namespace: str
+) -> None:
     """That user has one seat, and it is taken."""
     evictions = {"apiGroups": [""], "resources": ["pods/eviction"], "verbs": ["create"]}
     rbac.grant(cluster, namespace, "drainer", evictions)
@@ -184,7 +188,7 @@ def endless_eviction(plane: ControlPlane, identity: str, namespace: str) -> Iter
 # --- admission ----------------------------------------------------------------------------------
 
 
-async def test_a_quota(cluster: Cluster, namespace: str) -> None:
+async def test_exceeded_quota_raises_rejected(cluster: Cluster, namespace: str) -> None:
     quota = {"metadata": {"name": "q"}, "spec": {"hard": {"pods": "0"}}}
     quotas = f"/api/v1/namespaces/{namespace}/resourcequotas"
     put(cluster, quotas, quota)
@@ -196,7 +200,7 @@ async def test_a_quota(cluster: Cluster, namespace: str) -> None:
     assert "quota" in str(failure)
 
 
-async def test_a_policy(cluster: Cluster, namespace: str) -> None:
+async def test_admission_policy_denial_raises_rejected(cluster: Cluster, namespace: str) -> None:
     policy = {
         "metadata": {"name": "freeze"},
         "spec": {
@@ -255,7 +259,7 @@ async def first_failure(client: Client, namespace: str) -> ClusterFailure:
         (429, "", TooManyRequests),
     ],
 )
-async def test_a_webhook(
+async def test_webhook_denial_is_classified_by_its_status_code(
     cluster: Cluster,
     namespace: str,
     tmp_path: Path,

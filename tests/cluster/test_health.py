@@ -28,7 +28,7 @@ async def late() -> list[str]:
         ("/readyz", late, 503, "no handshake\n"),
     ],
 )
-async def test_reasons_are_told(
+async def test_health_endpoints_return_200_or_503_with_reasons(
     aiohttp_client: Serve, path: str, reasons: Reasons, status: int, text: str
 ) -> None:
     client = await aiohttp_client(
@@ -46,7 +46,9 @@ async def test_reasons_are_told(
         ("application/openmetrics-text;version=x", "application/openmetrics-text"),
     ],
 )
-async def test_metrics_are_told(aiohttp_client: Serve, accept: str, content_type: str) -> None:
+async def test_metrics_are_served_for_any_accept_header(
+    aiohttp_client: Serve, accept: str, content_type: str
+) -> None:
     registry = CollectorRegistry()
     Counter("evictions", "Evictions.", registry=registry).inc()
     client = await aiohttp_client(application(not_live=list, not_ready=list, registry=registry))

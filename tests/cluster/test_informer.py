@@ -28,7 +28,7 @@ class SlowToClose:
             await asyncio.sleep(1)
 
 
-def test_catch_up_while_an_earlier_one_interrupts_the_watch():
+def test_catch_up_during_an_earlier_catch_up_gets_the_current_version():
     async def scenario():
         cluster = SlowToClose()
         informer = Informer(

@@ -48,7 +48,7 @@ def variable(*files: Path) -> dict[str, str]:
     return {"KUBECONFIG": ":".join(map(str, files))}
 
 
-def test_the_flag_goes_before_the_variable_and_that_before_the_home(
+def test_flag_overrides_environment_variable_which_overrides_home_file(
     write: Write, tmp_path: Path
 ) -> None:
     home = write(".kube/config", "h", current="h")
@@ -59,9 +59,7 @@ def test_the_flag_goes_before_the_variable_and_that_before_the_home(
     assert find_kubeconfig(named, "", environment | variable(other)) == Kubeconfig((named,), "n")
 
 
-def test_of_several_files_the_first_that_says_something_counts(
-    write: Write, tmp_path: Path
-) -> None:
+def test_first_file_that_defines_an_entry_wins(write: Write, tmp_path: Path) -> None:
     first, second = write("a/first", "x"), write("b/second", "x", "y", current="y", namespace="db")
     missing = tmp_path / "missing"
     found = find_kubeconfig(None, "", variable(first, missing, second))
@@ -82,7 +80,7 @@ def test_the_first_current_context_counts(write: Write) -> None:
     assert found.context == "x"
 
 
-def test_a_program_stays_with_its_context(write: Write) -> None:
+def test_context_stays_the_same_when_current_context_changes(write: Write) -> None:
     file = write("config", "x", "y", current="x")
     found = find_kubeconfig(file, "", {})
     assert found is not None
@@ -91,14 +89,14 @@ def test_a_program_stays_with_its_context(write: Write) -> None:
     assert settings["clusters"][0]["cluster"]["server"] == "https://x.config"
 
 
-def test_a_service_account_only_where_there_is_no_kubeconfig(write: Write, tmp_path: Path) -> None:
+def test_service_account_is_used_only_without_a_kubeconfig(write: Write, tmp_path: Path) -> None:
     file = write("config", "x", current="x")
     assert find_kubeconfig(None, "", POD) is None
     assert find_kubeconfig(None, "", POD | variable(tmp_path / "missing")) is None
     assert find_kubeconfig(None, "", POD | variable(file)) == Kubeconfig((file,), "x")
 
 
-def test_what_is_wrong_is_said_with_a_way_out(write: Write, tmp_path: Path) -> None:
+def test_invalid_kubeconfig_error_names_the_cause(write: Write, tmp_path: Path) -> None:
     file, missing = write("config", "x", "y"), tmp_path / "missing"
     (tmp_path / "broken").write_text("a: [")
     (tmp_path / "list").write_text("[]\n- 1")
@@ -120,7 +118,7 @@ def test_what_is_wrong_is_said_with_a_way_out(write: Write, tmp_path: Path) -> N
         assert words in str(caught.value)
 
 
-def test_a_context_of_a_cluster_or_user_that_is_not_there(write: Write) -> None:
+def test_context_with_a_missing_cluster_or_user_is_an_error(write: Write) -> None:
     for context, words in (
         ({"cluster": "lost"}, "names a cluster that does not exist: 'lost'"),
         ({"user": "lost"}, "names a user that does not exist: 'lost'"),
@@ -130,7 +128,7 @@ def test_a_context_of_a_cluster_or_user_that_is_not_there(write: Write) -> None:
             context_settings(read_files([file]), "x")
 
 
-def test_a_plug_in_with_a_path_is_looked_for_beside_the_file(tmp_path: Path) -> None:
+def test_exec_plugin_path_is_relative_to_the_kubeconfig(tmp_path: Path) -> None:
     for command, placed in (("bin/get-token", str(tmp_path / "bin/get-token")), ("aws", "aws")):
         content = {
             "contexts": [{"name": "x", "context": {"cluster": "x", "user": "x"}}],
@@ -142,7 +140,7 @@ def test_a_plug_in_with_a_path_is_looked_for_beside_the_file(tmp_path: Path) -> 
         assert settings["users"][0]["user"]["exec"]["command"] == placed
 
 
-def test_windows_home_folders(write: Write, tmp_path: Path) -> None:
+def test_kubeconfig_is_found_in_windows_home_folders(write: Write, tmp_path: Path) -> None:
     expected = Kubeconfig((write("jane/.kube/config", "h", current="h"),), "h")
     for environment in (
         {"USERPROFILE": f"{tmp_path}/jane"},

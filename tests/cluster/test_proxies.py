@@ -75,7 +75,7 @@ def environment_proxy(request):
         ("https://localhost.corp.example", "", False),
     ],
 )
-def test_what_goes_straight(
+def test_no_proxy_entries_bypass_the_proxy(
     environment_proxy, url: str, exceptions: str, *, goes_straight: bool
 ) -> None:
     environment = {"HTTPS_PROXY": PROXY, "NO_PROXY": exceptions}
@@ -97,7 +97,7 @@ def test_what_goes_straight(
         (SERVICE, {"HTTPS_PROXY": "proxy.corp.example:3128"}, PROXY),
     ],
 )
-def test_which_proxy_it_is(
+def test_proxy_is_chosen_from_the_environment(
     environment_proxy, url: str, environment: Mapping[str, str], proxy: str | None
 ) -> None:
     assert environment_proxy(url, environment) == proxy

@@ -7,7 +7,7 @@ from cluster.key import Key
 from cluster.resources import EVICTIONS, NAMESPACES, PODS
 
 
-def test_paths() -> None:
+def test_resource_paths_include_namespace_name_and_subresource() -> None:
     assert PODS.path() == "/api/v1/pods"
     assert PODS.path_of(Key("default", "web-0"), "eviction") == (
         "/api/v1/namespaces/default/pods/web-0/eviction"
@@ -19,7 +19,7 @@ def test_paths() -> None:
 
 
 @pytest.mark.parametrize("name", ["..", ".", "../../../secrets", "a/b", "a?b=c", "a#b", "a%2Fb"])
-def test_no_name_leads_elsewhere(name: str) -> None:
+def test_special_characters_in_a_name_cannot_change_the_url_path(name: str) -> None:
     url = URL("https://example.com" + PODS.path("default", name), encoded=True)
     assert url.raw_path.rpartition("/")[0] == "/api/v1/namespaces/default/pods"
     assert (url.raw_query_string, url.raw_fragment) == ("", "")

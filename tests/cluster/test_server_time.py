@@ -42,7 +42,7 @@ def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
     return Clocks()
 
 
-def test_until_it_is_known_the_machines_clock_has_to_do(clocks: Clocks) -> None:
+def test_local_clock_is_used_until_a_date_header_arrives(clocks: Clocks) -> None:
     assert not clocks.time.is_known
     assert not clocks.time.is_settled
     assert clocks.time.now() == START + timedelta(minutes=25)
@@ -55,7 +55,9 @@ def test_until_it_is_known_the_machines_clock_has_to_do(clocks: Clocks) -> None:
 
 
 @pytest.mark.parametrize(("there", "back"), [(0.0, 0.0), (0.7, 0.1), (0.1, 0.7), (3.0, 0.0)])
-def test_it_is_never_late_and_hardly_early(clocks: Clocks, there: float, back: float) -> None:
+def test_estimate_is_never_ahead_and_only_slightly_behind(
+    clocks: Clocks, there: float, back: float
+) -> None:
     clocks.go_on(0.4)
     clocks.ask(there, back)
     assert clocks.time.is_settled
@@ -64,14 +66,14 @@ def test_it_is_never_late_and_hardly_early(clocks: Clocks, there: float, back: f
     assert -1.0 - back <= clocks.error() <= 0
 
 
-def test_each_answer_makes_it_more_exact(clocks: Clocks) -> None:
+def test_estimate_improves_with_each_response(clocks: Clocks) -> None:
     for _ in range(50):
         clocks.go_on(0.37)
         assert clocks.ask() == timedelta()
     assert clocks.error() == pytest.approx(0, abs=0.05)
 
 
-def test_clocks_that_drift_apart_are_followed_without_a_word(clocks: Clocks) -> None:
+def test_gradual_drift_is_followed_and_not_treated_as_a_jump(clocks: Clocks) -> None:
     for _ in range(1000):
         clocks.go_on(60)
         clocks.server += 0.03 * SECOND  # 500 millionths, as much as NTP corrects at a time
@@ -81,7 +83,7 @@ def test_clocks_that_drift_apart_are_followed_without_a_word(clocks: Clocks) -> 
 
 
 @pytest.mark.parametrize("minutes", [25, 5, -5, -25])
-def test_after_a_jump_nothing_may_end_for_a_while(clocks: Clocks, minutes: int) -> None:
+def test_clock_is_untrusted_for_a_while_after_a_jump(clocks: Clocks, minutes: int) -> None:
     clocks.ask()
     clocks.go_on(100)
     clocks.server += timedelta(minutes=minutes)
@@ -96,7 +98,7 @@ def test_after_a_jump_nothing_may_end_for_a_while(clocks: Clocks, minutes: int) 
     assert clocks.time.is_settled
 
 
-def test_api_servers_that_differ_by_a_moment_are_no_jump(clocks: Clocks) -> None:
+def test_few_seconds_of_skew_between_api_servers_are_not_a_jump(clocks: Clocks) -> None:
     for number in range(10):
         clocks.server += (5 if number % 2 else -5) * SECOND
         clocks.go_on(1)
@@ -112,7 +114,7 @@ def _now(clocks: Clocks) -> datetime:
     return clocks.server
 
 
-def test_who_has_just_begun_learns_of_a_jump_before(clocks: Clocks) -> None:
+def test_new_process_restores_a_recorded_jump(clocks: Clocks) -> None:
     now = _now(clocks)
     clocks.time.restore_last_clock_jump(now - 5 * SECOND, now - timedelta(minutes=15))
     assert not clocks.time.is_settled
@@ -122,28 +124,28 @@ def test_who_has_just_begun_learns_of_a_jump_before(clocks: Clocks) -> None:
     assert clocks.time.is_settled
 
 
-def test_who_has_just_begun_learns_that_there_was_none(clocks: Clocks) -> None:
+def test_new_process_trusts_the_clock_if_no_jump_is_recorded(clocks: Clocks) -> None:
     clocks.time.restore_last_clock_jump(_now(clocks) - 20 * SECOND, None)
     assert clocks.time.is_settled
     assert clocks.time.last_clock_jump is None
 
 
 @pytest.mark.parametrize("minutes", [-25, -5, 5, 25])
-def test_who_has_just_begun_sees_that_it_has_jumped(clocks: Clocks, minutes: int) -> None:
+def test_new_process_detects_a_jump_from_the_recorded_time(clocks: Clocks, minutes: int) -> None:
     clocks.time.restore_last_clock_jump(_now(clocks) + timedelta(minutes=minutes), None)
     assert not clocks.time.is_settled
     clocks.go_on(SETTLING.total_seconds())
     assert clocks.time.is_settled
 
 
-def test_who_has_listened_for_long_knows_as_much(clocks: Clocks) -> None:
+def test_long_running_process_ignores_the_recorded_jump(clocks: Clocks) -> None:
     clocks.ask()
     clocks.go_on(SETTLING.total_seconds())
     clocks.time.restore_last_clock_jump(clocks.server - timedelta(hours=1), clocks.server)
     assert clocks.time.is_settled
 
 
-def test_an_own_jump_is_not_forgotten_for_an_older_one(clocks: Clocks) -> None:
+def test_observed_jump_is_not_replaced_by_an_older_recorded_one(clocks: Clocks) -> None:
     clocks.ask()
     clocks.server += timedelta(minutes=5)
     now = _now(clocks)

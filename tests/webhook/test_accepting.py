@@ -39,7 +39,7 @@ def request(document: object) -> bytes:
     return head("POST", "/validate?timeout=30s", headers) + body
 
 
-def test_what_nobody_needs_waits_while_others_are_served(tmp_path: Path) -> None:
+def test_surplus_connection_is_throttled_while_existing_ones_are_served(tmp_path: Path) -> None:
     with calm(tmp_path) as site, site.connect() as first, site.connect() as second:
         with socket.create_connection((HOST, site.port)) as surplus:
             surplus.settimeout(0.5)
@@ -50,14 +50,16 @@ def test_what_nobody_needs_waits_while_others_are_served(tmp_path: Path) -> None
             assert answer(connection).status == 200
 
 
-def test_it_is_let_in_after_a_moment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_throttled_connections_are_accepted_after_a_delay(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 0.01)
     with calm(tmp_path) as site, ExitStack() as stack:
         for _ in range(5 * _ENOUGH):
             stack.enter_context(site.connect())
 
 
-def test_nobody_waits_while_all_connections_are_needed(tmp_path: Path) -> None:
+def test_connections_are_not_throttled_while_all_are_busy(tmp_path: Path) -> None:
     cluster = FakeCluster()
     cluster.answering.clear()
     with calm(tmp_path, cluster=cluster) as site, ExitStack() as stack:
@@ -70,7 +72,7 @@ def test_nobody_waits_while_all_connections_are_needed(tmp_path: Path) -> None:
         assert {answer(each).status for each in connections} == {200}
 
 
-def test_it_goes_on_when_there_are_files_again(tmp_path: Path) -> None:
+def test_server_recovers_from_running_out_of_file_descriptors(tmp_path: Path) -> None:
     with served(tmp_path) as site:
         pid = site.process.pid
         before = resource.prlimit(pid, resource.RLIMIT_NOFILE)
@@ -84,7 +86,7 @@ def test_it_goes_on_when_there_are_files_again(tmp_path: Path) -> None:
         assert site.call(creation()).status == 200
 
 
-def test_who_does_not_speak_holds_up_nobody(
+def test_stalled_tls_handshakes_do_not_block_other_connections(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 0.01)

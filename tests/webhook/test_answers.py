@@ -21,7 +21,7 @@ from tests.webhook.running import Running
 EVICTION = ("lifecycle.k8s.io", "v1alpha1", "Eviction")
 
 
-async def test_it_answers_as_the_api_wants_it(post) -> None:
+async def test_allowed_response_is_a_well_formed_admission_review(post) -> None:
     nothing_new = heartbeat("2026-07-01T11:59:00Z")
     answer = await post(nothing_new)
     assert answer.status == 200
@@ -38,7 +38,7 @@ async def test_the_uid_comes_back_unchanged(post, uid: str) -> None:
     assert (await post(creation(uid=uid))).response["uid"] == uid
 
 
-async def test_a_denial_says_all_that_is_wrong(post) -> None:
+async def test_denial_lists_every_violation(post) -> None:
     broken = eviction_request(intent="Evict", requester="acme")
     answer = await post(review("CREATE", broken))
     assert answer.status == 200
@@ -71,7 +71,7 @@ async def test_a_denial_says_all_that_is_wrong(post) -> None:
     ]
 
 
-async def test_a_single_cause_stands_without_brackets(post) -> None:
+async def test_single_cause_is_shown_without_brackets(post) -> None:
     status = (await post(refused_creation())).response["status"]
     (cause,) = status["details"]["causes"]
     assert status["message"] == (
@@ -80,18 +80,18 @@ async def test_a_single_cause_stands_without_brackets(post) -> None:
     )
 
 
-async def test_a_kind_without_group_is_named_alone(post) -> None:
+async def test_denial_names_a_core_kind_without_a_group(post) -> None:
     document = pod(evictionResponders=[{"name": "acme.io/x", "priority": 7}])
     response = (await post(review("CREATE", document, kind=("", "v1", "Pod")))).response
     assert response["status"]["message"].startswith('Pod "web-0" is invalid: ')
 
 
-async def test_a_name_that_is_yet_to_be_generated_is_taken_from_the_object(post) -> None:
+async def test_denial_takes_the_name_from_the_object_if_the_request_has_none(post) -> None:
     response = (await post(refused_creation(name=""))).response
     assert response["status"]["details"]["name"] == "drain-web-0"
 
 
-async def test_a_guard_may_deny(post) -> None:
+async def test_guard_violation_is_denied_with_causes(post) -> None:
     new, old = eviction(), eviction()
     old["status"]["conditions"][0]["status"] = "True"
     new["status"]["conditions"][0]["status"] = "Unknown"
@@ -104,7 +104,7 @@ async def test_a_guard_may_deny(post) -> None:
 
 
 @pytest.mark.parametrize("call", [creation(), refused_creation(), heartbeat()])
-async def test_a_validating_answer_changes_nothing(post, call: Any) -> None:
+async def test_validating_response_has_no_patch(post, call: Any) -> None:
     response = (await post(call)).response
     assert not {"patch", "patchType"} & response.keys()
 
@@ -154,7 +154,7 @@ async def test_warnings_are_shown_and_do_not_deny(post) -> None:
     ],
 )
 @pytest.mark.parametrize("document", [{"spec": 7}, 7, "x", [], None])
-async def test_what_is_not_ours_is_admitted(
+async def test_unrelated_resources_are_admitted(
     post, kind: tuple[str, str, str], resource: str, subresource: str, document: Any
 ) -> None:
     call = review("UPDATE", None, None, kind=kind, resource=resource, subresource=subresource)
@@ -172,7 +172,7 @@ async def test_deletions_and_connections_are_admitted(post, operation: str) -> N
     assert answer.response["allowed"] is True
 
 
-async def test_a_deletion_of_a_collection_has_no_name(post) -> None:
+async def test_delete_collection_without_a_name_is_admitted(post) -> None:
     assert (await post(review("DELETE", None, eviction_request(), name=None))).response["allowed"]
 
 
@@ -196,7 +196,7 @@ async def test_null_empty_and_absent_mean_the_same(post, empty: Any) -> None:
     assert (await post(call)).response["allowed"] is True
 
 
-async def test_members_nobody_knows_are_ignored(post) -> None:
+async def test_unknown_json_fields_are_ignored(post) -> None:
     call = creation(newMember={"x": [1]}, requestResource=7)
     call["response"] = {"uid": "old"}
     call["request"]["object"]["spec"]["newField"] = 1
@@ -217,7 +217,7 @@ async def test_members_nobody_knows_are_ignored(post) -> None:
         {"username": "", "extra": 7},
     ],
 )
-async def test_a_strange_caller_is_no_reason_to_fail(post, info: Any) -> None:
+async def test_malformed_user_info_does_not_fail_the_request(post, info: Any) -> None:
     answer = await post(creation(userInfo=info))
     assert answer.status == 200
     assert answer.response["allowed"] is True
@@ -232,12 +232,12 @@ async def test_a_strange_caller_is_no_reason_to_fail(post, info: Any) -> None:
         "application/json; odata=verbose",
     ],
 )
-async def test_json_in_utf_8_is_understood(post, content_type: str) -> None:
+async def test_json_content_type_variants_are_accepted(post, content_type: str) -> None:
     answer = await post(creation(), headers={"Content-Type": content_type})
     assert answer.response["allowed"] is True
 
 
-def test_headers_are_plain(site: Running) -> None:
+def test_response_has_length_and_date_but_no_server_header(site: Running) -> None:
     body = encoded(creation())
     answer = site.call(data=body)
     assert answer.headers["Content-Length"] == str(len(answer.body))

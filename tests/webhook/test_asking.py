@@ -100,7 +100,7 @@ def waiting(site: Running, cluster: FakeCluster, document: Any) -> Iterator[Any]
 
 
 @pytest.mark.slow
-def test_a_granted_permission_is_asked_once(site: Running, cluster: FakeCluster) -> None:
+def test_granted_permission_is_cached(site: Running, cluster: FakeCluster) -> None:
     cluster.granted = {"db.acme.io/failover"}
     for _ in range(1000):
         assert site.call(by(RESPONDER, heartbeat())).response["allowed"]
@@ -110,7 +110,7 @@ def test_a_granted_permission_is_asked_once(site: Running, cluster: FakeCluster)
     assert site.metric("usher_webhook_facts_total", source="memory") >= 990
 
 
-def test_the_domain_is_asked_for_where_the_name_is_not_granted(
+def test_domain_wildcard_is_checked_if_the_exact_name_is_not_granted(
     site: Running, cluster: FakeCluster
 ) -> None:
     cluster.granted = {"db.acme.io/*"}
@@ -118,7 +118,9 @@ def test_the_domain_is_asked_for_where_the_name_is_not_granted(
     assert cluster.reviews == ["respond db.acme.io/failover", "respond db.acme.io/*"]
 
 
-def test_a_refusal_says_who_and_what_is_missing(site: Running, cluster: FakeCluster) -> None:
+def test_denial_names_the_user_and_the_missing_rbac_rule(
+    site: Running, cluster: FakeCluster
+) -> None:
     status = site.call(by(RESPONDER, heartbeat())).response["status"]
     assert (status["code"], status["reason"]) == (403, "Forbidden")
     (cause,) = status["details"]["causes"]
@@ -129,7 +131,9 @@ def test_a_refusal_says_who_and_what_is_missing(site: Running, cluster: FakeClus
     )
 
 
-def test_callers_are_told_apart(site: Running, cluster: FakeCluster) -> None:
+def test_permission_cache_distinguishes_users_by_extra_fields(
+    site: Running, cluster: FakeCluster
+) -> None:
     cluster.granted = {"db.acme.io/failover"}
     document = by(RESPONDER, heartbeat())
     site.call(document)
@@ -139,7 +143,7 @@ def test_callers_are_told_apart(site: Running, cluster: FakeCluster) -> None:
     assert cluster.users == [User(RESPONDER), User(RESPONDER, extra=extra)]
 
 
-def test_the_truth_is_looked_up_every_time(site: Running, cluster: FakeCluster) -> None:
+def test_target_truth_guard_never_uses_a_cached_pod(site: Running, cluster: FakeCluster) -> None:
     cluster.pods = {"web-0": LivePod(POD_UID)}
     assert not site.call(ended()).response["allowed"]
     cluster.pods = {}
@@ -147,7 +151,7 @@ def test_the_truth_is_looked_up_every_time(site: Running, cluster: FakeCluster) 
     assert cluster.lookups == ["web-0", "web-0"]
 
 
-def test_a_warning_may_be_some_seconds_old(tmp_path: Path, cluster: FakeCluster) -> None:
+def test_guards_in_warn_mode_use_cached_lookups(tmp_path: Path, cluster: FakeCluster) -> None:
     cluster.granted = {"drain.acme.io/node-upgrade"}
     cluster.pods = {"web-0": LivePod(POD_UID, is_daemon=True)}
     policy = Policy(dict.fromkeys(("target-pair", "eviction-right"), Enforcement.OFF))
@@ -160,7 +164,7 @@ def test_a_warning_may_be_some_seconds_old(tmp_path: Path, cluster: FakeCluster)
     assert cluster.reviews == ["request drain.acme.io/node-upgrade"]
 
 
-def test_one_look_at_the_pod_answers_all_guards(site: Running, cluster: FakeCluster) -> None:
+def test_one_pod_lookup_serves_all_guards(site: Running, cluster: FakeCluster) -> None:
     cluster.granted = {"drain.acme.io/node-upgrade", "web-0"}
     cluster.pods = {"web-0": LivePod(POD_UID)}
     assert site.call(by("drainer", creation())).response["allowed"]
@@ -169,7 +173,7 @@ def test_one_look_at_the_pod_answers_all_guards(site: Running, cluster: FakeClus
     assert sorted(cluster.reviews) == ["create web-0", "request drain.acme.io/node-upgrade"]
 
 
-def test_the_right_to_one_pod_is_no_right_to_the_one_with_the_uid(
+def test_evict_permission_is_checked_for_the_pod_with_the_target_uid(
     tmp_path: Path, cluster: FakeCluster
 ) -> None:
     cluster.granted = {"drain.acme.io/node-upgrade", "web-0"}
@@ -183,7 +187,7 @@ def test_the_right_to_one_pod_is_no_right_to_the_one_with_the_uid(
     assert "create web-0" not in cluster.reviews
 
 
-def test_a_pod_that_lives_under_another_name_is_not_gone(
+def test_pod_with_the_target_uid_under_another_name_is_not_gone(
     site: Running, cluster: FakeCluster
 ) -> None:
     cluster.pods = {"db-0": LivePod(POD_UID)}
@@ -192,12 +196,14 @@ def test_a_pod_that_lives_under_another_name_is_not_gone(
     assert cluster.lookups == ["web-0", "db-0"]
 
 
-def test_superusers_are_not_asked_about(site: Running, cluster: FakeCluster) -> None:
+def test_system_masters_needs_no_subject_access_review(site: Running, cluster: FakeCluster) -> None:
     assert site.call(by("admin", heartbeat(), "system:masters")).response["allowed"]
     assert cluster.reviews == []
 
 
-def test_silence_is_no_verdict(site: Running, cluster: FakeCluster, log: io.StringIO) -> None:
+def test_failed_lookup_returns_500_and_is_not_cached(
+    site: Running, cluster: FakeCluster, log: io.StringIO
+) -> None:
     cluster.broken = True
     reply = site.call(by(RESPONDER, heartbeat()))
     assert reply.status == 500
@@ -212,7 +218,7 @@ def test_silence_is_no_verdict(site: Running, cluster: FakeCluster, log: io.Stri
     assert site.call(by(RESPONDER, heartbeat())).response["allowed"]
 
 
-def test_a_slow_cluster_is_silent_before_the_caller_gives_up(
+def test_slow_lookup_returns_500_before_the_callers_timeout(
     site: Running, cluster: FakeCluster, log: io.StringIO
 ) -> None:
     cluster.answering.clear()
@@ -223,7 +229,7 @@ def test_a_slow_cluster_is_silent_before_the_caller_gives_up(
 
 
 @pytest.mark.parametrize("deaf", [False, True])
-def test_silence_leaves_a_warning_out_and_says_so(
+def test_failed_lookup_skips_a_warning_guard_and_records_that(
     tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, *, deaf: bool
 ) -> None:
     monkeypatch.setattr("cluster.facts.WARNING_SECONDS", 0.1)
@@ -258,7 +264,7 @@ def test_silence_leaves_a_warning_out_and_says_so(
     [(Policy(audit_only=True), ()), (Policy(break_glass={"breakers"}), ("breakers",))],
     ids=["audit only", "break glass"],
 )
-def test_who_is_only_audited_is_never_blocked(
+def test_audit_only_and_break_glass_admit_even_if_lookups_fail(
     tmp_path: Path, cluster: FakeCluster, policy: Policy, groups: tuple[str, ...]
 ) -> None:
     with running(tmp_path, cluster=cluster, policy=policy) as site:
@@ -270,7 +276,9 @@ def test_who_is_only_audited_is_never_blocked(
         assert site.call(by("joe", heartbeat(), *groups)).response["allowed"]
 
 
-def test_the_same_question_is_asked_once_at_a_time(site: Running, cluster: FakeCluster) -> None:
+def test_concurrent_identical_lookups_share_one_request(
+    site: Running, cluster: FakeCluster
+) -> None:
     cluster.granted = {"db.acme.io/failover"}
     cluster.answering.clear()
     with ThreadPoolExecutor(8) as pool:
@@ -281,7 +289,7 @@ def test_the_same_question_is_asked_once_at_a_time(site: Running, cluster: FakeC
     assert cluster.reviews == ["respond db.acme.io/failover"]
 
 
-def test_too_many_that_wait_are_turned_away(tmp_path: Path, cluster: FakeCluster) -> None:
+def test_request_over_the_concurrency_limit_is_shed(tmp_path: Path, cluster: FakeCluster) -> None:
     with (
         running(tmp_path, cluster=cluster, concurrency=1) as site,
         waiting(site, cluster, by(RESPONDER, heartbeat())) as pending,
@@ -292,9 +300,7 @@ def test_too_many_that_wait_are_turned_away(tmp_path: Path, cluster: FakeCluster
         assert pending.result().status == 200
 
 
-def test_who_does_not_wait_for_an_answer_gets_them_all_in_order(
-    site: Running, cluster: FakeCluster
-) -> None:
+def test_pipelined_requests_are_answered_in_order(site: Running, cluster: FakeCluster) -> None:
     bodies = [encoded(by(RESPONDER, heartbeat(uid=f"uid-{number}"))) for number in range(3)]
     requests = [
         head("POST", "/validate", {**JSON, "Content-Length": str(len(body))}) + body
@@ -310,7 +316,7 @@ def test_who_does_not_wait_for_an_answer_gets_them_all_in_order(
         assert [reply.response["uid"] for reply in replies] == ["uid-0", "uid-1", "uid-2"]
 
 
-def test_who_goes_away_costs_nothing(site: Running, cluster: FakeCluster) -> None:
+def test_disconnected_client_frees_its_in_flight_slot(site: Running, cluster: FakeCluster) -> None:
     body = encoded(by(RESPONDER, heartbeat()))
     cluster.answering.clear()
     with site.connect() as connection:
@@ -322,7 +328,7 @@ def test_who_goes_away_costs_nothing(site: Running, cluster: FakeCluster) -> Non
     assert site.call(by(RESPONDER, heartbeat())).status == 200
 
 
-def test_a_drain_waits_for_verdicts(site: Running, cluster: FakeCluster) -> None:
+def test_shutdown_waits_for_pending_lookups(site: Running, cluster: FakeCluster) -> None:
     with waiting(site, cluster, by(RESPONDER, heartbeat())) as pending:
         site.shutdown()
         eventually(lambda: site.health("/readyz").status == 503)
@@ -330,7 +336,7 @@ def test_a_drain_waits_for_verdicts(site: Running, cluster: FakeCluster) -> None
         assert pending.result().status == 200
 
 
-def test_deletions_are_judged(site: Running, cluster: FakeCluster) -> None:
+def test_deletion_requires_the_requesters_permission(site: Running, cluster: FakeCluster) -> None:
     stored = creation()["request"]["object"]
     document = by("jane", review("DELETE", None, stored))
     status = site.call(document).response["status"]

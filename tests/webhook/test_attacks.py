@@ -70,7 +70,7 @@ def attacked(site: Served, data: bytes, connections: int) -> None:
         assert memory(site) < before + _MOST
 
 
-def test_half_sent_bodies_take_nobodys_place(site: Served) -> None:
+def test_half_sent_bodies_do_not_block_other_clients(site: Served) -> None:
     start = head("POST", "/validate?timeout=30s", {**JSON, "Content-Length": "1000"})
     attacked(site, start + b"{", 520)
     assert site.metric("usher_webhook_in_flight") <= 512
@@ -90,7 +90,7 @@ def test_headers_of_many_small_fields_take_little_memory(site: Served) -> None:
     attacked(site, b"POST /validate HTTP/1.1\r\nHost: x\r\n" + fields, 300)
 
 
-def test_what_comes_after_a_request_takes_little_memory(site: Served) -> None:
+def test_unfinished_pipelined_request_takes_little_memory(site: Served) -> None:
     fields = b"".join(b"X-%d: %b\r\n" % (number, b"x" * 8000) for number in range(30))
     start = _HEAD + _BODY + b"POST /validate HTTP/1.1\r\nHost: x\r\n" + fields
     attacked(site, start, 150)
@@ -101,11 +101,11 @@ def test_bodies_in_an_unsupported_encoding_are_not_read(site: Served) -> None:
     attacked(site, head("POST", "/validate?timeout=30s", headers) + b"\x1f\x8b" * _MIB, 20)
 
 
-def test_who_reads_no_answer_takes_little_memory(site: Served) -> None:
+def test_client_that_never_reads_responses_takes_little_memory(site: Served) -> None:
     attacked(site, (_HEAD + _BODY) * 3000, 10)
 
 
-def test_a_flood_of_half_sent_bodies_turns_no_honest_call_away(site: Served) -> None:
+def test_flood_of_half_sent_bodies_rejects_no_valid_call(site: Served) -> None:
     """Again and again, from several sides, as long as honest calls are made."""
     ended = threading.Event()
     start = head("POST", "/validate?timeout=30s", {**JSON, "Content-Length": "1000"}) + b"{"

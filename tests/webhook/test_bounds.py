@@ -92,7 +92,9 @@ def test_a_body_must_arrive_within_the_callers_deadline(site: Running, target: s
 
 
 @pytest.mark.parametrize("query", ["", "?timeout=soon", "?timeout=-5s", "?timeout=1000h", "?x=1s"])
-def test_without_a_usable_deadline_the_configured_one_counts(tmp_path: Path, query: str) -> None:
+def test_configured_timeout_applies_without_a_valid_timeout_parameter(
+    tmp_path: Path, query: str
+) -> None:
     with running(tmp_path, timeout=0.3) as site, stalled(site, f"/validate{query}") as connection:
         assert answer(connection).status == 408
 
@@ -132,7 +134,7 @@ def test_durations_are_read_as_go_reads_them(query: str, seconds: float) -> None
     assert _timeout_from_url(f"/validate?{query}") == pytest.approx(seconds)
 
 
-def test_a_dripping_header_ends_the_connection(
+def test_slowly_sent_header_closes_the_connection(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.limits.HEADER_SECONDS", 0.1)
@@ -144,7 +146,7 @@ def test_a_dripping_header_ends_the_connection(
         assert dripped(connection) < PATIENCE / 0.05
 
 
-def test_a_dripping_header_after_a_request_ends_the_connection(
+def test_slowly_sent_header_of_a_second_request_closes_the_connection(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with site.connect() as connection:
@@ -155,7 +157,7 @@ def test_a_dripping_header_after_a_request_ends_the_connection(
         assert closed(connection)
 
 
-def test_a_header_that_begins_behind_a_request_must_end_in_time(
+def test_unfinished_pipelined_header_times_out(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     begun = b"POST /validate HTTP/1.1\r\n" + b"".join(
@@ -168,7 +170,7 @@ def test_a_header_that_begins_behind_a_request_must_end_in_time(
         assert closed(connection)
 
 
-def test_requests_in_a_row_leave_the_connection_idle(
+def test_header_timeout_does_not_close_an_idle_connection_after_pipelining(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with site.connect() as connection:
@@ -182,7 +184,7 @@ def test_requests_in_a_row_leave_the_connection_idle(
         assert answer(connection).status == 200
 
 
-def test_a_body_of_tiny_chunks_is_the_last_of_its_connection(site: Running) -> None:
+def test_connection_is_closed_after_a_body_of_tiny_chunks(site: Running) -> None:
     # What they took can't be told from what comes after them.
     chunks = b"".join(b"1;x=%b\r\n%c\r\n" % (b"y" * 40, byte) for byte in BODY)
     headers = head("POST", "/validate", {**JSON, "Transfer-Encoding": "chunked"})
@@ -194,7 +196,7 @@ def test_a_body_of_tiny_chunks_is_the_last_of_its_connection(site: Running) -> N
         assert closed(connection)
 
 
-def test_a_body_that_comes_after_its_head_leaves_the_connection_idle(
+def test_header_timeout_does_not_close_an_idle_connection_after_100_continue(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.limits.HEADER_SECONDS", 0.1)
@@ -240,7 +242,7 @@ def test_an_unfinished_handshake_is_ended(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 @pytest.mark.slow
-def test_a_client_that_reads_nothing_is_given_nothing_more(
+def test_server_stops_answering_a_client_that_does_not_read(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.limits.IDLE_SECONDS", 0.5)
@@ -289,7 +291,9 @@ async def test_a_client_that_reads_late_gets_every_answer(
     await writer.wait_closed()
 
 
-def test_a_broken_record_ends_the_connection_quietly(site: Running, log: io.StringIO) -> None:
+def test_corrupt_tls_record_closes_the_connection_without_a_log_line(
+    site: Running, log: io.StringIO
+) -> None:
     with site.connect() as connection:
         plain = socket.socket(fileno=os.dup(connection.fileno()))
         with plain:
@@ -306,7 +310,7 @@ def test_a_broken_record_ends_the_connection_quietly(site: Running, log: io.Stri
 
 
 @pytest.mark.slow
-def test_a_thousand_idle_connections_change_nothing(site: Running) -> None:
+def test_server_stays_responsive_with_a_thousand_idle_connections(site: Running) -> None:
     with ExitStack() as stack:
         for _ in range(1000):
             stack.enter_context(site.connect())
@@ -318,7 +322,7 @@ def test_a_thousand_idle_connections_change_nothing(site: Running) -> None:
         assert site.health("/readyz").status == 200
 
 
-def test_beyond_the_limit_who_has_waited_longest_is_given_up(
+def test_oldest_stalled_request_is_shed_at_the_concurrency_limit(
     tmp_path: Path, log: io.StringIO
 ) -> None:
     with running(tmp_path, concurrency=2) as site, ExitStack() as stack:
@@ -343,7 +347,7 @@ def test_beyond_the_limit_who_has_waited_longest_is_given_up(
         eventually(lambda: site.metric("usher_webhook_in_flight") == 0)
 
 
-def test_unfinished_bodies_are_bounded_together(
+def test_total_size_of_unfinished_bodies_is_limited(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.limits.MAX_BUFFERED", 100_000)
@@ -360,7 +364,7 @@ def test_unfinished_bodies_are_bounded_together(
         assert answer(third).response["allowed"] is True
 
 
-def test_a_client_that_goes_away_amid_a_body_leaves_nothing_behind(site: Running) -> None:
+def test_disconnect_during_a_body_frees_the_in_flight_slot(site: Running) -> None:
     for _ in range(20):
         with stalled(site):
             pass
@@ -388,7 +392,7 @@ def refuses_connections(site: Running) -> bool:
     return False
 
 
-def test_going_down_loses_no_call(tmp_path: Path) -> None:
+def test_shutdown_loses_no_request(tmp_path: Path) -> None:
     # Longer than the test waits for anything, so that nothing ends but by the signals.
     long = 2 * PATIENCE
     with running(tmp_path, drain=long, timeout=long) as site, ExitStack() as stack:
@@ -419,7 +423,7 @@ def test_going_down_loses_no_call(tmp_path: Path) -> None:
         half.close()
 
 
-def test_what_is_under_way_is_answered_after_the_drain(tmp_path: Path) -> None:
+def test_request_in_flight_is_answered_after_the_drain_period(tmp_path: Path) -> None:
     with running(tmp_path, drain=0.2, timeout=PATIENCE) as site, ExitStack() as stack:
         idle = stack.enter_context(site.connect())
         half = stack.enter_context(stalled(site))

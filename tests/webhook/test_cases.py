@@ -74,7 +74,9 @@ def site(tmp_path_factory: pytest.TempPathFactory, cluster: CaseCluster) -> Iter
 
 
 @pytest.mark.parametrize("case", load_cases(), ids=lambda case: case.id)
-def test_case(site: Running, cluster: CaseCluster, case: Case) -> None:
+def test_each_case_gets_its_expected_response_over_http(
+    site: Running, cluster: CaseCluster, case: Case
+) -> None:
     cluster.case = case
     answer = site.call(review(case))
     assert answer.status == 200

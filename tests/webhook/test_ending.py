@@ -23,7 +23,7 @@ def memory(pid: int) -> int:
 
 
 @pytest.mark.slow
-def test_going_down_serves_on_and_then_ends(tmp_path: Path) -> None:
+def test_server_keeps_serving_after_sigterm_and_then_exits_0(tmp_path: Path) -> None:
     with served(tmp_path, "--drain-seconds", "600") as program:
         with program.connect() as idle:
             program.process.send_signal(signal.SIGTERM)

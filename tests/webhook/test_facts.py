@@ -79,7 +79,7 @@ async def found(cluster: Cluster, question: Lookup, seconds: float = 4.5) -> Loo
 # --- which pod has this UID? --------------------------------------------------------------------
 
 
-async def test_a_pod_is_found_by_its_name_if_that_is_its_own() -> None:
+async def test_pod_with_matching_name_and_uid_needs_one_lookup() -> None:
     cluster = Cluster(ghost=POD_UID)
     assert await found(cluster, GHOST) == PodsByNameAndUid(
         LivePod(POD_UID), NamedPod("ghost", LivePod(POD_UID))
@@ -93,13 +93,13 @@ async def test_a_pod_is_found_by_its_uid_under_any_name() -> None:
     assert cluster.asked == ["ghost", "list db", "db-0"]
 
 
-async def test_both_pods_are_found_where_there_are_two() -> None:
+async def test_name_and_uid_of_different_pods_return_both() -> None:
     cluster = Cluster(ghost="another", db_0=POD_UID)
     pair = PodsByNameAndUid(LivePod("another"), NamedPod("db-0", LivePod(POD_UID)))
     assert await found(cluster, GHOST) == pair
 
 
-async def test_what_no_pod_can_have_is_not_looked_for() -> None:
+async def test_invalid_name_or_namespace_causes_no_lookup() -> None:
     cluster = Cluster()
     for lookup in (TargetLookup("db", "..", "x"), TargetLookup("../..", "x", POD_UID)):
         assert await found(cluster, lookup) == PodsByNameAndUid()
@@ -107,7 +107,7 @@ async def test_what_no_pod_can_have_is_not_looked_for() -> None:
     assert cluster.asked == []
 
 
-async def test_the_right_is_asked_for_the_pod_that_has_the_uid() -> None:
+async def test_evict_permission_is_checked_for_the_pod_with_the_uid() -> None:
     cluster = Cluster(db_0=POD_UID)
     assert await found(cluster, EvictPermissionLookup(GHOST)) == EvictPermissionResult(
         "db-0", is_granted=True
@@ -119,7 +119,7 @@ async def test_the_right_is_asked_for_the_pod_that_has_the_uid() -> None:
     )
 
 
-async def test_one_list_at_a_time_that_began_after_the_question() -> None:
+async def test_lookups_that_arrive_during_a_list_share_the_next_list() -> None:
     cluster = Cluster()
     facts = finder(cluster)
     cluster.listing.clear()
@@ -165,9 +165,7 @@ def pauses(monkeypatch: pytest.MonkeyPatch) -> list[float]:
 
 
 @pytest.mark.parametrize("failure", TRANSIENT, ids=lambda failure: type(failure).__name__)
-async def test_what_was_throttled_or_cut_off_is_asked_again(
-    failure: ClusterFailure, pauses: list[float]
-) -> None:
+async def test_transient_failure_is_retried(failure: ClusterFailure, pauses: list[float]) -> None:
     cluster = Cluster(failure)
     assert await found(cluster, RESPOND) is True
     assert cluster.asked == ["db.acme.io/failover"] * 2
@@ -176,14 +174,14 @@ async def test_what_was_throttled_or_cut_off_is_asked_again(
     assert (told or 0) < pause <= (told or 0) + 0.1
 
 
-async def test_waits_grow(pauses: list[float]) -> None:
+async def test_retry_delays_grow(pauses: list[float]) -> None:
     cluster = Cluster(*[Unreachable("refused")] * 4)
     assert await found(cluster, PodLookup("db", "db-0"), 30) is None
     assert pauses == sorted(pauses)
     assert pauses[-1] >= 0.4
 
 
-async def test_nobody_waits_longer_than_the_caller_does() -> None:
+async def test_no_retry_if_retry_after_exceeds_the_callers_timeout() -> None:
     cluster = Cluster(TooManyRequests("too many requests", retry_after=5))
     with pytest.raises(ClusterLookupError, match="too many requests"):
         await found(cluster, RESPOND, seconds=4.5)
@@ -191,9 +189,7 @@ async def test_nobody_waits_longer_than_the_caller_does() -> None:
 
 
 @pytest.mark.parametrize("failure", [Forbidden("no", "get pods"), ConnectionError("ours")])
-async def test_what_would_fail_again_is_not_asked_again(
-    failure: Exception, pauses: list[float]
-) -> None:
+async def test_permanent_failure_is_not_retried(failure: Exception, pauses: list[float]) -> None:
     cluster = Cluster(failure)
     with pytest.raises(ClusterLookupError):
         await found(cluster, RESPOND)
@@ -203,7 +199,7 @@ async def test_what_would_fail_again_is_not_asked_again(
 # --- remembered ---------------------------------------------------------------------------------
 
 
-async def test_remembered_users_take_next_to_nothing() -> None:
+async def test_cache_does_not_retain_large_group_names() -> None:
     facts, groups = finder(Cluster()), 2_000_000
     tracemalloc.start()
     try:
@@ -219,7 +215,7 @@ async def test_remembered_users_take_next_to_nothing() -> None:
 
 
 @pytest.mark.slow
-async def test_a_full_memory_is_small() -> None:
+async def test_full_cache_stays_under_8_megabytes() -> None:
     facts = finder(Cluster())
     tracemalloc.start()
     try:
@@ -231,7 +227,7 @@ async def test_a_full_memory_is_small() -> None:
     assert size < 8_000_000
 
 
-async def test_users_are_told_apart_by_all_that_they_have() -> None:
+async def test_cache_key_includes_groups_uid_and_extra() -> None:
     cluster = Cluster()
     facts = finder(cluster)
     users = [
@@ -264,7 +260,7 @@ async def permits(**status: object) -> bool:
     return await facts.has_permission(JANE, RESPOND, "db.acme.io/failover")
 
 
-async def test_a_failing_authorizer_has_not_refused() -> None:
+async def test_authorizer_evaluation_error_is_a_failure_not_a_denial() -> None:
     with pytest.raises(ServerFailure, match="webhook authorizer timed out"):
         await permits(allowed=False, evaluationError="webhook authorizer timed out")
     assert await permits(allowed=True, evaluationError="webhook authorizer timed out")
@@ -272,7 +268,7 @@ async def test_a_failing_authorizer_has_not_refused() -> None:
     assert not await permits(allowed=False, reason='RBAC: role "x" not found')
 
 
-async def test_what_no_authorizer_could_tell_is_asked_again_and_not_remembered(
+async def test_authorizer_failure_is_retried_and_not_cached(
     pauses: list[float],
 ) -> None:
     cluster = Cluster(*[ServerFailure("no authorizer could tell")] * 2)

@@ -36,13 +36,13 @@ REQUESTS = "usher_webhook_requests_total"
 
 
 @pytest.mark.parametrize("path", ["/livez", "/readyz", "/livez?verbose", "/readyz?x=1"])
-def test_a_sound_server_is_live_and_ready(site: Running, path: str) -> None:
+def test_healthy_server_is_live_and_ready(site: Running, path: str) -> None:
     reply = site.health(path)
     assert (reply.status, reply.body) == (200, b"ok\n")
     assert "Server" not in reply.headers
 
 
-def test_a_head_has_no_body(site: Running) -> None:
+def test_head_response_has_no_body(site: Running) -> None:
     with socket.create_connection((HOST, site.health_port), timeout=PATIENCE) as connection:
         connection.sendall(
             b"HEAD /livez HTTP/1.1\r\nHost: x\r\n\r\nGET /livez HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -51,11 +51,11 @@ def test_a_head_has_no_body(site: Running) -> None:
 
 
 @pytest.mark.parametrize("path", ["/", "/healthz", "/validate", "/metrics/", "/livez/x"])
-def test_nothing_else_is_served_there(site: Running, path: str) -> None:
+def test_other_paths_on_the_health_port_are_404(site: Running, path: str) -> None:
     assert site.health(path).status == 404
 
 
-def test_probes_are_get(site: Running) -> None:
+def test_post_to_a_health_endpoint_is_405(site: Running) -> None:
     reply = site.health("/livez", "POST")
     assert reply.status == 405
     assert reply.headers["Allow"] == "GET,HEAD"
@@ -71,7 +71,7 @@ def test_garbage_on_the_health_port_is_a_400(site: Running, data: bytes) -> None
 
 
 @pytest.mark.parametrize("operation", ["CREATE", "UPDATE", "DELETE"])
-def test_requests_are_counted_by_what_they_were(tmp_path: Path, operation: str) -> None:
+def test_requests_are_counted_and_timed_by_operation(tmp_path: Path, operation: str) -> None:
     new = eviction_request() if operation != "DELETE" else None
     old = eviction_request() if operation != "CREATE" else None
     with running(tmp_path) as site:
@@ -168,11 +168,11 @@ def test_metrics_are_written_in_the_format_that_was_asked(site: Running, accept:
 @pytest.mark.parametrize(
     "accept", ["application/openmetrics-text;version=x", "text/plain;version=.", ",;=", "\xff"]
 )
-def test_a_strange_wish_is_no_trouble(site: Running, accept: str) -> None:
+def test_malformed_accept_header_still_gets_metrics(site: Running, accept: str) -> None:
     assert site.health("/metrics", Accept=accept).status == 200
 
 
-def test_labels_hold_nothing_that_a_caller_chose(site: Running) -> None:
+def test_metric_labels_contain_no_caller_supplied_text(site: Running) -> None:
     site.call(creation(uid="SECRET", name="SECRET", namespace="SECRET", subresource="SECRET"))
     site.call(review("CREATE", {}, kind=("SECRET", "SECRET", "SECRET"), resource="SECRET"))
     assert b"SECRET" not in site.health("/metrics").body
@@ -198,12 +198,12 @@ async def test_a_server_that_is_not_ready_says_why(
     assert await health.not_ready() == [reason]
 
 
-def test_figures_of_the_process_are_shown(site: Running) -> None:
+def test_process_metrics_and_build_info_are_exported(site: Running) -> None:
     assert site.metric("process_resident_memory_bytes") > 0
     assert site.metric("usher_build_info") == 1
 
 
-def test_a_half_read_answer_is_no_trouble(site: Running) -> None:
+def test_server_survives_clients_that_disconnect_without_reading(site: Running) -> None:
     for _ in range(10):
         with socket.create_connection((HOST, site.health_port), timeout=PATIENCE) as connection:
             connection.sendall(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n" * 20)
@@ -233,7 +233,7 @@ class IgnorantTime(StoppedTime):
         return self._tells.is_set()
 
 
-def test_who_does_not_know_the_time_is_not_ready(
+def test_server_is_not_ready_until_it_knows_the_api_servers_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.app.TIME_AGAIN_SECONDS", 0.01)

@@ -154,7 +154,7 @@ def test_a_bad_body_is_a_400(site: Running, body: bytes) -> None:
     ],
     ids=lambda body: f"{len(body)} bytes",
 )
-def test_what_no_rule_reads_and_what_go_overwrites_changes_no_verdict(
+def test_odd_json_in_unread_or_overwritten_fields_changes_no_verdict(
     site: Running, body: bytes
 ) -> None:
     assert site.call(data=body).response == site.call(data=CREATION).response
@@ -170,7 +170,7 @@ def test_what_no_rule_reads_and_what_go_overwrites_changes_no_verdict(
         ("priority", 1e3),
     ],
 )
-def test_integers_are_integers(site: Running, old: str, new: Any) -> None:
+def test_priority_that_is_not_an_int32_is_a_400(site: Running, old: str, new: Any) -> None:
     call = heartbeat()
     call["request"]["object"]["status"]["targetResponders"][0][old] = new
     assert site.call(call).status == 400
@@ -192,7 +192,7 @@ TIMES: Final = {
 
 
 @pytest.mark.parametrize("time", TIMES.values(), ids=TIMES)
-def test_times_are_read_as_go_reads_them(site: Running, time: Any) -> None:
+def test_timestamp_that_go_rejects_is_a_400(site: Running, time: Any) -> None:
     assert site.call(heartbeat(time)).status == 400
 
 
@@ -262,7 +262,7 @@ def test_other_paths_are_a_404(site: Running, target: str) -> None:
     assert site.call(data=b"", target=target, method="GET").status == 404
 
 
-def test_the_server_as_a_whole_has_no_options(site: Running) -> None:
+def test_options_asterisk_request_is_a_404(site: Running) -> None:
     assert site.call(data=b"", target="*", method="OPTIONS").status == 404
 
 
@@ -338,7 +338,7 @@ RAW: Final = {
 
 
 @pytest.mark.parametrize("data", RAW.values(), ids=RAW)
-def test_what_is_not_http_is_a_400_and_the_end(site: Running, data: bytes) -> None:
+def test_invalid_http_is_a_400_and_closes_the_connection(site: Running, data: bytes) -> None:
     with site.connect() as connection:
         connection.sendall(data)
         reply = answer(connection)
@@ -372,7 +372,7 @@ def test_nothing_is_upgraded_or_tunnelled(site: Running, data: bytes, status: in
         assert reply.headers["Connection"] == "close"
 
 
-def test_requests_in_a_row_are_answered_in_order(site: Running) -> None:
+def test_pipelined_requests_are_answered_in_order(site: Running) -> None:
     with site.connect() as connection:
         uids = [f"uid-{number}" for number in range(50)]
         data = b""
@@ -383,7 +383,7 @@ def test_requests_in_a_row_are_answered_in_order(site: Running) -> None:
         assert [reply.response["uid"] for reply in answers(connection, 50)] == uids
 
 
-def test_an_old_client_gets_one_answer(site: Running) -> None:
+def test_http_1_0_request_is_answered_and_the_connection_closed(site: Running) -> None:
     with site.connect() as connection:
         data = (
             b"POST /validate HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"
@@ -395,7 +395,7 @@ def test_an_old_client_gets_one_answer(site: Running) -> None:
         assert connection.recv(1) == b""
 
 
-def test_a_client_that_asks_first_is_told_to_go_on(site: Running) -> None:
+def test_expect_100_continue_is_honored(site: Running) -> None:
     with site.connect() as connection:
         headers = {**JSON, "Content-Length": str(len(CREATION)), "Expect": "100-continue"}
         connection.sendall(head("POST", "/validate", headers))
@@ -404,7 +404,7 @@ def test_a_client_that_asks_first_is_told_to_go_on(site: Running) -> None:
         assert answer(connection).response["allowed"] is True
 
 
-def test_an_answer_survives_the_rest_of_a_refused_body(
+def test_error_response_arrives_although_the_large_body_is_unread(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.serving.LINGER_SECONDS", PATIENCE)

@@ -36,7 +36,9 @@ def test_a_strict_verifier_accepts_the_chain() -> None:
         assert len(chain) == 2
 
 
-def test_the_leaf_is_what_operations_ask_for(leaf: x509.Certificate) -> None:
+def test_serving_certificate_has_the_expected_key_usage_and_lifetime(
+    leaf: x509.Certificate,
+) -> None:
     assert isinstance(leaf.public_key(), ec.EllipticCurvePublicKey)
     (common_name,) = leaf.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
     assert common_name.value == "usher-webhook"
@@ -57,7 +59,7 @@ def test_serials_are_random() -> None:
     assert len(serials) == 20
 
 
-def test_a_leaf_does_not_outlive_its_authority() -> None:
+def test_serving_certificate_does_not_outlive_its_ca() -> None:
     authority = issue_authority(NOW)
     late = issue_serving(authority, ["a"], NOW + timedelta(days=364))
     certificate = x509.load_pem_x509_certificate(late.certificate)
@@ -70,7 +72,7 @@ def test_names_that_no_certificate_can_hold_are_refused(names: list[str]) -> Non
         issue_serving(issue_authority(NOW), names, NOW)
 
 
-def test_the_pair_fits(tmp_path: Path) -> None:
+def test_issued_key_matches_its_certificate(tmp_path: Path) -> None:
     pair = issue_serving(issue_authority(NOW), ["a"], NOW)
     (tmp_path / "pair.pem").write_bytes(pair.certificate + pair.key)
     ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(tmp_path / "pair.pem")

@@ -26,7 +26,7 @@ def lines(stream: io.StringIO, event: str) -> list[dict[str, Any]]:
     ]
 
 
-def test_a_denial_is_exactly_one_line(site: Running, log: io.StringIO) -> None:
+def test_denial_logs_exactly_one_line(site: Running, log: io.StringIO) -> None:
     site.call(review("CREATE", eviction_request(intent="x", requester="y"), dryRun=True))
     (line,) = map(json.loads, log.getvalue().splitlines())
     assert line.pop("timestamp").endswith("Z")
@@ -51,13 +51,13 @@ def test_a_denial_is_exactly_one_line(site: Running, log: io.StringIO) -> None:
     assert all(cause["rule"] and cause["message"] for cause in causes)
 
 
-def test_an_admission_is_no_line(site: Running, log: io.StringIO) -> None:
+def test_admitted_request_logs_nothing(site: Running, log: io.StringIO) -> None:
     site.call(creation())
     site.call(review("CREATE", {}, kind=("acme.io", "v1", "Widget")))
     assert log.getvalue() == ""
 
 
-def test_what_cannot_be_judged_is_one_line(site: Running, log: io.StringIO) -> None:
+def test_undecodable_request_logs_one_line(site: Running, log: io.StringIO) -> None:
     site.call(data=b'{"' + b"\\u000a" * 500 + b'": 1, "x": }')
     (line,) = map(json.loads, log.getvalue().splitlines())
     assert line["event"] == "refused"
@@ -90,7 +90,7 @@ def test_hostile_texts_cannot_break_a_line(site: Running, log_format: str) -> No
 
 @pytest.mark.parametrize("log_format", ["json", "text"])
 @pytest.mark.parametrize("character", ["u", "ä", "\U0001f512", '"', "\x00"])
-def test_a_line_is_bounded_in_bytes_whoever_writes(
+def test_log_line_size_is_bounded_for_any_input(
     site: Running, log_format: str, character: str
 ) -> None:
     stream = io.StringIO()
@@ -109,7 +109,7 @@ def test_a_line_is_bounded_in_bytes_whoever_writes(
         assert json.loads(line)["uid"]
 
 
-def test_a_short_line_is_as_it_was() -> None:
+def test_short_log_line_is_not_truncated() -> None:
     stream = io.StringIO()
     logs.configure("json", "info", stream)
     causes = [{"message": "ä" * 100, "rule": "x"}]
@@ -118,7 +118,7 @@ def test_a_short_line_is_as_it_was() -> None:
     assert (line["causes"], line["violations"], line["dry_run"]) == (causes, 1, False)
 
 
-def test_many_causes_are_cut(site: Running, log: io.StringIO) -> None:
+def test_long_list_of_causes_is_truncated(site: Running, log: io.StringIO) -> None:
     metadata = {"name": "x", "annotations": {f"bad key {n}": "" for n in range(500)}}
     response = site.call(review("CREATE", {**eviction_request(), "metadata": metadata})).response
     (line,) = lines(log, "denied")
@@ -134,7 +134,7 @@ class Terminal(io.StringIO):
 
 
 @pytest.mark.parametrize(("stream", "coloured"), [(Terminal(), True), (io.StringIO(), False)])
-def test_colours_are_for_terminals(
+def test_logs_are_colored_only_on_a_terminal(
     *, stream: io.StringIO, coloured: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("NO_COLOR", raising=False)
@@ -149,7 +149,7 @@ def test_colours_are_for_terminals(
     assert all("\x1b[" not in line for line in stream.getvalue().splitlines()[1:])
 
 
-def test_a_full_disk_costs_lines_but_no_verdict(site: Running) -> None:
+def test_failed_log_write_does_not_affect_the_response(site: Running) -> None:
     class Full(io.StringIO):
         def flush(self) -> None:
             raise OSError(errno.ENOSPC, "No space left on device")
@@ -160,7 +160,7 @@ def test_a_full_disk_costs_lines_but_no_verdict(site: Running) -> None:
     assert "denied" in stream.getvalue()
 
 
-def test_quieter_levels_are_left_out() -> None:
+def test_lines_below_the_log_level_are_dropped() -> None:
     stream = io.StringIO()
     logs.configure("json", "warning", stream)
     log = structlog.get_logger()
@@ -172,7 +172,7 @@ def test_quieter_levels_are_left_out() -> None:
 
 
 @pytest.mark.parametrize("log_format", ["json", "text"])
-def test_lines_of_libraries_look_like_our_own(log_format: str) -> None:
+def test_library_logs_use_the_configured_format(log_format: str) -> None:
     stream = io.StringIO()
     logs.configure(log_format, "info", stream)
     logging.getLogger("asyncio").warning("slow\n%s", "callback")
@@ -183,7 +183,7 @@ def test_lines_of_libraries_look_like_our_own(log_format: str) -> None:
     assert r"\\n" not in line
 
 
-def test_what_uvloop_reads_after_the_end_is_no_error() -> None:
+def test_uvloop_closed_transport_error_is_logged_at_debug_level() -> None:
     stream = io.StringIO()
     logs.configure("json", "debug", stream)
     closed = "unable to perform operation on <TCPTransport closed=True>; the handler is closed"
@@ -193,7 +193,7 @@ def test_what_uvloop_reads_after_the_end_is_no_error() -> None:
     assert [line["level"] for line in lines] == ["debug", "error"]
 
 
-def test_a_failure_of_ours_is_one_line_with_its_uid(
+def test_internal_error_logs_one_line_with_the_request_uid(
     site: Running, log: io.StringIO, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fail(*_: Any) -> None:

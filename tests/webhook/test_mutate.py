@@ -135,7 +135,7 @@ def crowded() -> Json:
 # What comes back
 
 
-def test_a_change_is_a_patch(site: Running, cluster: FakeCluster) -> None:
+def test_mutation_is_returned_as_a_json_patch(site: Running, cluster: FakeCluster) -> None:
     answer = mutate(site, nameless())
     assert answer.status == 200
     assert answer.headers["Content-Type"] == "application/json"
@@ -182,7 +182,9 @@ def test_without_a_change_there_is_neither_patch_nor_type(
     assert answer.response == {"uid": UID, "allowed": True}
 
 
-def test_what_is_filled_in_is_admitted(site: Running, cluster: FakeCluster) -> None:
+def test_request_is_admitted_after_its_uid_is_filled_in(
+    site: Running, cluster: FakeCluster
+) -> None:
     call = nameless()
     call["request"]["userInfo"]["groups"] = ["system:masters"]
     assert site.call(call).response["allowed"] is False
@@ -190,7 +192,7 @@ def test_what_is_filled_in_is_admitted(site: Running, cluster: FakeCluster) -> N
     assert site.call(call).response["allowed"] is True
 
 
-def test_the_second_call_changes_nothing(site: Running, cluster: FakeCluster) -> None:
+def test_mutations_are_idempotent(site: Running, cluster: FakeCluster) -> None:
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
     for call in (nameless(), crowded(), new_pod()):
         call["request"]["object"] = changed(site, call)
@@ -206,7 +208,7 @@ def test_requesters_are_trimmed(site: Running, cluster: FakeCluster) -> None:
 
 
 @pytest.mark.parametrize("name", ["web-0", ""])
-def test_a_name_that_is_yet_to_be_generated_is_no_obstacle(
+def test_uid_is_filled_in_for_a_request_with_generate_name(
     site: Running, cluster: FakeCluster, name: str
 ) -> None:
     document = eviction_request(target=NAMELESS)
@@ -221,7 +223,7 @@ def test_dry_runs_get_the_same_answer(site: Running, cluster: FakeCluster) -> No
     assert cluster.asked == ["pod default/web-0"] * 2
 
 
-def test_nulls_are_absent(site: Running, cluster: FakeCluster) -> None:
+def test_null_annotations_are_treated_as_absent(site: Running, cluster: FakeCluster) -> None:
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
     document = {"apiVersion": "v1", "kind": "Pod", "metadata": {"annotations": None}, "spec": {}}
     found = changed(site, new_pod(document))
@@ -232,7 +234,9 @@ def test_nulls_are_absent(site: Running, cluster: FakeCluster) -> None:
 
 
 @pytest.mark.parametrize("native", [True, False])
-def test_where_responders_go_is_asked(site: Running, cluster: FakeCluster, *, native: bool) -> None:
+def test_detected_api_mode_decides_between_field_and_annotation(
+    site: Running, cluster: FakeCluster, *, native: bool
+) -> None:
     cluster.native = native
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
     document = changed(site, new_pod())
@@ -266,7 +270,7 @@ def test_reapplied_pod_needs_a_lookup_only_if_an_older_release_created_it(
     assert mutate(site, update).response == {"uid": UID, "allowed": True}
 
 
-def test_where_responders_go_can_be_said(tmp_path: Path, cluster: FakeCluster) -> None:
+def test_configured_api_mode_needs_no_detection(tmp_path: Path, cluster: FakeCluster) -> None:
     cluster.policies[""] = [policy("a", ("db.acme.io/failover", 10000), namespaceSelector={})]
     with running(tmp_path, cluster=cluster, mode=ApiMode.NATIVE) as site:
         assert changed(site, new_pod())["spec"]["evictionResponders"] == [ENTRY]
@@ -286,7 +290,7 @@ def test_policies_apply_to_the_namespaces_that_they_select(
     }
 
 
-def test_answers_are_remembered_for_a_while(
+def test_policies_and_api_mode_are_cached_but_pods_are_not(
     tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
@@ -303,7 +307,7 @@ def test_answers_are_remembered_for_a_while(
     assert cluster.asked[4:] == ["pod default/web-0"] * 2
 
 
-def test_a_policy_that_nobody_admits_is_no_policy(site: Running, cluster: FakeCluster) -> None:
+def test_invalid_policy_is_ignored(site: Running, cluster: FakeCluster) -> None:
     cluster.policies["default"] = [policy("a", ("x", 1)), {"spec": []}, 7]  # type: ignore[list-item]
     assert mutate(site, new_pod()).response == {"uid": UID, "allowed": True}
 
@@ -312,7 +316,7 @@ def test_a_policy_that_nobody_admits_is_no_policy(site: Running, cluster: FakeCl
 
 
 @pytest.mark.parametrize("call", [nameless(), new_pod()])
-def test_without_an_answer_there_is_no_half_of_a_change(
+def test_failed_lookup_returns_500_instead_of_a_partial_patch(
     site: Running, cluster: FakeCluster, log: io.StringIO, call: Json
 ) -> None:
     cluster.silent = True
@@ -328,18 +332,20 @@ def test_without_an_answer_there_is_no_half_of_a_change(
     assert site.metric("usher_webhook_errors_total", code="500") == before + 1
 
 
-def test_an_answer_that_comes_too_late_is_none(site: Running, cluster: FakeCluster) -> None:
+def test_slow_lookup_returns_500(site: Running, cluster: FakeCluster) -> None:
     cluster.slow = True
     answer = site.call(nameless(), target="/mutate?timeout=600ms")
     assert answer.status == 500
 
 
-def test_what_needs_no_cluster_goes_on_without_one(site: Running, cluster: FakeCluster) -> None:
+def test_mutation_without_lookups_works_while_the_api_server_is_down(
+    site: Running, cluster: FakeCluster
+) -> None:
     cluster.silent = True
     assert len(changed(site, crowded())["status"]["requesters"]) == 100
 
 
-def test_offline_the_others_are_left_out(tmp_path: Path) -> None:
+def test_offline_mode_skips_mutations_that_need_lookups(tmp_path: Path) -> None:
     with running(tmp_path) as site:
         for call, name in ((nameless(), "fill-target-uid"), (new_pod(), "register-responders")):
             response = mutate(site, call).response
@@ -352,7 +358,9 @@ def test_offline_the_others_are_left_out(tmp_path: Path) -> None:
         assert "patch" in mutate(site, crowded()).response
 
 
-def test_what_is_off_is_not_done(tmp_path: Path, cluster: FakeCluster) -> None:
+def test_disabled_mutations_change_and_look_up_nothing(
+    tmp_path: Path, cluster: FakeCluster
+) -> None:
     with running(tmp_path, cluster=cluster, mutations=frozenset()) as site:
         for call in (nameless(), crowded(), new_pod()):
             assert mutate(site, call).response == {"uid": UID, "allowed": True}
@@ -360,7 +368,7 @@ def test_what_is_off_is_not_done(tmp_path: Path, cluster: FakeCluster) -> None:
 
 
 @pytest.mark.parametrize("place", [{"namespace": "../.."}, {"namespace": ""}, {}])
-def test_no_url_is_made_of_what_is_no_name(
+def test_invalid_name_or_namespace_causes_no_lookup(
     site: Running, cluster: FakeCluster, place: Json
 ) -> None:
     name = "web-0" if place else "../../../../api/v1/nodes/x"
@@ -408,7 +416,7 @@ def test_changes_are_counted_and_logged(
     }
 
 
-def test_a_failure_of_ours_is_a_500(
+def test_internal_error_is_a_500(
     site: Running, log: io.StringIO, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.endpoints.MutationRun", None)
@@ -418,7 +426,7 @@ def test_a_failure_of_ours_is_a_500(
     log.truncate(0)  # the only traceback that a test may see
 
 
-def test_endless_notes_are_cut(site: Running, cluster: FakeCluster) -> None:
+def test_long_audit_annotations_are_truncated(site: Running, cluster: FakeCluster) -> None:
     call = crowded()
     for requester in call["request"]["object"]["status"]["requesters"]:
         requester["name"] = "\x1b😀" * 4000
@@ -447,9 +455,7 @@ def test_other_methods_media_and_sizes_are_refused(site: Running) -> None:
 
 @pytest.mark.parametrize("start", range(0, 400, 100))
 @pytest.mark.slow
-def test_any_mutation_of_a_review_is_answered(
-    site: Running, cluster: FakeCluster, start: int
-) -> None:
+def test_fuzzed_review_gets_200_or_400(site: Running, cluster: FakeCluster, start: int) -> None:
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
     for seed in range(start, start + 100):
         answer = site.call(data=Mutator(seed).body(), target="/mutate")

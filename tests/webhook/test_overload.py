@@ -34,7 +34,7 @@ def ask(site: Running, number: int, padding: int = 0) -> int:
     return site.call(data=b" " * padding + encoded(document), target="/validate?timeout=30s").status
 
 
-def test_a_burst_fills_the_room_and_no_more(tmp_path: Path, cluster: FakeCluster) -> None:
+def test_burst_beyond_the_concurrency_limit_is_shed(tmp_path: Path, cluster: FakeCluster) -> None:
     with running(tmp_path, cluster=cluster, concurrency=_ROOM, timeout=30) as site:
         start = threading.Barrier(_BURST)
 
@@ -60,7 +60,7 @@ def test_a_burst_fills_the_room_and_no_more(tmp_path: Path, cluster: FakeCluster
         assert site.metric(_SHED) == _BURST - _ROOM
 
 
-def test_large_requests_that_wait_are_bounded_together(
+def test_total_size_of_waiting_requests_is_limited(
     tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.limits.MAX_PARSED", 100_000)

@@ -47,18 +47,18 @@ _THOROUGH = settings(
 
 @_THOROUGH
 @given(st.binary(max_size=300))
-def test_any_bytes(connection: ssl.SSLSocket, body: bytes) -> None:
+def test_random_bytes_get_400(connection: ssl.SSLSocket, body: bytes) -> None:
     assert judged(connection, body) == 400
 
 
 @_THOROUGH
 @given(_VALUES)
 @pytest.mark.slow
-def test_any_json(connection: ssl.SSLSocket, document: Any) -> None:
+def test_random_json_gets_400(connection: ssl.SSLSocket, document: Any) -> None:
     assert judged(connection, encoded(document)) == 400
 
 
 @_THOROUGH
 @given(_MUTATED)
-def test_any_mutation_of_a_review(connection: ssl.SSLSocket, body: bytes) -> None:
+def test_fuzzed_review_gets_200_or_400(connection: ssl.SSLSocket, body: bytes) -> None:
     assert judged(connection, body) in (200, 400)

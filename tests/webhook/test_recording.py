@@ -57,7 +57,7 @@ def test_replay_gives_the_answers_of_a_recording(
     )
 
 
-def test_an_entry_has_no_more_than_rules_need(tmp_path: Path) -> None:
+def test_recording_keeps_only_the_fields_that_rules_read(tmp_path: Path) -> None:
     declared = {
         "usher.dev/eviction-responders": '[{"name": "db.acme.io/failover", "priority": 5000}]'
     }
@@ -84,7 +84,7 @@ def test_an_entry_has_no_more_than_rules_need(tmp_path: Path) -> None:
     assert recording.stat().st_mode & 0o777 == 0o600
 
 
-def test_a_full_disk_is_counted_and_told_once(tmp_path: Path, log: Any) -> None:
+def test_full_disk_is_counted_and_logged_once(tmp_path: Path, log: Any) -> None:
     with running(tmp_path, record=Path("/dev/full")) as site:
         for number in (1, 2):
             assert site.call(creation()).status == 200
@@ -94,7 +94,7 @@ def test_a_full_disk_is_counted_and_told_once(tmp_path: Path, log: Any) -> None:
     assert "No space left on device" in told[0]
 
 
-async def test_what_waits_is_bounded(tmp_path: Path) -> None:
+async def test_entries_are_dropped_when_the_queue_is_full(tmp_path: Path) -> None:
     metrics, path = WebhookMetrics(), tmp_path / "recording.jsonl"
     recorder = Recorder(path, 2**30, metrics)
     exchange = RequestAndResponse(encoded(creation()) + b" " * 2**20, NOW, NO_FACTS, ANSWER)
@@ -107,7 +107,7 @@ async def test_what_waits_is_bounded(tmp_path: Path) -> None:
     assert metrics.registry.get_sample_value(WRITTEN, {"result": "written"}) == 15
 
 
-def test_two_files_hold_what_may_be_held(tmp_path: Path) -> None:
+def test_rotation_keeps_both_files_within_the_size_limit(tmp_path: Path) -> None:
     path, before = tmp_path / "r.jsonl", tmp_path / "r.jsonl.1"
     for number in range(100):
         append(path, b"%09d\n" % number, 100)
@@ -116,7 +116,7 @@ def test_two_files_hold_what_may_be_held(tmp_path: Path) -> None:
     assert len(before.read_bytes().split()) == 5
 
 
-def test_a_line_that_was_cut_off_takes_no_other_with_it(tmp_path: Path) -> None:
+def test_entry_after_a_truncated_line_starts_on_a_new_line(tmp_path: Path) -> None:
     path = tmp_path / "r.jsonl"
     path.write_bytes(b'{"now"')
     append(path, b"{}\n", 100)

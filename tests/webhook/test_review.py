@@ -29,7 +29,7 @@ def broken(
     return Verdict(tuple(Violation("some-rule", error, enforcement, outcome) for error in errors))
 
 
-def test_the_path_of_what_is_wrong_is_named() -> None:
+def test_decode_error_names_the_field_path() -> None:
     with pytest.raises(
         DecodeError, match=r"^request\.object\.spec\.target\.pod\.uid: must be a st"
     ):
@@ -42,7 +42,7 @@ def test_the_path_of_what_is_wrong_is_named() -> None:
         read(creation() | {"request": creation()["request"] | {"object": 7}})
 
 
-def test_a_forbidden_write_is_worded_as_one() -> None:
+def test_forbidden_write_gets_a_forbidden_status_and_message() -> None:
     verdict = broken(forbidden(Path("status"), "may not"), outcome=DenialReason.FORBIDDEN)
     status = respond(read(creation()), verdict)["response"]["status"]
     assert status["code"] == 403
@@ -56,7 +56,7 @@ def test_a_forbidden_write_is_worded_as_one() -> None:
     ]
 
 
-def test_what_is_both_invalid_and_forbidden_is_invalid() -> None:
+def test_write_that_is_both_invalid_and_forbidden_gets_422() -> None:
     violations = (
         *broken(forbidden(Path("a"), "x"), outcome=DenialReason.FORBIDDEN).violations,
         *broken(required(Path("b"))).violations,
@@ -66,7 +66,7 @@ def test_what_is_both_invalid_and_forbidden_is_invalid() -> None:
     assert [cause["field"] for cause in status["details"]["causes"]] == ["a", "b"]
 
 
-def test_equal_errors_are_said_once() -> None:
+def test_duplicate_errors_appear_once_in_the_message() -> None:
     verdict = broken(required(Path("a")), required(Path("a")))
     status = respond(read(creation()), verdict)["response"]["status"]
     assert status["message"].endswith(f"is invalid: {required(Path('a'))} (rule some-rule)")
@@ -94,7 +94,7 @@ def test_denials_carry_warnings_too() -> None:
 
 
 @given(st.lists(st.text(max_size=400), max_size=60))
-def test_warnings_keep_every_limit(messages: list[str]) -> None:
+def test_warnings_stay_within_the_api_servers_size_limits(messages: list[str]) -> None:
     shown = truncate_warnings(messages)
     assert len(shown) == len(set(shown))
     assert sum(map(len, shown)) <= 4096
@@ -105,7 +105,7 @@ def test_warnings_keep_every_limit(messages: list[str]) -> None:
         assert lost or any(text.endswith("…") for text in shown)
 
 
-def test_a_cut_is_visible() -> None:
+def test_truncated_warnings_are_marked_with_an_ellipsis() -> None:
     (shown,) = truncate_warnings(["x" * 3000 + "; remedy"])
     assert shown == "x" * 511 + "…" + "x" * 504 + "; remedy"
     assert truncate_warnings(["x" * 300 + "; remedy"]) == ["x" * 300 + "; remedy"]
@@ -119,7 +119,7 @@ def test_a_cut_is_visible() -> None:
     assert truncate_warnings(["a", "a"]) == ["a"]
 
 
-def test_long_texts_are_cut() -> None:
+def test_long_names_and_messages_are_truncated() -> None:
     endless = "x" * 1_000_000
     errors = [invalid(Path(endless).at(number), endless, endless) for number in range(200)]
     answer = encode(read(creation(name=endless)), broken(*errors))
@@ -129,12 +129,12 @@ def test_long_texts_are_cut() -> None:
     assert json.loads(response["auditAnnotations"]["violations"])[0]["message"].endswith("x…")
 
 
-def test_control_characters_are_written_out() -> None:
+def test_control_characters_in_warnings_are_escaped() -> None:
     assert truncate_warnings(["a\nb\x1b[0m\x7f\x9b ä"]) == [r"a\x0ab\x1b[0m\x7f\x9b ä"]
 
 
 @given(st.integers(1, 400), st.text(max_size=300))
-def test_audit_annotations_keep_every_limit(count: int, detail: str) -> None:
+def test_audit_annotations_are_size_limited_and_omit_field_values(count: int, detail: str) -> None:
     errors = [invalid(Path("spec.field").at(number), "SECRET", detail) for number in range(count)]
     verdict = broken(*errors)
     annotations = respond(read(creation()), verdict)["response"]["auditAnnotations"]
@@ -147,7 +147,7 @@ def test_audit_annotations_keep_every_limit(count: int, detail: str) -> None:
 
 
 @pytest.mark.parametrize("verdict", [ADMITTED, broken(invalid(Path("a"), "ü\u2028", "x"))])
-def test_the_bytes_are_the_document(verdict: Verdict) -> None:
+def test_encoded_response_equals_the_response_object(verdict: Verdict) -> None:
     asked = read(creation())
     assert json.loads(encode(asked, verdict)) == respond(asked, verdict)
 
@@ -159,7 +159,7 @@ def test_the_object_of_a_deletion_is_not_read() -> None:
     assert asked.request.old_object is None
 
 
-def test_the_request_says_who_and_what() -> None:
+def test_user_name_namespace_and_dry_run_are_read_from_the_review() -> None:
     request = read(creation(dryRun=True)).request
     assert request is not None
     assert (request.user.name, request.user.groups) == ("jane", ("system:authenticated",))

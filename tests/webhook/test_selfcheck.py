@@ -52,7 +52,7 @@ def check_of(address: tuple[str, int], loaded: Any = None) -> SelfCheck:
     return SelfCheck(loaded or Loaded(), address)
 
 
-async def test_another_certificate_than_the_loaded_one_is_noticed(
+async def test_served_certificate_that_differs_from_the_loaded_one_is_reported(
     site: Running, looks: list[bytes], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(health, "REFRESH_SECONDS", 0)
@@ -76,7 +76,7 @@ async def test_a_port_that_is_silent_or_closed_is_noticed(
     assert "Connect call failed" in reason
 
 
-async def test_many_that_ask_share_one_handshake(site: Running, looks: list[bytes]) -> None:
+async def test_concurrent_checks_share_one_handshake(site: Running, looks: list[bytes]) -> None:
     check = check_of((HOST, site.port))
     found = await asyncio.gather(*(check.find_problems() for _ in range(20)))
     assert len(looks) == 1
@@ -84,7 +84,7 @@ async def test_many_that_ask_share_one_handshake(site: Running, looks: list[byte
     assert len(looks) == 1
 
 
-async def test_who_hangs_up_leaves_the_others_their_answer(
+async def test_canceled_check_does_not_cancel_the_shared_handshake(
     site: Running, looks: list[bytes]
 ) -> None:
     check = check_of((HOST, site.port))
@@ -125,7 +125,9 @@ _HOUR = timedelta(hours=1)
 
 
 @pytest.mark.parametrize("hours", [-2, 2])
-def test_a_clock_that_is_two_hours_off_is_recovered_from(tmp_path: Path, hours: int) -> None:
+def test_server_becomes_ready_again_after_its_clock_is_corrected(
+    tmp_path: Path, hours: int
+) -> None:
     offset = hours * _HOUR
 
     def wall() -> datetime:
@@ -143,7 +145,7 @@ def test_a_clock_that_is_two_hours_off_is_recovered_from(tmp_path: Path, hours: 
         assert eventually(lambda: site.health("/readyz").status == 200)
 
 
-def test_a_certificate_from_the_future_waits_for_its_time(
+def test_certificate_that_is_not_yet_valid_is_loaded_once_it_is(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.app.REFRESH_SECONDS", 0.02)

@@ -30,7 +30,7 @@ def pair(tmp_path: Path) -> list[str]:
     return [*files, "--offline"]
 
 
-def test_offline_it_says_which_guards_are_off(pair: list[str]) -> None:
+def test_offline_mode_logs_which_guards_are_off(pair: list[str]) -> None:
     """Who writes stands in the request: that one is judged without a cluster as well."""
     output = attempt(*pair, "--bind", "no such host").output
     (off,) = re.findall(r"off=\[(.*?)\]", output)
@@ -76,7 +76,7 @@ def test_wrong_flags_are_explained(flags: list[str], text: str) -> None:
     assert text in result.output
 
 
-def test_without_a_cluster_it_does_not_start_by_oversight(
+def test_missing_cluster_exits_2_and_suggests_offline(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
@@ -106,13 +106,13 @@ def test_only_a_local_trial_falls_back_to_offline(monkeypatch, tmp_path, flags, 
     assert ("The port is in use" in result.output) == is_offline
 
 
-def test_one_pair_is_enough(pair: list[str]) -> None:
+def test_self_signed_cannot_be_combined_with_a_key_pair(pair: list[str]) -> None:
     result = attempt("--self-signed", *pair)
     assert result.exit_code == 2
     assert "makes its own pair" in result.output
 
 
-def test_a_key_of_another_certificate_is_told(pair: list[str], tmp_path: Path) -> None:
+def test_key_that_does_not_match_the_certificate_exits_2(pair: list[str], tmp_path: Path) -> None:
     other = issue_serving(issue_authority(today()), NAMES, today())
     (tmp_path / "tls.key").write_bytes(other.key)
     result = attempt(*pair)
@@ -121,7 +121,7 @@ def test_a_key_of_another_certificate_is_told(pair: list[str], tmp_path: Path) -
 
 
 @pytest.mark.parametrize("flag", ["--port", "--health-port"])
-def test_a_port_in_use_is_told(pair: list[str], flag: str) -> None:
+def test_port_in_use_exits_2_and_names_the_flag(pair: list[str], flag: str) -> None:
     with socket.create_server((HOST, 0), reuse_port=True) as other:
         port = str(other.getsockname()[1])
         ports = {"--port": "0", "--health-port": "0", flag: port}
@@ -140,7 +140,7 @@ def test_help_has_units_and_an_example() -> None:
 
 
 @pytest.mark.slow
-def test_the_throwaway_certificate_can_be_tried_at_once(tmp_path: Path) -> None:
+def test_self_signed_server_serves_and_removes_its_files_on_exit(tmp_path: Path) -> None:
     flags = ["--port", "0", "--health-port", "0", "--bind", HOST, "--drain-seconds", "0"]
     program = subprocess.Popen(
         [

@@ -99,7 +99,7 @@ def test_weak_tls_is_refused(site: Running, weaken: Callable[[ssl.SSLContext], N
         site.connect(context)
 
 
-def test_tls_1_3_alone_can_be_asked_for(tmp_path: Path) -> None:
+def test_minimum_tls_version_can_be_set_to_1_3(tmp_path: Path) -> None:
     with running(tmp_path, tls_minimum=ssl.TLSVersion.TLSv1_3) as site:
         assert site.call(creation()).status == 200
         site.client.maximum_version = ssl.TLSVersion.TLSv1_2
@@ -141,7 +141,7 @@ def test_new_connections_get_the_new_certificate(
 
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
-def test_the_new_certificate_is_trusted_in_every_version(
+def test_reloaded_certificate_works_with_tls_1_2_and_1_3(
     server: Running, authority: Authority, tmp_path: Path, version: ssl.TLSVersion
 ) -> None:
     pair = issued(authority)
@@ -188,7 +188,7 @@ def test_the_last_good_pair_stays_when_the_next_is_broken(
     eventually(lambda: served(server) == serial(good))
 
 
-def test_a_missing_file_changes_nothing(
+def test_missing_key_file_keeps_the_current_certificate(
     server: Running, authority: Authority, tmp_path: Path
 ) -> None:
     first = served(server)
@@ -197,7 +197,7 @@ def test_a_missing_file_changes_nothing(
     assert served(server) == first
 
 
-def test_a_failure_is_reported_once(
+def test_reload_failure_is_reported_once(
     server: Running, tmp_path: Path, log: io.StringIO, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     looks = []
@@ -213,7 +213,9 @@ def test_a_failure_is_reported_once(
     assert log.getvalue().count("new certificate rejected") == 1
 
 
-def test_a_secret_volume_may_rotate_again_and_again(authority: Authority, tmp_path: Path) -> None:
+def test_repeated_secret_volume_updates_are_all_loaded(
+    authority: Authority, tmp_path: Path
+) -> None:
     swap(tmp_path, issued(authority))
     with running(tmp_path, authority=authority, clock=today) as site:
         for _ in range(3):
@@ -320,7 +322,7 @@ def encrypt_key(folder: Path) -> None:
         (encrypt_key, "must not be encrypted"),
     ],
 )
-def test_what_is_wrong_is_said(
+def test_invalid_key_pair_error_names_the_cause(
     authority: Authority, tmp_path: Path, break_it: Callable[[Path], None], text: str
 ) -> None:
     write_pair(tmp_path, issued(authority))

@@ -75,7 +75,7 @@ def test_denied_policy_gets_only_the_name_of_its_rule():
 
 
 @pytest.mark.parametrize(("template_labels", "count"), [({}, 1), (SURGE, 0)])
-def test_surge_label_on_a_deployment(template_labels, count):
+def test_surge_label_on_a_deployment_but_not_its_template_gets_a_warning(template_labels, count):
     deployment = {
         "metadata": {**metadata("web"), "labels": SURGE},
         "spec": {"template": {"metadata": {"labels": template_labels}}},
