@@ -90,7 +90,7 @@ def cluster(api: Any) -> ClusterEvictions:
     ],
     ids=repr,
 )
-async def test_a_report_that_fails_is_made_again_from_a_new_reading(problem: Exception) -> None:
+async def test_failed_report_is_retried_after_rereading_the_eviction(problem: Exception) -> None:
     fake = FakeEvictions()
     eviction = fake.add(work)
     api = Api(fake, None, problem, problem, problem)
@@ -99,7 +99,7 @@ async def test_a_report_that_fails_is_made_again_from_a_new_reading(problem: Exc
     assert "completionTime" in eviction.reports[-1]
 
 
-async def test_nothing_is_reported_of_an_eviction_that_is_gone_or_of_a_namesake() -> None:
+async def test_no_report_is_sent_for_a_deleted_or_recreated_eviction() -> None:
     fake = FakeEvictions()
     eviction = fake.add(work)
     before = Turn(fake, NAME, eviction.document)
@@ -128,7 +128,7 @@ class OldWatch:
         raise failure(HTTPStatus.GONE)
 
 
-async def test_a_watch_that_is_too_old_begins_with_a_list(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_expired_watch_causes_a_relist(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(evictions.watch, "Watch", OldWatch)
     api = Api(FakeEvictions())
     with suppress(asyncio.CancelledError):
@@ -136,7 +136,7 @@ async def test_a_watch_that_is_too_old_begins_with_a_list(monkeypatch: pytest.Mo
     assert api.lists == 4
 
 
-async def test_what_is_missing_is_told_from_what_fails() -> None:
+async def test_not_found_raises_missing_error_and_other_failures_cluster_error() -> None:
     fake = FakeEvictions()
     with pytest.raises(MissingError):
         await cluster(Api(fake, failure(HTTPStatus.NOT_FOUND))).get("default", "gone")
@@ -144,7 +144,7 @@ async def test_what_is_missing_is_told_from_what_fails() -> None:
         await cluster(Api(fake, failure(HTTPStatus.CONFLICT))).get("default", "gone")
 
 
-def test_the_time_is_the_api_servers() -> None:
+def test_server_time_is_taken_from_the_date_header() -> None:
     time = ServerTime()
     time.learn("Wed, 01 Jul 2026 12:00:00 GMT")
     assert time.now() - datetime(2026, 7, 1, 12, tzinfo=UTC) < timedelta(minutes=1)

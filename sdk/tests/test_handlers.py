@@ -227,7 +227,7 @@ async def test_handler_whose_cleanup_fails_is_not_retried_after_its_turn():
         (returns, "terminate withdraw", []),
     ],
 )
-async def test_which_undo_hook_runs(work, events, expected):
+async def test_undo_hook_is_chosen_by_how_the_eviction_ends(work, events, expected):
     (responder, calls), evictions = with_hooks(work), FakeEvictions()
     eviction = evictions.add(responder)
     terminating = {pod_of(eviction.document): PodDetails(None, {}, None, is_terminating=True)}

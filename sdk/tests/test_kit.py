@@ -31,7 +31,7 @@ async def _until_completed(eviction: FakeEviction) -> None:
             await asyncio.sleep(0)
 
 
-async def test_returning_completes_the_turn_with_the_last_words() -> None:
+async def test_returning_handler_completes_the_turn_with_its_last_message() -> None:
     @responder(NAME)
     async def work(turn: Turn) -> None:
         await turn.report(f"promoting a replica of {turn.pod.name}", expected=timedelta(minutes=2))
@@ -59,7 +59,7 @@ async def test_giving_up_hands_over_at_once_and_says_why() -> None:
     assert "completionTime" in eviction.reports[-1]
 
 
-async def test_a_failure_is_told_and_leaves_time_for_help() -> None:
+async def test_failing_handler_reports_the_error_without_completing_the_turn() -> None:
     @responder(NAME)
     async def work(turn: Turn) -> None:
         raise OSError("connection refused")
@@ -87,7 +87,7 @@ async def test_many_pods_are_worked_on_at_once() -> None:
 
 
 @pytest.mark.parametrize("state", ["Canceled", "Interrupted"])
-async def test_a_turn_that_is_over_ends_the_function_and_only_a_canceled_one_is_undone(
+async def test_ended_turn_cancels_the_handler_and_only_a_canceled_one_is_undone(
     state: str,
 ) -> None:
     told: list[str] = []
@@ -140,7 +140,7 @@ async def test_a_cancelation_during_a_restart_is_undone_and_an_old_one_is_not() 
     assert undone == ["new"]
 
 
-async def test_asked_for_again_the_pod_waits_until_the_last_turn_is_undone() -> None:
+async def test_new_turn_waits_until_the_previous_one_is_undone() -> None:
     told: list[str] = []
     begun, go_on = asyncio.Event(), asyncio.Event()
 
@@ -170,7 +170,7 @@ async def test_asked_for_again_the_pod_waits_until_the_last_turn_is_undone() -> 
     assert told == ["work", "undone", "work"]
 
 
-async def test_a_restart_goes_on_with_the_same_turn() -> None:
+async def test_restart_resumes_the_same_turn() -> None:
     starts = []
     begun = asyncio.Event()
 
@@ -191,7 +191,7 @@ async def test_a_restart_goes_on_with_the_same_turn() -> None:
     assert starts[0] == starts[1]
 
 
-async def test_a_cluster_that_goes_away_loses_nothing() -> None:
+async def test_turn_completes_after_a_temporary_api_server_outage() -> None:
     @responder(NAME)
     async def work(turn: Turn) -> None:
         evictions.trouble = ClusterError("connection refused")

@@ -58,7 +58,7 @@ def eviction(state: str = "Active", condition: str = "False", **entry: str) -> D
     ],
     ids=str,
 )
-def test_where_a_responder_stands(found: Document, state: State) -> None:
+def test_responder_state_is_read_from_the_eviction(found: Document, state: State) -> None:
     assert state_of(found, NAME) is state
     assert state_of(found, "mesh.example.com/drain") is State.WAITING
 
@@ -113,7 +113,7 @@ def _violations(stored: Document, report: Document, now: datetime) -> Any:
     return rules.evaluate(request).violations
 
 
-def test_heartbeats_have_distance() -> None:
+def test_heartbeats_are_at_least_20_seconds_apart() -> None:
     entry, told = responder_status(said(ahead(minutes=1)), NAME), Progress("50 percent")
     soon = progress_entry(entry, told, ahead(minutes=1, seconds=19))
     assert soon["heartbeatTime"] == format_time(ahead(minutes=1))
@@ -121,7 +121,7 @@ def test_heartbeats_have_distance() -> None:
     assert later["heartbeatTime"] == format_time(ahead(minutes=1, seconds=20))
 
 
-def test_a_passed_estimate_is_not_given() -> None:
+def test_estimate_in_the_past_is_not_reported() -> None:
     entry, told = responder_status(eviction(), NAME), Progress("", ahead(minutes=2))
     assert progress_entry(entry, told, START)["expectedCompletionTime"] == format_time(
         told.expected_end

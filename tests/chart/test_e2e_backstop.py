@@ -150,7 +150,7 @@ def test_uninstall_releases_pods_and_a_new_release_sees_new_holds(release):
     pods.wait_for("after", 403)
 
 
-def test_missing_crd_blocks_nothing_and_a_new_one_is_used(release):
+def test_missing_crd_blocks_no_eviction_and_a_reinstalled_crd_is_used(release):
     pods = Pods(release.cluster, "crd")
     pods.create_held("before")
     pods.wait_for("before", 403)

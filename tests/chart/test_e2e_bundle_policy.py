@@ -72,7 +72,7 @@ def _apply(plane: ControlPlane, documents: list[Object], manager: str, *more: st
 
 
 @pytest.mark.parametrize("topology", _ACCOUNTS)
-def test_the_agent_may_change_bundles_only(plane: ControlPlane, topology: str) -> None:
+def test_agent_may_change_only_ca_bundles(plane: ControlPlane, topology: str) -> None:
     chart = render({"topology": topology})
     needed = [each for each in chart.objects if each["kind"] in _NEEDED]
     assert "rror" not in _apply(plane, needed, "helm")
@@ -111,7 +111,9 @@ def test_the_agent_may_change_bundles_only(plane: ControlPlane, topology: str) -
     assert written.count("serverside-applied") == len(bundles), written
 
 
-def test_the_agent_may_write_the_gate_path_only_where_it_is_asked_to(plane: ControlPlane) -> None:
+def test_agent_may_write_the_gate_path_only_on_annotated_configurations(
+    plane: ControlPlane,
+) -> None:
     account = f"--as=system:serviceaccount:{NAMESPACE}:{RELEASE}"
     secret = f"/gate/{'a' * 40}"
 
@@ -160,7 +162,7 @@ def _bundle(configuration: Object) -> Object:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_every_field_of_a_webhook_is_looked_at(release: str) -> None:
+def test_policy_covers_every_field_of_a_webhook(release: str) -> None:
     policy = render({}).one("ValidatingAdmissionPolicy", f"{RELEASE}-only-bundles")
     *_, validation = policy["spec"]["validations"]
     named = set(re.findall(r'"(\w+)"', validation["expression"]))

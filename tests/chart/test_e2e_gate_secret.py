@@ -65,7 +65,9 @@ def _post(release, path, name):
     ],
     ids=["crd-1.30-client-side", "native-separate-server-side"],
 )
-def test_helm_template_and_kubectl_apply(tmp_path, mode, values, style):
+def test_gate_gets_a_secret_when_installed_with_helm_template_and_kubectl(
+    tmp_path, mode, values, style
+):
     with running_cluster(mode, tmp_path) as cluster:
         release, kubectl = Release(cluster), cluster.plane.kubectl
         manifests = _render(cluster, values)

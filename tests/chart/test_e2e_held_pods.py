@@ -226,7 +226,9 @@ def _install_released(release, chart, source, values):
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("chart", [THIRD], ids=["72d18a9"])
-def test_upgrade_and_rollback_during_a_hold(cluster, release, values, chart, released_source):
+def test_pods_stay_held_through_an_upgrade_and_a_rollback(
+    cluster, release, values, chart, released_source
+):
     _install_released(release, chart, released_source, values)
     scene, pods = Scene(cluster, "upgraded"), Pods(cluster, "upgraded")
     for name in ("db-0", "db-1"):

@@ -28,7 +28,7 @@ def _helm_versions(*, in_ci: str) -> pytest.MarkDecorator:
 
 @pytest.mark.exhaustive  # tests/nodes follows the quick start from install to uninstall
 @pytest.mark.parametrize("release", HELM_VERSIONS, indirect=True)
-def test_from_install_to_reinstall(release: Release) -> None:
+def test_chart_can_be_installed_uninstalled_and_reinstalled(release: Release) -> None:
     assert "0 chart(s) failed" in release.helm("lint", "--strict", str(CHART)).text
     release.install(SMALL, "--wait")
     release.await_verdicts()
@@ -68,7 +68,7 @@ def _bundles(release: Release) -> dict[str, str]:
     return {name: hook["clientConfig"]["caBundle"] for name, hook in release.webhooks().items()}
 
 
-def test_a_first_installation_denies_nothing_until_it_is_told(release: Release) -> None:
+def test_audit_install_denies_nothing_until_audit_is_turned_off(release: Release) -> None:
     """And API servers call a URL, as where they reach no Services."""
     cluster = release.cluster
     url = f"https://{cluster.address}"
@@ -87,7 +87,7 @@ def test_a_first_installation_denies_nothing_until_it_is_told(release: Release) 
 
 
 @_helm_versions(in_ci="helm-3")
-def test_uninstalling_without_a_living_pod_frees_the_cluster(release: Release) -> None:
+def test_uninstall_without_running_pods_unblocks_writes(release: Release) -> None:
     cluster = release.cluster
     release.install({**SMALL, "replicas": 2}, "--wait")
     release.await_verdicts()
@@ -101,7 +101,9 @@ def test_uninstalling_without_a_living_pod_frees_the_cluster(release: Release) -
         assert cluster.pods() != []
 
 
-def test_a_deleted_namespace_has_a_way_out(release: Release) -> None:
+def test_deleting_webhook_configurations_recovers_from_a_deleted_namespace(
+    release: Release,
+) -> None:
     cluster = release.cluster
     release.install(SMALL, "--wait")
     release.await_verdicts()
@@ -116,7 +118,7 @@ def test_a_deleted_namespace_has_a_way_out(release: Release) -> None:
 
 
 @pytest.mark.exhaustive
-def test_without_helm_in_the_cluster(release: Release) -> None:
+def test_rendered_manifests_install_and_uninstall_with_kubectl(release: Release) -> None:
     cluster = release.cluster
     text = release.helm(*("template", RELEASE, str(CHART), "--skip-tests"), *flags(SMALL)).output
 
@@ -139,7 +141,7 @@ def test_without_helm_in_the_cluster(release: Release) -> None:
     eventually(lambda: release.definitions() == set(), "kubectl keeps no definitions")
 
 
-def test_the_kustomize_base(release: Release) -> None:
+def test_kustomize_base_installs_and_uninstalls_as_documented(release: Release) -> None:
     """With the commands of its README."""
     cluster, base = release.cluster, CHART.parent / "kustomize" / "base"
 
@@ -159,7 +161,7 @@ def test_the_kustomize_base(release: Release) -> None:
     kubectl("delete", f"-f={base}/definitions.yaml")
 
 
-def test_nothing_that_changes_by_itself_is_rendered(release: Release) -> None:
+def test_rendering_is_deterministic_and_has_no_secret_or_ca_bundle(release: Release) -> None:
     texts = {release.helm("template", RELEASE, str(CHART), *flags({})).output for _ in "ab"}
     assert len(texts) == 1
     for each in documents(texts.pop()):

@@ -60,7 +60,7 @@ def test_takeover_can_set_and_remove_the_users_secret(cluster):
 
 
 @pytest.mark.exhaustive
-def test_takeover_without_the_certificate_agent(cluster):
+def test_takeover_keeps_holds_without_the_certificate_agent(cluster):
     """Helm has generated a secret, and the rendered manifests have none."""
     helm_4(cluster, {})
     cluster.await_rollout()

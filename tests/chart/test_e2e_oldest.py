@@ -19,7 +19,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield cluster
 
 
-def test_it_evicts_and_judges(cluster: Cluster) -> None:
+def test_chart_validates_and_evicts_on_the_oldest_supported_kubernetes(cluster: Cluster) -> None:
     release = Release(cluster)
     release.install({**ROLES, **QUICK, "replicas": 2, "registration.pods.policies": True}, "--wait")
     release.await_verdicts()

@@ -98,7 +98,7 @@ def _controller(users: Users, folder: Path) -> AbstractContextManager[Program]:
     return running(users.cluster, folder / "controller", "--lease-name", users.namespace)
 
 
-def test_a_namespace_is_deleted_without_the_webhook(
+def test_namespace_deletion_finishes_while_the_webhook_is_down(
     users: Users, webhook: Webhook, tmp_path: Path
 ) -> None:
     """With an eviction that has ended and one that has not."""
@@ -118,7 +118,7 @@ def _is_gone(users: Users) -> bool:
     return users.cluster.api("GET", f"/api/v1/namespaces/{users.namespace}").code == 404
 
 
-def test_garbage_is_collected_without_the_webhook(users: Users, webhook: Webhook) -> None:
+def test_garbage_collection_works_while_the_webhook_is_down(users: Users, webhook: Webhook) -> None:
     """Owner references are taken away, finalizers as well, and what nobody owns is deleted."""
     target = users.create_pod("db-0")
     requests = [users.request(target, name) for name in ("one", "two")]
@@ -149,7 +149,7 @@ def _owner(document: Object) -> Object:
     return {**kind, **named, "blockOwnerDeletion": True}
 
 
-def test_an_eviction_is_stopped_without_the_webhook(
+def test_request_can_be_withdrawn_while_the_webhook_is_down(
     users: Users, webhook: Webhook, tmp_path: Path
 ) -> None:
     """The budget is closed; what is under way would go on as soon as it opens."""
@@ -208,7 +208,7 @@ def _close_budget(users: Users) -> None:
 # --- one webhook for each write -------------------------------------------------------------------
 
 
-def test_each_write_of_a_request_is_judged_once(users: Users, webhook: Webhook) -> None:
+def test_each_write_of_a_request_calls_the_webhook_once(users: Users, webhook: Webhook) -> None:
     target = users.create_pod("db-0")
     path = users.path("evictionrequests", "drain")
 
@@ -226,7 +226,7 @@ def test_each_write_of_a_request_is_judged_once(users: Users, webhook: Webhook) 
         users.call("DELETE", path)
 
 
-def test_withdrawals_are_judged(users: Users, webhook: Webhook) -> None:
+def test_unauthorized_withdrawal_is_denied(users: Users, webhook: Webhook) -> None:
     users.request(users.create_pod("db-0"), "drain")
     path = users.path("evictionrequests", "drain")
     change = {"spec": {"intent": "Withdrawn"}}
@@ -239,7 +239,9 @@ def test_withdrawals_are_judged(users: Users, webhook: Webhook) -> None:
     assert all("withdrawals.validate.usher.dev" in answer.message for answer in answers)
 
 
-def test_a_controller_manager_s_claims_are_judged(users: Users, webhook: Webhook) -> None:
+def test_controller_managers_status_writes_are_validated_but_not_its_cleanup(
+    users: Users, webhook: Webhook
+) -> None:
     """It collects garbage, and may be the controller of Evictions: that half is judged."""
     manager = "system:kube-controller-manager"
     rbac.grant_everywhere(users.cluster, manager, rbac.EDIT, rbac.WRITE_STATUS)
@@ -313,7 +315,7 @@ def _workloads(template: Object) -> Iterator[tuple[str, Object]]:
 
 
 @pytest.mark.parametrize("annotations", [None, {}, {"acme.io/log": "json"}], ids=str)
-def test_pods_that_declare_nothing_are_nobody_s_business(
+def test_pods_without_responders_never_reach_the_webhook(
     annotations: Any, users: Users, webhook: Webhook
 ) -> None:
     """Neither their creation, nor their changes, nor what a kubelet writes of them."""
@@ -343,7 +345,7 @@ def _write(users: Users, resource: str, body: Object) -> Answer:
     return answer
 
 
-def test_a_declaration_is_judged_when_it_is_made_and_when_it_changes(
+def test_responder_annotation_is_validated_on_creation_and_on_change(
     users: Users, webhook: Webhook
 ) -> None:
     with _asked(webhook, 1):
@@ -365,14 +367,16 @@ def test_a_declaration_is_judged_when_it_is_made_and_when_it_changes(
         users.wait_until_gone("pods", "web-0")
 
 
-def test_templates_are_judged_where_they_declare(users: Users, webhook: Webhook) -> None:
+def test_pod_templates_with_responders_are_validated(users: Users, webhook: Webhook) -> None:
     for annotations, code in ((_READABLE, 201), (UNREADABLE, 422)):
         for resource, body in _workloads(_pod("web", annotations)):
             with _asked(webhook, 1):
                 assert _write(users, resource, body).code == code, resource
 
 
-def test_a_template_may_change_and_is_judged_anew(users: Users, webhook: Webhook) -> None:
+def test_changed_responders_of_a_template_are_validated_again(
+    users: Users, webhook: Webhook
+) -> None:
     resource, body = next(
         each for each in _workloads(_pod("web", _READABLE)) if "deployments" in each[0]
     )
@@ -395,7 +399,9 @@ def test_a_template_may_change_and_is_judged_anew(users: Users, webhook: Webhook
 
 
 @native_only
-def test_the_native_field_is_judged_as_the_annotation(users: Users, webhook: Webhook) -> None:
+def test_native_responder_field_reaches_the_webhook_like_the_annotation(
+    users: Users, webhook: Webhook
+) -> None:
     declared = {"evictionResponders": [{"name": FIRST, "priority": 10_000}]}
     with _asked(webhook, 1):
         assert _create(users, _pod("web-0", **declared)).ok
@@ -407,7 +413,7 @@ def test_the_native_field_is_judged_as_the_annotation(users: Users, webhook: Web
 
 
 @pytest.mark.parametrize("namespace", ["kube-system", NAMESPACE])
-def test_pods_of_the_system_and_of_usher_are_spared(
+def test_pods_in_system_and_usher_namespaces_skip_the_webhook(
     namespace: str, users: Users, webhook: Webhook
 ) -> None:
     users.cluster.api("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
@@ -417,7 +423,7 @@ def test_pods_of_the_system_and_of_usher_are_spared(
         assert answer.ok, answer.message
 
 
-def test_pods_start_without_the_webhook(users: Users, webhook: Webhook) -> None:
+def test_pods_can_be_created_while_the_webhook_is_down(users: Users, webhook: Webhook) -> None:
     with webhook.away():
         assert _create(users, _pod("web-0", _READABLE)).ok
 

@@ -86,7 +86,9 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 
 @pytest.mark.parametrize("topology", _ACCOUNTS)
-def test_every_right_is_used_and_none_is_missing(cluster: Cluster, topology: str) -> None:
+def test_every_granted_permission_is_used_and_none_is_missing(
+    cluster: Cluster, topology: str
+) -> None:
     release = Release(cluster)
     release.install({**_EVERYTHING, "topology": topology})
     cluster.await_rollout()

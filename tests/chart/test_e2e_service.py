@@ -54,7 +54,7 @@ def paths(release: Release) -> list[str]:
     return scene.begin(*(f"web-{number}" for number in range(_WRITERS)))
 
 
-def test_a_pod_leaves_when_its_responder_is_done(release: Release) -> None:
+def test_pod_is_evicted_when_its_responder_completes(release: Release) -> None:
     scene = Scene(release.cluster, "leaving")
     (path,) = scene.begin("db-0")
     status, answer = scene.respond(path, heartbeatTime="2020-01-01T00:00:00Z")
@@ -76,7 +76,9 @@ def test_no_write_fails_during_an_upgrade(release: Release, paths: list[str]) ->
     assert writes.failures == []
 
 
-def test_a_killed_replica_is_left_when_somebody_notices(release: Release, paths: list[str]) -> None:
+def test_writes_to_a_killed_replica_fail_only_until_its_endpoint_is_removed(
+    release: Release, paths: list[str]
+) -> None:
     """Calls under way are lost with it, and those that come to it while its endpoint stays."""
     cluster = release.cluster
     victim = cluster.pods()[0]["metadata"]["name"]
@@ -98,7 +100,9 @@ def test_a_killed_replica_is_left_when_somebody_notices(release: Release, paths:
     assert len(writes.failures) == lost
 
 
-def test_a_replica_that_is_cut_off_is_left_by_its_probe(release: Release, paths: list[str]) -> None:
+def test_frozen_replica_is_taken_out_of_service_by_its_readiness_probe(
+    release: Release, paths: list[str]
+) -> None:
     cluster = release.cluster
     victim = cluster.pods()[0]["metadata"]["name"]
     pid = cluster.pid(victim, "webhook")

@@ -17,7 +17,7 @@ __all__ = ["cluster", "release"]
 pytestmark = pytest.mark.e2e
 
 
-def test_a_secret_of_ones_own(release: Release) -> None:
+def test_chart_works_with_an_existing_tls_secret(release: Release) -> None:
     cluster = release.cluster
     path = f"/api/v1/namespaces/{NAMESPACE}/secrets"
     authority = _authority()
@@ -47,7 +47,7 @@ def test_a_secret_of_ones_own(release: Release) -> None:
     assert all(pod["status"]["containerStatuses"][0]["restartCount"] == 0 for pod in cluster.pods())
 
 
-def test_certificates_of_cert_manager(release: Release) -> None:
+def test_chart_works_with_cert_manager_certificates(release: Release) -> None:
     """Its part is played here: definitions that take anything, an issuer, and an injector."""
     cluster = release.cluster
     for plural, kind in (("issuers", "Issuer"), ("certificates", "Certificate")):
@@ -80,7 +80,7 @@ def test_certificates_of_cert_manager(release: Release) -> None:
 
 
 @pytest.mark.exhaustive
-def test_a_switch_of_the_source_refuses_nothing(release: Release) -> None:
+def test_switching_the_certificate_source_fails_no_write(release: Release) -> None:
     """The steps of docs/migration-and-backup.md, while somebody writes."""
     release.install(SMALL, "--wait")
     release.await_verdicts()

@@ -62,7 +62,7 @@ def _statuses(pod: dict[str, Any]) -> list[dict[str, Any]]:
 
 @pytest.mark.parametrize("topology", ["sidecar", "separate"])
 @pytest.mark.exhaustive
-def test_the_webhook_serves_on_while_the_others_crash(
+def test_webhook_keeps_serving_while_controller_and_agent_crash(
     cluster: Cluster, release: Release, topology: str
 ) -> None:
     calls = _CALLS[topology]
@@ -94,7 +94,7 @@ def test_the_webhook_serves_on_while_the_others_crash(
     eventually(lambda: scene.is_evicted("web-0"), "the controller evicts")
 
 
-def test_a_controller_that_never_ran_keeps_no_webhook_from_serving(release: Release) -> None:
+def test_controller_that_runs_out_of_memory_restarts_no_container(release: Release) -> None:
     """Its container is told that it has hardly any memory."""
     cluster = release.cluster
     memory = {kind: {"memory": "40Mi"} for kind in ("requests", "limits")}

@@ -46,7 +46,9 @@ def release(cluster: Cluster, request: pytest.FixtureRequest) -> Iterator[Releas
     indirect=["release"],
     ids=lambda each: Path(each).stem,
 )
-def test_reused_and_unchanged_values(release: Release, chart: Path, tmp_path: Path) -> None:
+def test_upgrade_with_reuse_values_renders_like_the_unchanged_values_file(
+    release: Release, chart: Path, tmp_path: Path
+) -> None:
     values = {"registration.pods.enabled": True, "nodeSelector": {"kubernetes.io/os": "linux"}}
     release.helm("install", RELEASE, str(chart), *flags(values))
     before = release.webhooks().keys()
@@ -68,7 +70,7 @@ def test_reused_and_unchanged_values(release: Release, chart: Path, tmp_path: Pa
     assert notes.count("Deprecated: webhook.workers") == (chart == FIRST)
 
 
-def test_upgrade_after_aks_edited_the_webhooks(release: Release) -> None:
+def test_upgrade_succeeds_after_aks_edited_the_webhooks(release: Release) -> None:
     release.helm("install", RELEASE, str(SECOND), *flags({}))
     assert _enforce_like_aks(release) > 0
     control = release.helm("upgrade", RELEASE, str(SECOND), "--reuse-values", check=False)

@@ -132,13 +132,13 @@ def test_the_matrix_sets_no_value_to_its_default() -> None:
     ],
     ids=str,
 )
-def test_the_schema_refuses(wrong: Values) -> None:
+def test_schema_rejects_invalid_values(wrong: Values) -> None:
     with pytest.raises(jsonschema_rs.ValidationError):
         VALIDATOR.validate(_over(DEFAULTS, wrong))
 
 
 @pytest.mark.parametrize("path", [each.path for each in VALUES], ids=".".join)
-def test_a_null_is_nothing_or_refused_by_name(path: tuple[str, ...]) -> None:
+def test_null_is_accepted_only_for_optional_values(path: tuple[str, ...]) -> None:
     value: Any = None
     for name in reversed(path):
         value = {name: value}
@@ -179,7 +179,9 @@ _OPTIONAL: Final = {
 @pytest.mark.parametrize(
     ("path", "command", "option"), PARAMETERS, ids=[each[0] for each in PARAMETERS]
 )
-def test_defaults_are_those_of_the_program(path: str, command: click.Command, option: str) -> None:
+def test_chart_defaults_equal_the_flag_defaults(
+    path: str, command: click.Command, option: str
+) -> None:
     (parameter,) = (each for each in command.params if each.name == option)
     default = dict(leaves(DEFAULTS))[tuple(path.split("."))]
     if isinstance(parameter.type, Duration):
@@ -188,11 +190,11 @@ def test_defaults_are_those_of_the_program(path: str, command: click.Command, op
         assert default == (list(parameter.default) if parameter.multiple else parameter.default)
 
 
-def test_every_guard_stands_there_as_it_is_by_default() -> None:
+def test_values_list_every_guard_with_its_default_enforcement() -> None:
     assert DEFAULTS["enforce"] == {name: RULES[name].enforcement.value for name in GUARDS}
 
 
-def test_every_mutation_stands_there() -> None:
+def test_values_list_every_mutation() -> None:
     assert DEFAULTS["webhook"]["mutations"] == list(MUTATIONS)
 
 
@@ -206,11 +208,11 @@ _QUERIES: Final = [
 
 
 @pytest.mark.parametrize(("title", "query"), _QUERIES, ids=[title for title, _ in _QUERIES])
-def test_panels_ask_for_what_is_measured(title: str, query: str) -> None:
+def test_dashboard_panels_query_existing_metrics(title: str, query: str) -> None:
     assert problems(query.replace("$__rate_interval", "5m")) == []
 
 
-def test_a_query_for_what_is_not_measured_is_found() -> None:
+def test_query_check_detects_unknown_metrics_and_labels() -> None:
     assert problems("sum(usher_webhook_nothing_total)") == ["no metric usher_webhook_nothing_total"]
     assert problems('usher_webhook_in_flight{user="jane"}') == [
         "usher_webhook_in_flight has no label user"
@@ -218,7 +220,7 @@ def test_a_query_for_what_is_not_measured_is_found() -> None:
     assert problems("sum by (user) (usher_webhook_in_flight)") == ["no label user to group by"]
 
 
-def test_panels_are_all_there_side_by_side() -> None:
+def test_dashboard_panels_have_unique_ids_and_do_not_overlap() -> None:
     panels = DASHBOARD["panels"]
     assert len({panel["id"] for panel in panels}) == len(panels)
     cells = [
@@ -231,7 +233,7 @@ def test_panels_are_all_there_side_by_side() -> None:
     assert all(0 <= x < 24 for x, _ in cells)
 
 
-def test_variables_ask_for_what_is_measured() -> None:
+def test_dashboard_variables_query_existing_metrics() -> None:
     asked = [
         re.match(r"label_values\((\w+)", variable["query"]["query"])
         for variable in DASHBOARD["templating"]["list"]
@@ -254,7 +256,7 @@ _CLUSTER_DEPENDENT: Final = ("_lookups.tpl", "gate-secret.yaml")
     [each for each in _TEMPLATES if each.name not in _CLUSTER_DEPENDENT],
     ids=lambda p: p.name,
 )
-def test_templates_look_nothing_up_and_make_nothing_up(path: Path) -> None:
+def test_templates_use_no_lookup_random_value_or_current_time(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     assert not re.search(r"\blookup\b|\brand[A-Z]\w*|\bgen[A-Z]\w*|\bnow\b|\buuidv4\b", text)
     assert "kind: Secret" not in text

@@ -55,7 +55,7 @@ def _built(kubectl: str, folder: Path) -> list[Object]:
     return list(yaml.load_all(done.stdout, yaml.CSafeLoader))
 
 
-def test_it_is_up_to_date() -> None:
+def test_committed_kustomize_files_are_up_to_date() -> None:
     made = files()
     found = {str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*.yaml")}
     no_renaming = (
@@ -66,7 +66,7 @@ def test_it_is_up_to_date() -> None:
         assert (FOLDER / name).read_text(encoding="utf-8") == text, f"{name}: run 'make kustomize'"
 
 
-def test_nothing_of_helm_is_left(kubectl: str) -> None:
+def test_base_contains_no_helm_references_or_ca_bundle(kubectl: str) -> None:
     objects = _built(kubectl, FOLDER / BASE)
     text = json.dumps(objects)
     assert "helm" not in text.lower()
@@ -74,14 +74,14 @@ def test_nothing_of_helm_is_left(kubectl: str) -> None:
     assert {each["kind"] for each in objects} >= {"Namespace", "Deployment", "Service"}
 
 
-def test_definitions_are_those_of_the_program(kubectl: str) -> None:
+def test_crds_match_those_generated_by_the_code(kubectl: str) -> None:
     built = {each["metadata"]["name"]: each for each in _built(kubectl, FOLDER / BASE)}
     for definition in definitions():
         assert built[definition["metadata"]["name"]]["spec"] == definition["spec"]
 
 
 @pytest.mark.parametrize("name", OVERLAYS)
-def test_an_overlay_is_what_the_chart_makes_of_its_value(kubectl: str, name: str) -> None:
+def test_each_overlay_matches_the_chart_rendered_with_its_values(kubectl: str, name: str) -> None:
     """But for what Helm alone wants."""
     built = {_key(each): each for each in _built(kubectl, FOLDER / name)}
     wanted = {_key(each): each for each in render(OVERLAYS[name]).objects}
@@ -97,7 +97,9 @@ def _key(each: Object) -> tuple[str, str]:
     return each["kind"], each["metadata"]["name"]
 
 
-def test_the_overlay_of_the_readme(kubectl: str, tmp_path: Path) -> None:
+def test_readme_overlay_sets_image_replicas_and_failure_policy(
+    kubectl: str, tmp_path: Path
+) -> None:
     shutil.copytree(FOLDER, tmp_path / "charts" / "kustomize")
     (tmp_path / "mine").mkdir()
     (overlay,) = blocks(README, "yaml")
@@ -166,7 +168,7 @@ def _done(plane: ControlPlane, *arguments: str, text: str | None = None) -> str:
     return run.stdout
 
 
-def test_it_is_applied_twice_and_removed(plane: ControlPlane) -> None:
+def test_base_can_be_applied_twice_and_removed(plane: ControlPlane) -> None:
     apply = ("apply", "--server-side", "-k", str(FOLDER / BASE))
     _done(plane, *apply)
     _inject(plane)

@@ -44,7 +44,7 @@ _Strict.add_constructor("tag:yaml.org,2002:map", _mapping)
 
 @pytest.mark.parametrize("batch", range(-(-_SETS // _BATCH)))
 @pytest.mark.scaled
-def test_values_become_what_was_meant(tmp_path: Path, batch: int) -> None:
+def test_random_values_are_rendered_unchanged(tmp_path: Path, batch: int) -> None:
     dice = random.Random(f"{os.environ['USHER_TEST_SEED']}/{batch}")
     sets = {f"u{number}": roll(dice) for number in range(_BATCH)}
     for name, objects in _rendered(tmp_path, sets, dice.choice(["usher", "20261201"])).items():

@@ -22,12 +22,14 @@ def test_a_released_values_file_is_accepted_whole(chart: Path) -> None:
     assert bool(settings["controller"]["request_ttl"]) == (chart != FIRST)
 
 
-def test_workers_is_ignored() -> None:
+def test_deprecated_workers_value_is_ignored() -> None:
     assert render({"webhook": {"workers": 1}}).objects == render({}).objects
 
 
 @pytest.mark.parametrize(("endpoint", "wanted"), [({}, "30s"), ({"interval": "5s"}, "5s")])
-def test_interval_moves_to_the_endpoints(endpoint: Values, wanted: str) -> None:
+def test_service_monitor_interval_is_applied_to_its_endpoints(
+    endpoint: Values, wanted: str
+) -> None:
     monitor = {"enabled": True, "interval": "30s", "endpoint": endpoint}
     spec = render({"metrics": {"serviceMonitor": monitor}}).one("ServiceMonitor")["spec"]
     assert {each["interval"] for each in spec["endpoints"]} == {wanted}

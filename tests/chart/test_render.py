@@ -69,7 +69,7 @@ def _walk(found: Any) -> Iterator[tuple[str, Any]]:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_both_helms_render_the_same(case: str) -> None:
+def test_helm_3_and_helm_4_render_the_same_objects(case: str) -> None:
     # They put kinds that they don't know at different places.
     assert by_name(render(MATRIX[case], program="helm-3")) == by_name(rendered(case))
 
@@ -91,7 +91,7 @@ def test_lint_finds_nothing() -> None:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_every_value_of_a_case_changes_something(case: str) -> None:
+def test_every_value_in_the_test_matrix_changes_the_output(case: str) -> None:
     whole = rendered(case)
     idle = []
     for path, _ in leaves(MATRIX[case]):
@@ -129,7 +129,7 @@ def test_the_only_hook_is_the_test(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_no_right_is_a_wildcard(case: str) -> None:
+def test_no_rbac_rule_has_a_wildcard(case: str) -> None:
     rules = [
         (role["metadata"]["name"], rule)
         for role in (*rendered(case).all("ClusterRole"), *rendered(case).all("Role"))
@@ -144,7 +144,7 @@ def test_no_right_is_a_wildcard(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_every_container_is_bounded_probed_and_confined(case: str) -> None:
+def test_every_container_has_resource_limits_probes_and_a_security_context(case: str) -> None:
     objects = rendered(case).objects
     deployment = pod_specs(rendered(case).all("Deployment"))
     for each in containers(objects):
@@ -172,14 +172,14 @@ def test_every_container_is_bounded_probed_and_confined(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_the_program_understands_every_argument(case: str) -> None:
+def test_cli_accepts_every_container_argument(case: str) -> None:
     for each in containers(rendered(case).objects):
         arguments = [str(argument) for argument in each["args"]]
         parsed(arguments)  # raises on an unknown flag, or a value that it can't be
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_what_is_named_exists(case: str) -> None:
+def test_referenced_ports_and_volumes_exist(case: str) -> None:
     """Ports of probes, Services and NetworkPolicies; volumes of mounts."""
     deployments = rendered(case).all("Deployment")
     for spec in pod_specs(deployments):
@@ -253,7 +253,7 @@ def _name(case: str) -> str:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_a_budget_is_for_more_than_one_pod(case: str) -> None:
+def test_pdb_is_rendered_only_for_deployments_with_several_replicas(case: str) -> None:
     found = rendered(case)
     several = {
         each["metadata"]["name"]
@@ -275,7 +275,7 @@ def test_objects_are_labelled_and_in_the_release_s_namespace(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_pods_of_the_system_and_of_usher_wait_for_no_webhook(case: str) -> None:
+def test_pod_webhooks_exclude_system_and_usher_namespaces(case: str) -> None:
     for kind in _CONFIGURATIONS:
         for configuration in rendered(case).all(kind):
             for webhook in configuration["webhooks"]:
@@ -292,7 +292,7 @@ def test_pods_of_the_system_and_of_usher_wait_for_no_webhook(case: str) -> None:
 # --- single values --------------------------------------------------------------------------------
 
 
-def test_definitions_are_those_of_the_program() -> None:
+def test_crds_match_those_generated_by_the_code() -> None:
     found = {each["metadata"]["name"]: each for each in rendered("crd").all(_DEFINITION)}
     assert found.keys() == {each["metadata"]["name"] for each in definitions()}
     for each in definitions():
@@ -302,14 +302,14 @@ def test_definitions_are_those_of_the_program() -> None:
 _DEFINITION: Final = "CustomResourceDefinition"
 
 
-def test_natively_only_policies_are_defined() -> None:
+def test_native_mode_renders_only_ushers_own_crds() -> None:
     names = {each["metadata"]["name"] for each in rendered("native").all(_DEFINITION)}
     plurals = ("responderpolicies", "clusterresponderpolicies", "evictionholds")
     assert names == {f"{plural}.usher.dev" for plural in plurals}
 
 
 @pytest.mark.parametrize(("case", "policy"), [("defaults", "keep"), ("crd", None)])
-def test_definitions_are_kept_unless_told_otherwise(case: str, policy: str | None) -> None:
+def test_crds_are_kept_on_uninstall_by_default(case: str, policy: str | None) -> None:
     for each in rendered(case).all(_DEFINITION):
         annotations = each["metadata"].get("annotations", {})
         assert annotations.get("helm.sh/resource-policy") == policy
@@ -317,7 +317,7 @@ def test_definitions_are_kept_unless_told_otherwise(case: str, policy: str | Non
         assert argo == ("Prune=false,Delete=false" if policy else None)
 
 
-def test_an_audit_denies_nothing_and_fails_nothing() -> None:
+def test_audit_sets_all_guards_to_audit_and_all_webhooks_to_fail_open() -> None:
     for case in ("audit", "pods", "registration", "fail-closed"):
         found = render({**MATRIX[case], "audit": True})
         enforced = [each for each in _flags(found.objects, "webhook") if "--enforce" in each]
@@ -352,7 +352,7 @@ def _conditions(webhook: Object) -> dict[str, str]:
     return {each["name"]: each["expression"] for each in webhook.get("matchConditions", ())}
 
 
-def test_without_an_audit_writes_fail_closed_unless_they_stop_something() -> None:
+def test_only_the_main_validating_webhook_fails_closed_by_default() -> None:
     found = _webhooks(rendered("defaults"))
     assert {name: each["failurePolicy"] for name, each in found.items()} == {
         "validate.usher.dev": "Fail",
@@ -369,7 +369,7 @@ def test_without_an_audit_writes_fail_closed_unless_they_stop_something() -> Non
     assert other["withdrawals.validate.usher.dev"]["failurePolicy"] == "Fail"
 
 
-def test_the_controller_is_no_stranger_to_the_webhook() -> None:
+def test_webhook_recognizes_the_controllers_service_account() -> None:
     user = f"system:serviceaccount:{NAMESPACE}:{RELEASE}"
     objects = rendered("defaults").objects
     assert f"--controllers={user}" in _flags(objects, "webhook")
@@ -381,21 +381,21 @@ def test_the_controller_is_no_stranger_to_the_webhook() -> None:
     assert "not-by-usher-controller" in _conditions(closed)
 
 
-def test_without_a_controller_nobody_passes_for_one() -> None:
+def test_disabled_controller_gets_no_exemption_from_the_webhook() -> None:
     objects = rendered("no-controller").objects
     assert not [flag for flag in _flags(objects, "webhook") if flag.startswith("--controllers")]
     for webhook in _webhooks(rendered("no-controller")).values():
         assert "not-by-usher-controller" not in _conditions(webhook)
 
 
-def test_collectors_are_those_that_the_guards_know() -> None:
+def test_match_conditions_exempt_the_same_garbage_collectors_as_the_guards() -> None:
     found = _webhooks(rendered("defaults"))
     for name in ("validate.usher.dev", "withdrawals.validate.usher.dev"):
         expression = _conditions(found[name])["not-by-collectors"]
         assert set(re.findall(r'"(system:[^"]+)"', expression)) == COLLECTORS
 
 
-def test_deletions_are_registered_where_a_rule_judges_them_and_nowhere_else() -> None:
+def test_deletions_are_registered_only_for_kinds_that_validate_them() -> None:
     asked = {
         (name, resource)
         for name, webhook in _webhooks(rendered("defaults")).items()
@@ -411,7 +411,7 @@ def test_deletions_are_registered_where_a_rule_judges_them_and_nowhere_else() ->
     assert judged == {Eviction, EvictionRequest}
 
 
-def test_a_status_is_only_ever_updated() -> None:
+def test_status_subresources_are_registered_only_for_update() -> None:
     for webhook in _webhooks(rendered("pods")).values():
         for rule in webhook["rules"]:
             if any(resource.endswith("/status") for resource in rule["resources"]):
@@ -435,7 +435,7 @@ def test_everything_that_declares_responders_is_registered() -> None:
     assert f'"{RESPONDERS_ANNOTATION}"' in _conditions(webhook)["declares-responders"]
 
 
-def test_the_gate_is_asked_about_evictions_and_writes_in_no_dry_run() -> None:
+def test_gate_is_registered_for_evictions_without_dry_run_side_effects() -> None:
     webhook = _webhooks(rendered("defaults"))["gate.usher.dev"]
     (rule,) = webhook["rules"]
     assert (rule["operations"], rule["resources"]) == (["CREATE"], ["pods/eviction"])
@@ -498,20 +498,20 @@ def test_the_default_installation_requests_at_most_300m_and_576_mib():
     assert replicas * sum(int(each["memory"].removesuffix("Mi")) for each in requests) <= 576
 
 
-def test_an_audit_holds_nobody() -> None:
+def test_audit_sets_the_gate_to_warn() -> None:
     assert "--gate=warn" in _flags(rendered("audit").objects, "webhook")
     off = render({"audit": True, "gate": "off"})
     assert "--gate=off" in _flags(off.objects, "webhook")
 
 
-def test_a_gate_that_is_off_is_not_there() -> None:
+def test_disabled_gate_has_no_webhook() -> None:
     found = rendered("no-gate")
     assert "gate.usher.dev" not in _webhooks(found)
     assert "--validating=usher-gate" not in _flags(found.objects, "certs")
     assert "--validating=usher-gate" in _flags(rendered("defaults").objects, "certs")
 
 
-def test_a_gate_that_only_warns_may_write_nothing() -> None:
+def test_gate_in_warn_mode_has_no_permission_to_write_requests() -> None:
     rules = render({"gate": "warn", "controller": {"enabled": False}}).one("ClusterRole", RELEASE)
     written = {
         resource
@@ -522,20 +522,20 @@ def test_a_gate_that_only_warns_may_write_nothing() -> None:
     assert "evictionrequests" not in written
 
 
-def test_every_pod_is_sent_only_where_policies_add_responders() -> None:
+def test_pod_mutation_webhook_is_registered_only_with_policies_enabled() -> None:
     assert "pods.mutate.usher.dev" not in _webhooks(rendered("defaults"))
     every = _webhooks(rendered("policies"))["pods.mutate.usher.dev"]
     assert "declares-responders" not in _conditions(every)
 
 
-def test_ended_objects_are_removed_unless_told_otherwise() -> None:
+def test_finished_objects_have_a_ttl_by_default() -> None:
     flags = _flags(rendered("defaults").objects, "controller")
     assert {"--request-ttl=86400", "--orphan-ttl=3600"} <= set(flags)
     kept = render({"controller": {"requestTTL": 0, "orphanTTL": 0}})
     assert {"--request-ttl=0", "--orphan-ttl=0"} <= set(_flags(kept.objects, "controller"))
 
 
-def test_the_host_of_a_url_is_a_name_of_the_certificate() -> None:
+def test_webhook_url_host_is_added_to_the_certificate() -> None:
     flags = _flags(rendered("url").objects, "certs")
     assert [flag for flag in flags if flag.startswith("--name")] == [
         "--name=192.0.2.1",
@@ -547,14 +547,14 @@ def test_the_host_of_a_url_is_a_name_of_the_certificate() -> None:
 
 
 @pytest.mark.parametrize(("wait", "seconds"), [("2m", 120), ("90s", 90), ("1h", 3600)])
-def test_the_agent_may_start_for_longer_than_a_new_ca_waits(wait: str, seconds: int) -> None:
+def test_agents_startup_probe_outlasts_the_wait_for_a_new_ca(wait: str, seconds: int) -> None:
     objects = render({"certificates": {"own": {"wait": wait}}}).objects
     (agent_container,) = (each for each in containers(objects) if each["name"] == "certs")
     probe = agent_container["startupProbe"]
     assert probe["failureThreshold"] * probe["periodSeconds"] == seconds + 180
 
 
-def test_names_and_addresses_go_where_cert_manager_has_them() -> None:
+def test_cert_manager_certificate_has_the_names_and_injects_the_ca() -> None:
     spec = rendered("cert-manager").one("Certificate", RELEASE)["spec"]
     assert f"{RELEASE}.{NAMESPACE}.svc" in spec["dnsNames"]
     assert "usher.internal" in spec["dnsNames"]
@@ -565,7 +565,7 @@ def test_names_and_addresses_go_where_cert_manager_has_them() -> None:
             assert annotations["cert-manager.io/inject-ca-from"] == f"{NAMESPACE}/{RELEASE}"
 
 
-def test_an_issuer_of_ones_own_is_all_that_is_asked() -> None:
+def test_custom_issuer_is_referenced_and_no_issuer_is_rendered() -> None:
     found = rendered("cert-manager-issuer")
     assert found.all("Issuer") == []
     assert found.one("Certificate")["spec"]["issuerRef"] == {
@@ -774,7 +774,7 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
         ),
     ],
 )
-def test_rights_follow_the_values(
+def test_rbac_permissions_follow_the_enabled_features(
     values: Values, more: set[tuple[str, str, str]], less: set[tuple[str, str, str]]
 ) -> None:
     usual = _rights(rendered("defaults"))
@@ -803,7 +803,7 @@ def test_the_rbac_page_lists_every_permission() -> None:
         assert {(each.resource, each.verb) for each in rbac.grants(rendered(case))} <= listed, case
 
 
-def test_rights_for_others_are_bound_to_nobody_and_aggregated_nowhere() -> None:
+def test_roles_for_users_are_neither_bound_nor_aggregated() -> None:
     found = rendered("defaults")
     suffixes = ("viewer", "drainer", "checker", "pauser", "policy-editor", "responder", "requester")
     offered = {f"{RELEASE}-{suffix}" for suffix in suffixes}
@@ -835,7 +835,7 @@ def test_each_limited_patch_has_a_role_with_the_name_of_its_policy(case: str) ->
         assert granting & bound == ({policy["metadata"]["name"]} if bound else set())
 
 
-def test_a_name_to_act_under_is_given_by_name_only() -> None:
+def test_respond_and_request_verbs_are_granted_only_for_listed_names() -> None:
     roles = {
         each["metadata"]["name"]: each["rules"] for each in rendered("roles").all("ClusterRole")
     }
@@ -923,7 +923,7 @@ def test_values_that_contradict_each_other_are_refused(values: Values, message: 
     assert message in found.errors
 
 
-def test_all_contradictions_are_told_at_once() -> None:
+def test_all_contradictory_values_are_reported_together() -> None:
     found = render({"webhook": {"port": 8081}, "certificates": {"source": "secret"}})
     assert "must differ" in found.errors
     assert "existingSecret.name" in found.errors
@@ -944,13 +944,13 @@ def _alerts(case: str) -> list[Object]:
     return [each for each in group["rules"] if "alert" in each]
 
 
-def test_alerts_ask_for_what_is_measured() -> None:
+def test_alerts_query_existing_metrics() -> None:
     wrong = {each["alert"]: problems(each["expr"]) for each in _alerts("metrics")}
     assert {name: found for name, found in wrong.items() if found} == {}
     assert len(wrong) >= 15
 
 
-def test_alerts_say_what_is_wrong_and_what_follows() -> None:
+def test_every_alert_has_a_severity_summary_and_description() -> None:
     for each in _alerts("metrics"):
         own = {"webhook"} if each["alert"] == "UsherWebhookSlow" else set()
         assert each["labels"].keys() == {"severity", "team", *own}
@@ -966,7 +966,7 @@ def test_rules_with_the_same_name_have_different_labels() -> None:
     assert {each["labels"]["webhook"] for each in slow} == {"gate", "mutating", "validating"}
 
 
-def test_a_page_says_what_to_do_about_every_alert() -> None:
+def test_every_alert_links_to_its_runbook_section() -> None:
     parts = re.findall(r"^### (Usher\w+)\n\n(\S.*)", page("alerts.md"), re.MULTILINE)
     assert sorted(name for name, _ in parts) == sorted(
         {each["alert"] for each in _alerts("metrics")}
@@ -977,7 +977,7 @@ def test_a_page_says_what_to_do_about_every_alert() -> None:
         )
 
 
-def test_an_alert_can_be_set_or_turned_off() -> None:
+def test_an_alert_can_be_customized_or_disabled() -> None:
     settings = {"threshold": 0, "for": "1m", "severity": "info"}
     alerts = {"UsherQueueSlow": settings, "UsherClockWrong": {"enabled": False}}
     rule = {"enabled": True, "alerts": alerts}
@@ -989,7 +989,7 @@ def test_an_alert_can_be_set_or_turned_off() -> None:
     assert "UsherClockWrong" not in found
 
 
-def test_only_alerts_that_there_are_can_be_set() -> None:
+def test_schema_accepts_only_existing_alert_names() -> None:
     schema = json.loads((CHART / "values.schema.json").read_text(encoding="utf-8"))
     rule = schema["properties"]["metrics"]["properties"]["prometheusRule"]["properties"]
     named = rule["alerts"]["propertyNames"]["enum"]
@@ -1003,7 +1003,7 @@ def _expression(alert: str, values: Values) -> str | None:
     return next((each["expr"] for each in group["rules"] if each["alert"] == alert), None)
 
 
-def test_an_alert_about_an_eviction_names_where_and_why() -> None:
+def test_overdue_eviction_alert_names_the_namespace_and_reason() -> None:
     (overdue,) = (each for each in _alerts("metrics") if each["alert"] == "UsherEvictionOverdue")
     assert 'target_namespace!~"shop|bank-eu"' in overdue["expr"]
     summary = overdue["annotations"]["summary"]
@@ -1023,7 +1023,7 @@ def test_an_alert_about_an_eviction_names_where_and_why() -> None:
         ("128000m", None),
     ],
 )
-def test_the_alert_about_memory_knows_the_limit(limit: Any, wanted: int | None) -> None:
+def test_memory_alert_threshold_is_85_percent_of_the_limit(limit: Any, wanted: int | None) -> None:
     values: Values = {"controller": {"resources": {"limits": {"memory": limit}}}}
     found = _expression("UsherControllerMemory", values)
     assert (found and int(found.rpartition(" > ")[2])) == wanted
@@ -1037,13 +1037,13 @@ def test_the_alert_about_memory_knows_the_limit(limit: Any, wanted: int | None) 
         ("UsherCertificateAgentAbsent", "usher_certs_not_after_timestamp_seconds"),
     ],
 )
-def test_silence_is_an_alert_of_its_own(alert: str, metric: str) -> None:
+def test_each_component_has_an_alert_for_absent_metrics(alert: str, metric: str) -> None:
     """Where a program tells nothing, none of the alerts about what it tells can fire."""
     found = _expression(alert, {}) or ""
     assert re.search(rf"absent\({metric}{{|sum\({metric}{{.*}}\) or vector\(0\)", found)
 
 
-def test_pods_that_stay_on_failed_nodes_are_an_alert_where_somebody_looks_after_nodes() -> None:
+def test_alert_for_pods_on_failed_nodes_needs_node_health() -> None:
     on: Values = {"controller": {"nodeHealth": {"enabled": True}}}
     found = _expression("UsherNodePodsStay", on) or ""
     assert found.startswith("max(usher_controller_node_health_oldest_request_seconds{")
@@ -1051,7 +1051,7 @@ def test_pods_that_stay_on_failed_nodes_are_an_alert_where_somebody_looks_after_
     assert _expression("UsherNodePodsStay", {}) is None
 
 
-def test_what_others_send_wrongly_is_no_alert() -> None:
+def test_webhook_error_alert_counts_only_5xx() -> None:
     """Scanners and load balancers get 404 and 405, which is nobody's trouble."""
     assert 'errors_total{namespace="usher-system"' in (
         expr := _expression("UsherWebhookErrors", {}) or ""
@@ -1095,7 +1095,7 @@ def test_slow_gate_alert_fires_before_the_gate_gives_up_its_lookups(timeout, thr
     assert float(threshold) < lookup_seconds(timeout)
 
 
-def test_who_has_no_controller_hears_no_alert_about_it() -> None:
+def test_disabled_controller_and_agent_have_no_alerts() -> None:
     found = render(
         {
             "metrics": {"prometheusRule": {"enabled": True}},
@@ -1110,7 +1110,7 @@ def test_who_has_no_controller_hears_no_alert_about_it() -> None:
     assert "usher_webhook_" in expressions
 
 
-def test_the_dashboard_arrives_as_it_is() -> None:
+def test_dashboard_config_map_contains_the_dashboard_unchanged() -> None:
     data = rendered("metrics").one("ConfigMap")["data"]["usher.json"]
     assert json.loads(data) == json.loads((CHART / "files" / "dashboard.json").read_text())
 
@@ -1142,12 +1142,12 @@ def test_notes_say_what_to_do_next(case: str) -> None:
     assert not re.search(r"[ \t]+$|\n\n\n", notes, re.MULTILINE), notes
 
 
-def test_notes_name_the_way_from_audit_to_deny() -> None:
+def test_notes_explain_how_to_switch_from_audit_to_deny() -> None:
     assert "set audit to false" in _notes("audit")
     assert "Guards that deny: condition-finality, controller-fields" in _notes("defaults")
 
 
-def test_notes_ask_for_the_bundle_of_a_secret_of_ones_own() -> None:
+def test_notes_ask_for_the_ca_bundle_with_an_existing_secret() -> None:
     assert "Put the CA of the Secret acme-tls into the caBundle" in _notes("secret")
     assert "caBundle" not in _notes("defaults")
 

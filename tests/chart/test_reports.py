@@ -6,11 +6,11 @@ from tests.chart.rendering import RELEASE, render
 from tests.examples.shell import role_example
 
 
-def test_nothing_is_judged_by_itself_unless_somebody_wants_it() -> None:
+def test_report_cron_job_is_disabled_by_default() -> None:
     assert render({}).all("CronJob") == []
 
 
-def test_it_has_an_account_with_the_rights_of_the_page_and_no_others() -> None:
+def test_report_job_has_exactly_the_documented_permissions() -> None:
     found = render({"reports": {"enabled": True}})
     name = f"{RELEASE}-reports"
     (job,) = found.all("CronJob")
@@ -23,7 +23,7 @@ def test_it_has_an_account_with_the_rights_of_the_page_and_no_others() -> None:
     assert found.one("ClusterRole", name)["rules"] == role["rules"]
 
 
-def test_guards_judge_as_in_the_webhook() -> None:
+def test_report_job_uses_the_webhooks_guard_settings() -> None:
     values = {"reports": {"enabled": True}, "enforce": {"target-exists": "off"}, "audit": True}
     (job,) = render(values).all("CronJob")
     (container,) = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]

@@ -42,7 +42,7 @@ def _policies(step: str) -> set[str]:
     }
 
 
-def test_the_files_are_numbered() -> None:
+def test_rollout_values_files_are_numbered_1_to_5() -> None:
     assert [int(name[0]) for name in _FILES] == [1, 2, 3, 4, 5]
     assert all(name.endswith(".yaml") for name in _FILES)
 

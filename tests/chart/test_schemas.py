@@ -80,7 +80,7 @@ def test_objects_fit_the_schemas_of_kubernetes(case: str, release: str) -> None:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_what_is_not_in_a_schema_is_found(release: str) -> None:
+def test_schema_check_detects_unknown_fields_and_wrong_types(release: str) -> None:
     (deployment,) = rendered("defaults").all("Deployment")
     (container, *_) = deployment["spec"]["template"]["spec"]["containers"]
     wrong = {**container, "resource": {}, "ports": [{"containerPort": "https"}]}
@@ -91,7 +91,7 @@ def test_what_is_not_in_a_schema_is_found(release: str) -> None:
     assert '"https" is not of type "integer"' in found
 
 
-def test_what_is_not_in_a_definition_is_found() -> None:
+def test_schema_check_detects_unknown_fields_of_custom_resources() -> None:
     (monitor,) = rendered("metrics").all("ServiceMonitor")
     broken = {**monitor, "spec": {**monitor["spec"], "endpoint": []}}
     assert "'endpoint' was unexpected" in " ".join(problems(broken, "1.37"))
@@ -186,7 +186,7 @@ def test_api_servers_accept_every_object(
     assert refused == {}
 
 
-def test_api_servers_accept_what_random_values_make(
+def test_api_servers_accept_objects_rendered_from_random_values(
     apply: Callable[[Object], Answer], version: str
 ) -> None:
     dice = random.Random(os.environ["USHER_TEST_SEED"])
@@ -214,7 +214,7 @@ def test_a_pod_that_is_not_restricted_is_refused(api: Api) -> None:
     assert "violates PodSecurity" in _create_pod(api, pod, NAMESPACE).message
 
 
-def test_the_agent_can_write_a_bundle_but_bring_no_configuration_back(
+def test_agent_can_update_a_ca_bundle_but_not_recreate_a_configuration(
     api: Api, plane: ControlPlane
 ) -> None:
     """While Helm deletes, an agent may still run."""

@@ -61,5 +61,5 @@ def test_counters_exist_before_the_first_request():
 
 
 @pytest.mark.parametrize("path", ["/livez", "/readyz", "/metrics"])
-def test_health_routes(site, path):
+def test_released_health_routes_return_200(site, path):
     assert site.health(path).status == 200

@@ -40,7 +40,7 @@ def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return log
 
 
-def test_a_second_request_builds_nothing(calls: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_cached_binary_is_not_rebuilt(calls: Path, capsys: pytest.CaptureFixture[str]) -> None:
     first = binary_path("kubectl")
     assert "building kubectl 1.37.2 (about" in capsys.readouterr().err
     assert binary_path("kubectl") == first
@@ -55,17 +55,17 @@ def test_default_run_refuses_a_compiled_binary_even_from_the_cache(calls, monkey
         binary_path("kubectl")
 
 
-def test_the_version_is_stamped(calls: Path) -> None:
+def test_kubernetes_version_is_stamped_into_the_binary(calls: Path) -> None:
     binary_path("kubectl")
     assert "version.gitVersion=v1.37.2" in calls.read_text()
     assert "version.gitMinor=37" in calls.read_text()
 
 
-def test_programs_have_places_of_their_own(calls: Path) -> None:
+def test_each_program_has_its_own_cache_directory(calls: Path) -> None:
     assert binary_path("kubectl").parent != binary_path("oracle").parent
 
 
-def test_files_of_a_tool_lie_beside_it(
+def test_support_files_of_a_tool_are_copied_beside_its_binary(
     calls: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     tool = BINARIES["karpenter"].tool
@@ -99,7 +99,7 @@ def test_a_failed_build_shows_why_and_leaves_nothing(
     assert binary_path("etcd").read_text() == "program\n"
 
 
-def test_assets_stand_in_where_they_exist(
+def test_binary_in_kubebuilder_assets_is_used_if_present(
     calls: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asset = tmp_path / "etcd"

@@ -71,7 +71,7 @@ def test_kubectl_understands_every_release(controlplane: ControlPlane) -> None:
 
 
 @only_native
-def test_native_mode_serves_and_judges_evictions(controlplane: ControlPlane) -> None:
+def test_native_mode_serves_and_validates_evictions(controlplane: ControlPlane) -> None:
     status, _ = controlplane.request("POST", _EVICTIONS, _eviction("served"))
     assert status == 201
     status, answer = controlplane.request("POST", _EVICTIONS, _eviction("bad", uid="no"))
@@ -79,14 +79,16 @@ def test_native_mode_serves_and_judges_evictions(controlplane: ControlPlane) -> 
     assert [cause["field"] for cause in answer["details"]["causes"]] == ["spec.target.pod.uid"]
 
 
-def test_only_native_mode_serves_the_group(controlplane: ControlPlane) -> None:
+def test_only_native_mode_serves_the_lifecycle_group(controlplane: ControlPlane) -> None:
     status, _ = controlplane.request("GET", _GROUP)
     assert status == (200 if controlplane.mode is Mode.NATIVE else 404)
 
 
 @only_native
 @pytest.mark.parametrize("user", list(IDENTITIES))
-def test_identities_are_who_they_are(user: str, controlplane: ControlPlane) -> None:
+def test_each_identity_authenticates_with_its_user_and_groups(
+    user: str, controlplane: ControlPlane
+) -> None:
     review = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
     status, answer = controlplane.request(
         "POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", review, identity=user

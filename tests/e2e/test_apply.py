@@ -60,7 +60,7 @@ def initialised(cluster: Cluster, namespace: str) -> Object:
     return status
 
 
-def test_two_managers_write_two_halves(
+def test_controller_and_responder_status_applies_are_merged(
     cluster: Cluster, namespace: str, initialised: Object
 ) -> None:
     report = {"name": FIRST, "heartbeatTime": ago(), "message": "failing over"}
@@ -88,7 +88,7 @@ def test_two_managers_write_two_halves(
     assert status["responders"][0] == {**report, "startTime": start}
 
 
-def test_halves_conflict_where_they_overlap(
+def test_applying_a_field_of_the_controller_is_a_conflict(
     cluster: Cluster, namespace: str, initialised: Object
 ) -> None:
     late = {"responders": [{"name": FIRST, "startTime": ago(minutes=1)}]}
@@ -97,7 +97,7 @@ def test_halves_conflict_where_they_overlap(
     assert "startTime" in result.stderr
 
 
-def test_forced_fields_are_judged_like_others(
+def test_force_conflicts_does_not_bypass_validation(
     cluster: Cluster, namespace: str, initialised: Object
 ) -> None:
     late = {"responders": [{"name": FIRST, "startTime": ago(minutes=1)}]}
@@ -106,7 +106,7 @@ def test_forced_fields_are_judged_like_others(
     assert "status.responders[0].startTime: Invalid value" in result.stderr
 
 
-def test_a_responder_that_waits_may_not_apply(
+def test_inactive_responder_may_not_apply_a_status(
     cluster: Cluster, namespace: str, initialised: Object
 ) -> None:
     early = {"responders": [{"name": SECOND, "message": "me first"}]}
@@ -115,7 +115,7 @@ def test_a_responder_that_waits_may_not_apply(
     assert "status.responders" in result.stderr
 
 
-def test_an_item_is_owned_as_natively(
+def test_list_items_have_the_same_field_ownership_as_in_the_native_api(
     cluster: Cluster, namespace: str, initialised: Object
 ) -> None:
     result = cluster.kubectl(namespace, "get", "evictions", "-o", "json", "--show-managed-fields")
@@ -128,7 +128,7 @@ def test_an_item_is_owned_as_natively(
     assert owned["f:responders"][f"k:{key}"] == {".": {}, "f:name": {}, "f:startTime": {}}
 
 
-def test_apply_creates_pods_that_are_judged(cluster: Cluster, namespace: str) -> None:
+def test_pods_created_by_server_side_apply_are_validated(cluster: Cluster, namespace: str) -> None:
     def create(document: Object) -> subprocess.CompletedProcess[str]:
         return cluster.kubectl(namespace, "apply", "--server-side", "-f", "-", document=document)
 
@@ -138,7 +138,7 @@ def test_apply_creates_pods_that_are_judged(cluster: Cluster, namespace: str) ->
     assert "eviction-responders][0].priority: Invalid value: 999" in bad.stderr
 
 
-def test_offline_the_same_comes_of_a_statement(
+def test_offline_apply_gives_the_same_status_as_the_api_server(
     cluster: Cluster, namespace: str, initialised: Object
 ) -> None:
     """What ``usher validate --patch apply`` judges is what an API server would store."""

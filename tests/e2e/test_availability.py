@@ -40,7 +40,9 @@ def test_without_the_webhook_writes_fail_clearly(cluster: Cluster, tmp_path: Pat
         assert cluster.kubectl(namespace, "get", "evictions").returncode == 0
 
 
-def test_with_ignore_writes_pass_and_the_basic_rules_hold(cluster: Cluster, tmp_path: Path) -> None:
+def test_with_failure_policy_ignore_the_crd_rules_still_apply(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     with (
         running_usher(tmp_path) as usher,
         registered(
@@ -89,7 +91,9 @@ def hold_basic_rules(cluster: Cluster, namespace: str) -> None:
     assert "status.conditions" in patch_status(**status)
 
 
-def test_what_only_the_webhook_knows_passes_without_it(cluster: Cluster, tmp_path: Path) -> None:
+def test_webhook_only_rules_are_skipped_while_it_is_down_with_ignore(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     with (
         running_usher(tmp_path) as usher,
         registered(

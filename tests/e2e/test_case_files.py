@@ -36,7 +36,9 @@ possible_only = deselect_if(lambda params: cases.impossible(params["cluster"], p
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
 @pytest.mark.core
 @possible_only
-def test_case(case: Case, cluster: Cluster, namespace: str) -> None:
+def test_each_case_gets_its_expected_verdict_from_the_api_server(
+    case: Case, cluster: Cluster, namespace: str
+) -> None:
     answer = cases.write(cluster, namespace, case)
     cases.check(cluster, case, answer)
 
@@ -59,7 +61,7 @@ def test_kubectl_prints_every_cause(case: Case, cluster: Cluster, namespace: str
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
-def test_verdicts_do_not_depend_on_seconds(case: Case) -> None:
+def test_case_verdicts_tolerate_a_delay_of_seconds(case: Case) -> None:
     # Otherwise the tests above would fail on slow machines.
     request = as_request(case)
     verdicts = [

@@ -28,7 +28,9 @@ def late(seconds: int) -> Change:
 
 
 @pytest.mark.parametrize("ahead", [60, -60, 45, -45, 25 * 60, -25 * 60])
-def test_only_the_api_servers_time_counts(cluster: Cluster, tmp_path: Path, ahead: int) -> None:
+def test_webhook_with_a_wrong_clock_validates_by_api_server_time(
+    cluster: Cluster, tmp_path: Path, ahead: int
+) -> None:
     rbac.grant_everywhere(cluster, WEBHOOK_USER, *rbac.ASK)
     kubeconfig = str(cluster.plane.kubeconfig(WEBHOOK_USER))
     with (

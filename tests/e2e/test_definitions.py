@@ -83,7 +83,7 @@ def dry_runs(cluster: Cluster, cases: Iterable[Case]) -> list[Answer | None]:
 
 
 @pytest.mark.scaled
-def test_every_admitted_vector_is_admitted(bare: Cluster) -> None:
+def test_crds_admit_every_vector_that_the_native_api_admits(bare: Cluster) -> None:
     admitted = [vector for vector in admission_vectors() if vector["want"]["allowed"]]
     chance = random.Random(os.environ["USHER_TEST_SEED"])
     sample = chance.sample(admitted, count(len(admitted), in_ci=500))
@@ -97,7 +97,7 @@ def test_every_admitted_vector_is_admitted(bare: Cluster) -> None:
 
 
 @pytest.mark.exhaustive
-def test_the_definitions_alone_refuse_most_of_what_is_wrong(bare: Cluster) -> None:
+def test_crds_alone_reject_most_invalid_vectors(bare: Cluster) -> None:
     denied = [vector for vector in admission_vectors() if not vector["want"]["allowed"]]
     answers = [answer for answer in dry_runs(bare, denied) if answer is not None]
     codes = {answer.code for answer in answers}
@@ -108,7 +108,7 @@ def test_the_definitions_alone_refuse_most_of_what_is_wrong(bare: Cluster) -> No
 
 
 @pytest.mark.needs_go
-def test_whatever_the_oracle_admits_is_admitted(bare: Cluster, oracle: Oracle) -> None:
+def test_crds_admit_every_random_case_that_the_oracle_admits(bare: Cluster, oracle: Oracle) -> None:
     seed = int(os.environ["USHER_TEST_SEED"])
     print(f"{RANDOM_CASES} random cases, USHER_TEST_SEED={seed}")
     generated = Generator(random.Random(seed)).cases(RANDOM_CASES)

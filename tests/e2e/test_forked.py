@@ -29,7 +29,7 @@ def ended(process: UsherProcess) -> str:
 
 
 @pytest.mark.parametrize("arguments", [("--version",), ("controller", "--nonsense"), _STAYS])
-def test_status_and_words_are_those_of_a_started_one(
+def test_forked_process_has_the_exit_code_and_output_of_a_spawned_one(
     tmp_path: Path, arguments: tuple[str, ...]
 ) -> None:
     started = subprocess.run([*_USHER, *arguments], capture_output=True, text=True, check=False)
@@ -42,7 +42,7 @@ def test_status_and_words_are_those_of_a_started_one(
     assert process.log.read_text().splitlines()[-1] == last
 
 
-def test_what_is_killed_is_gone(tmp_path: Path) -> None:
+def test_stopped_process_is_no_longer_running(tmp_path: Path) -> None:
     process = UsherProcess("usher", tmp_path / "log")
     process.start([*_USHER, *_STAYS], os.environ)
     pid = process.pid

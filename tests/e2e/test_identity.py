@@ -240,7 +240,7 @@ def forbidden(answer: Answer) -> set[str]:
 @every_write_method
 @pytest.mark.parametrize("attack", ATTACKS)
 @native_only
-def test_the_hole(unguarded: Scene, attack: str, method: str) -> None:
+def test_forged_write_is_admitted_without_usher(unguarded: Scene, attack: str, method: str) -> None:
     change, _ = ATTACKS[attack]
     answer = change.write(unguarded, method, INTRUDER)
     assert answer.ok, answer.message
@@ -248,7 +248,7 @@ def test_the_hole(unguarded: Scene, attack: str, method: str) -> None:
 
 @every_write_method
 @pytest.mark.parametrize("attack", ATTACKS)
-def test_the_hole_is_closed(scene: Scene, attack: str, method: str) -> None:
+def test_forged_write_is_denied_with_usher(scene: Scene, attack: str, method: str) -> None:
     change, fields = ATTACKS[attack]
     assert forbidden(change.write(scene, method, INTRUDER)) == fields
 
@@ -260,18 +260,18 @@ def in_another_name(scene: Scene) -> Object:
 
 
 @native_only
-def test_anybody_asks_in_any_name(unguarded: Scene) -> None:
+def test_any_user_can_use_any_requester_name_without_usher(unguarded: Scene) -> None:
     assert unguarded.create(in_another_name(unguarded), INTRUDER).ok
     assert unguarded.delete(unguarded.request, INTRUDER).ok
 
 
-def test_nobody_asks_in_another_s_name(scene: Scene) -> None:
+def test_using_another_requesters_name_is_denied(scene: Scene) -> None:
     fields = forbidden(scene.create(in_another_name(scene), INTRUDER))
     assert fields == {"spec.requester", "spec.target.pod"}
     assert forbidden(scene.delete(scene.request, INTRUDER)) == {"spec.requester"}
 
 
-def test_a_name_alone_is_no_right_to_evict(scene: Scene) -> None:
+def test_requester_permission_does_not_replace_the_permission_to_evict(scene: Scene) -> None:
     document = scene.aimed(request("own"))
     document["spec"]["requester"] = "jane.acme.io/laptop"
     assert forbidden(scene.create(document, INTRUDER)) == {"spec.target.pod"}
@@ -280,7 +280,7 @@ def test_a_name_alone_is_no_right_to_evict(scene: Scene) -> None:
 
 
 @every_write_method
-def test_honest_writers(scene: Scene, method: str) -> None:
+def test_authorized_responder_requester_and_controller_may_write(scene: Scene, method: str) -> None:
     for change, user in ((KEEP, RESPONDER), (WITHDRAW, DRAINER), (FINISH, RESPONDER)):
         answer = change.write(scene, method, user)
         assert answer.ok, answer.message
@@ -301,13 +301,13 @@ def test_honest_writers(scene: Scene, method: str) -> None:
     assert answer.ok, answer.message
 
 
-def test_applying_again_what_is_stored_changes_nothing(scene: Scene) -> None:
+def test_applying_an_unchanged_status_needs_no_responder_permission(scene: Scene) -> None:
     same = Change("Eviction", "status", lambda _: None, lambda status: status)
     answer = same.write(scene, "apply", INTRUDER)
     assert answer.ok, answer.message
 
 
-def test_the_truth_may_be_told(scene: Scene) -> None:
+def test_pod_may_be_reported_as_evicted_only_after_it_is_gone(scene: Scene) -> None:
     assert forbidden(CLAIM.write(scene, "put", CONTROLLER)) == {"status.conditions[0].status"}
     answer = scene.delete({**pod(), "apiVersion": "v1"}, "admin")
     assert answer.ok, answer.message
@@ -315,7 +315,7 @@ def test_the_truth_may_be_told(scene: Scene) -> None:
     assert answer.ok, answer.message
 
 
-def test_a_name_and_a_uid_of_two_pods_open_no_way(scene: Scene) -> None:
+def test_target_with_name_and_uid_of_different_pods_is_denied(scene: Scene) -> None:
     """A right to one pod, the UID of another: to have it evicted, or to have it declared gone."""
     scene.must_create(pod(OTHER))
     crossed = scene.aimed(request("crossed"))
@@ -340,7 +340,7 @@ def test_a_name_and_a_uid_of_two_pods_open_no_way(scene: Scene) -> None:
     assert "'web-0', the name of the pod with this UID" in answer.message
 
 
-def test_nobody_declares_a_pod_gone_that_lives_under_another_name(scene: Scene) -> None:
+def test_live_pod_cannot_be_reported_as_gone_under_a_wrong_name(scene: Scene) -> None:
     document = scene.aimed(eviction("e1"))
     document["spec"]["target"]["pod"]["name"] = "ghost"
     for user in (INTRUDER, CONTROLLER, "admin"):
@@ -372,7 +372,7 @@ HELD: Final[Object] = {"metadata": {"finalizers": ["acme.io/hold"]}}
 
 
 @pytest.mark.parametrize(("body", "fields"), [(OWNED, "ownerReferences"), (HELD, "finalizers")])
-def test_nobody_else_says_when_an_object_is_deleted(
+def test_other_users_cannot_set_owner_references_or_finalizers(
     scene: Scene, body: Object, fields: str
 ) -> None:
     answer = scene.send("merge", scene.request, body, INTRUDER)
@@ -385,7 +385,7 @@ def test_nobody_else_says_when_an_object_is_deleted(
         assert answer.ok, answer.message
 
 
-def test_evictions_come_and_go_with_controllers_only(scene: Scene) -> None:
+def test_only_controllers_may_create_or_delete_evictions(scene: Scene) -> None:
     for user in (INTRUDER, DRAINER, RESPONDER):
         for name in ("mine", "pod-999999999999999999-web-0"):
             answer = scene.create(scene.aimed(eviction(name)), user)
@@ -402,7 +402,7 @@ def test_evictions_come_and_go_with_controllers_only(scene: Scene) -> None:
     assert answer.ok, answer.message
 
 
-def test_requests_come_and_go_with_the_right_names(scene: Scene) -> None:
+def test_authorized_requester_may_create_and_delete_requests(scene: Scene) -> None:
     document = scene.aimed(request("another"))
     del document["metadata"]["name"]
     document["metadata"]["generateName"] = "another-"
@@ -420,7 +420,7 @@ def test_targets_that_do_not_exist_are_warned_about(scene: Scene) -> None:
     assert any("spec.target.pod.name" in warning for warning in answer.warnings)
 
 
-def test_what_has_lost_its_owner_can_be_collected(scene: Scene) -> None:
+def test_garbage_collector_may_delete_and_anyone_may_remove_finalizers(scene: Scene) -> None:
     collector = "system:kube-controller-manager"
     rbac.grant(scene.cluster, scene.namespace, collector, rbac.EDIT)
     document = scene.aimed(request("held", finalizers=["acme.io/hold"]))
@@ -433,7 +433,7 @@ def test_what_has_lost_its_owner_can_be_collected(scene: Scene) -> None:
     assert answer.ok, answer.message
 
 
-def test_kubectl_prints_who_what_and_the_way_out(scene: Scene) -> None:
+def test_kubectl_prints_the_denied_user_and_the_missing_rbac_rule(scene: Scene) -> None:
     changed = scene.stored(scene.eviction)
     changed["status"]["responders"][0]["message"] = "mine"
     result = scene.cluster.plane.kubectl(
@@ -449,7 +449,7 @@ def test_kubectl_prints_who_what_and_the_way_out(scene: Scene) -> None:
     )
 
 
-def test_audit_sees_all_and_stops_nobody(cluster: Cluster, tmp_path: Path) -> None:
+def test_audit_mode_admits_a_forged_write_and_records_it(cluster: Cluster, tmp_path: Path) -> None:
     flags = ("--kubeconfig", str(cluster.plane.kubeconfig(WEBHOOK_USER)))
     audit = ("--enforce", "responder-identity=audit")
     rbac.grant_everywhere(cluster, WEBHOOK_USER, *rbac.ASK)
@@ -490,7 +490,7 @@ def closed() -> Iterator[int]:
 
 @pytest.mark.parametrize("policy", ["Fail", "Ignore"])
 @pytest.mark.parametrize("silence", [deaf, closed])
-def test_in_silence_the_failure_policy_decides(
+def test_failure_policy_decides_when_the_webhooks_lookups_fail(
     cluster: Cluster, tmp_path: Path, policy: str, silence: Callable[[], Iterator[int]]
 ) -> None:
     with silence() as port:  # type: ignore[attr-defined]

@@ -185,7 +185,7 @@ def status(stage: Stage) -> Status:
     return status
 
 
-def test_from_the_request_to_the_end(stage: Stage, status: Status) -> None:
+def test_valid_writes_take_an_eviction_through_all_responders(stage: Stage, status: Status) -> None:
     cast = stage.cast
     stage.request()
 
@@ -222,7 +222,7 @@ def test_from_the_request_to_the_end(stage: Stage, status: Status) -> None:
     assert final["responders"][FIRST_INDEX]["message"] == "failing over"
 
 
-def test_the_request_learns_how_it_ended_and_may_be_repeated(stage: Stage) -> None:
+def test_request_conditions_can_change_repeatedly_before_a_withdrawal(stage: Stage) -> None:
     status = stage.request()
     stage.end_pod()
     for verdict, reason in (("False", "AwaitingEviction"), ("True", "PodDeleted")) * 2:
@@ -235,14 +235,14 @@ def test_the_request_learns_how_it_ended_and_may_be_repeated(stage: Stage) -> No
     assert answer.body["metadata"]["generation"] == 2
 
 
-def test_nobody_overtakes(status: Status) -> None:
+def test_handover_before_the_active_responder_finishes_is_denied(status: Status) -> None:
     answer = status.change(hand_over)
     # What the definitions refuse they refuse at the list.
     assert fields(answer) <= {"status.targetResponders", "status.targetResponders[0].state"}
     assert status.read()["status"]["targetResponders"][0]["state"] == "Active"
 
 
-def test_a_heartbeat_does_not_go_back(stage: Stage, status: Status) -> None:
+def test_heartbeat_that_moves_backward_is_denied(stage: Stage, status: Status) -> None:
     by = stage.cast.first
     status.must_change(
         lambda old: move(old, FIRST_INDEX, "Active", heartbeatTime=ago(seconds=-5)), by
@@ -251,7 +251,7 @@ def test_a_heartbeat_does_not_go_back(stage: Stage, status: Status) -> None:
     assert fields(answer) == {"status.responders[0].heartbeatTime"}
 
 
-def test_a_report_belongs_to_the_active_one(stage: Stage, status: Status) -> None:
+def test_report_of_an_inactive_responder_is_denied(stage: Stage, status: Status) -> None:
     answer = status.change(
         lambda old: move(old, SECOND_INDEX, "Inactive", message="me first"), stage.cast.second
     )
@@ -259,7 +259,7 @@ def test_a_report_belongs_to_the_active_one(stage: Stage, status: Status) -> Non
     assert answer.code == 422
 
 
-def test_a_requester_stays_on_record(stage: Stage, status: Status) -> None:
+def test_removing_a_requester_is_denied_or_warned_about(stage: Stage, status: Status) -> None:
     answer = status.change(lambda old: old.update(requesters=[]))
     if stage.cast.denies:
         assert fields(answer) == {"status.requesters"}
@@ -269,7 +269,7 @@ def test_a_requester_stays_on_record(stage: Stage, status: Status) -> None:
     assert REQUESTER in warning
 
 
-def test_the_end_is_final(status: Status) -> None:
+def test_true_failed_condition_cannot_become_false(status: Status) -> None:
     def cancel(old: Object) -> None:
         move(old, FIRST_INDEX, "Canceled")
         old["conditions"] = [condition("Failed", "True", "CanceledDueToNoRequesters")]
@@ -281,7 +281,7 @@ def test_the_end_is_final(status: Status) -> None:
     assert "status.conditions" in fields(answer)
 
 
-def test_the_end_is_not_blurred(stage: Stage) -> None:
+def test_true_failed_condition_cannot_become_unknown(stage: Stage) -> None:
     status = stage.eviction()
     end = condition("Failed", "True", "EvictionInvalid")
     status.must_change(report_writer({"conditions": [end]}))
@@ -291,7 +291,9 @@ def test_the_end_is_not_blurred(stage: Stage) -> None:
 
 
 @pytest.mark.parametrize(("minutes", "admitted"), [(25, True), (5, False)])
-def test_silence_is_passed_over(minutes: int, *, admitted: bool, stage: Stage) -> None:
+def test_responder_can_be_interrupted_only_after_its_heartbeat_timeout(
+    minutes: int, *, admitted: bool, stage: Stage
+) -> None:
     stored = stage.aimed(
         eviction(namespace=stage.namespace, uid="1", creationTimestamp=ago(hours=1))
     )

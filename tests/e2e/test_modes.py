@@ -87,7 +87,7 @@ _UNSUPPORTED = HTTPStatus.UNSUPPORTED_MEDIA_TYPE
     ],
     ids=lambda value: value.__name__ if callable(value) else "",
 )
-def test_what_clients_notice(
+def test_crd_and_native_mode_differ_as_documented(
     cluster: Cluster,
     namespace: str,
     write: Callable[[Cluster, str], Answer],

@@ -139,7 +139,9 @@ def test_a_new_pod_gets_the_responders_of_policies(mutating: Cluster, namespace:
     assert registered(mutating, namespace, pod()) == wanted
 
 
-def test_a_pod_with_a_generated_name_gets_them_too(mutating: Cluster, namespace: str) -> None:
+def test_pod_with_generate_name_gets_the_responders_of_policies(
+    mutating: Cluster, namespace: str
+) -> None:
     document = pod()
     document["metadata"] = {"generateName": "web-"}
     assert registered(mutating, namespace, document) == [{"name": FIRST, "priority": 10000}]
@@ -154,7 +156,9 @@ def test_a_request_gets_the_uid_of_the_live_pod(mutating: Cluster, namespace: st
     assert answer.body["spec"]["target"]["pod"]["uid"] == created.body["metadata"]["uid"]
 
 
-def test_an_applied_request_gets_it_too_and_keeps_it(mutating: Cluster, namespace: str) -> None:
+def test_server_side_applied_request_gets_and_keeps_the_pod_uid(
+    mutating: Cluster, namespace: str
+) -> None:
     uid = mutating.create(namespace, pod()).body["metadata"]["uid"]
     document = request()
     del document["spec"]["target"]["pod"]["uid"]
@@ -166,7 +170,9 @@ def test_an_applied_request_gets_it_too_and_keeps_it(mutating: Cluster, namespac
         assert answer.body["spec"]["target"]["pod"]["uid"] == uid
 
 
-def test_a_request_for_no_pod_is_refused_as_before(mutating: Cluster, namespace: str) -> None:
+def test_request_without_a_uid_for_a_missing_pod_is_denied(
+    mutating: Cluster, namespace: str
+) -> None:
     document = request()
     del document["spec"]["target"]["pod"]["uid"]
     answer = mutating.create(namespace, document)
@@ -206,7 +212,7 @@ def test_requesters_are_trimmed(
     ],
     ids=str,
 )
-def test_the_definitions_refuse_broken_policies_by_themselves(
+def test_crd_rejects_invalid_policies_without_the_webhook(
     mutating: Cluster, broken: Object
 ) -> None:
     document = {

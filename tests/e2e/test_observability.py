@@ -77,7 +77,7 @@ def test_a_warning_reaches_kubectl_and_the_audit_log(
     eventually(of_the_warning, "the warning is in the audit log")
 
 
-def test_pods_may_warn(cluster: Cluster, namespace: str) -> None:
+def test_kubectl_shows_warnings_about_a_pods_responders(cluster: Cluster, namespace: str) -> None:
     responders = [{"name": f"r{i}.acme.io/x", "priority": 10_000} for i in range(6)]
     document = pod(annotation=json.dumps(responders))
     result = cluster.kubectl(namespace, "create", "-f", "-", document=document)
@@ -104,7 +104,9 @@ def test_a_denial_is_logged(
     assert line["subresource"] == "status"
 
 
-def test_what_a_responder_says_is_in_no_annotation(cluster: Cluster, status_path: str) -> None:
+def test_responder_message_does_not_appear_in_audit_annotations(
+    cluster: Cluster, status_path: str
+) -> None:
     status = finished_at_once()
     status["responders"][0]["message"] = "hunter2"
     body = {"status": status}

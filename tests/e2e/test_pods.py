@@ -21,13 +21,15 @@ def annotated(*responders: Object) -> Object:
     return pod(annotation=json.dumps(responders))
 
 
-def test_a_pod_registers_responders(cluster: Cluster, namespace: str) -> None:
+def test_pod_with_valid_responders_is_admitted_without_warnings(
+    cluster: Cluster, namespace: str
+) -> None:
     answer = cluster.create(namespace, annotated(*RESPONDERS))
     assert answer.ok, answer.message
     assert answer.warnings == ()
 
 
-def test_a_pod_without_responders_is_none_of_our_business(cluster: Cluster, namespace: str) -> None:
+def test_pod_without_responders_is_admitted(cluster: Cluster, namespace: str) -> None:
     assert cluster.create(namespace, pod()).ok
 
 
@@ -49,14 +51,18 @@ def test_the_annotation_is_judged_like_the_field(
     assert answer.causes == causes
 
 
-def test_kubectl_says_what_an_unreadable_annotation_lacks(cluster: Cluster, namespace: str) -> None:
+def test_kubectl_explains_an_unparsable_responder_annotation(
+    cluster: Cluster, namespace: str
+) -> None:
     document = pod(annotation=FIRST)
     result = cluster.kubectl(namespace, "create", "-f", "-", document=document)
     assert f"{ANNOTATION}: Invalid value" in result.stderr
     assert "must be a JSON list" in result.stderr
 
 
-def test_responders_are_fixed_and_the_rest_is_not(cluster: Cluster, namespace: str) -> None:
+def test_responder_annotation_is_immutable_but_labels_are_not(
+    cluster: Cluster, namespace: str
+) -> None:
     assert cluster.create(namespace, annotated(*RESPONDERS)).ok
     path = path_of(pod(), namespace, "web-0")
 
@@ -93,7 +99,9 @@ def test_a_status_write_of_a_pod_may_not_change_its_responders(
 
 
 @native_only
-def test_the_native_field(cluster: Cluster, namespace: str) -> None:
+def test_native_responder_field_is_validated_by_the_api_server(
+    cluster: Cluster, namespace: str
+) -> None:
     answer = cluster.create(namespace, pod(evictionResponders=RESPONDERS))
     assert answer.ok, answer.message
     assert answer.body["spec"]["evictionResponders"] == RESPONDERS

@@ -24,7 +24,9 @@ def names(cluster: Cluster, namespace: str, document: Object) -> list[str]:
 
 
 @pytest.mark.parametrize("document", [eviction(), request()], ids=lambda document: document["kind"])
-def test_create_and_read(cluster: Cluster, namespace: str, document: Object) -> None:
+def test_created_object_has_its_spec_and_an_empty_status(
+    cluster: Cluster, namespace: str, document: Object
+) -> None:
     result = cluster.kubectl(namespace, "create", "-f", "-", "-o", "json", document=document)
     assert result.returncode == 0, result.stderr
     created = json.loads(result.stdout)
@@ -42,7 +44,7 @@ def test_status_is_not_written_on_creation(
     assert answer.body["status"] == {}
 
 
-def test_generate_name(cluster: Cluster, namespace: str) -> None:
+def test_generate_name_creates_distinct_objects(cluster: Cluster, namespace: str) -> None:
     document = request(generateName="drain-")
     del document["metadata"]["name"]
     for _ in range(2):
@@ -53,7 +55,7 @@ def test_generate_name(cluster: Cluster, namespace: str) -> None:
     assert all(name.startswith("drain-") for name in found)
 
 
-def test_generated_names_stand_in_refusals(cluster: Cluster, namespace: str) -> None:
+def test_denial_shows_the_generated_name(cluster: Cluster, namespace: str) -> None:
     document = request(generateName="drain-")
     del document["metadata"]["name"]
     document["spec"]["intent"] = "Perhaps"
@@ -91,7 +93,7 @@ def finished_at_once() -> Object:
     }
 
 
-def test_patches_are_judged_as_what_they_result_in(cluster: Cluster, namespace: str) -> None:
+def test_patch_is_validated_by_the_resulting_object(cluster: Cluster, namespace: str) -> None:
     assert cluster.create(namespace, eviction()).ok
     path = path_of(eviction(), namespace, "pod-1-web-0", "status")
     answer = cluster.api("PATCH", path, {"status": initial_status()}, content_type=MERGE_PATCH)
@@ -116,7 +118,7 @@ def test_patches_are_judged_as_what_they_result_in(cluster: Cluster, namespace: 
     assert answer.causes == {("FieldValueInvalid", "status.observedGeneration")}
 
 
-def test_the_target_stays(cluster: Cluster, namespace: str) -> None:
+def test_target_is_immutable(cluster: Cluster, namespace: str) -> None:
     assert cluster.create(namespace, request()).ok
     other = {"spec": {"target": {"pod": {"name": "web-1"}}}}
     result = cluster.kubectl(
@@ -144,7 +146,7 @@ def test_a_finalizer_can_be_removed(cluster: Cluster, namespace: str, document: 
     assert names(cluster, namespace, document) == []
 
 
-def test_a_broken_stored_object_can_still_go(cluster: Cluster, namespace: str) -> None:
+def test_invalid_stored_object_can_still_be_deleted(cluster: Cluster, namespace: str) -> None:
     stored = eviction(namespace=namespace, uid="1", creationTimestamp=ago(hours=1))
     stored["metadata"] |= {"finalizers": [FINALIZER], "deletionTimestamp": ago(minutes=1)}
     stored["metadata"]["deletionGracePeriodSeconds"] = 0
@@ -164,7 +166,7 @@ def test_a_broken_stored_object_can_still_go(cluster: Cluster, namespace: str) -
     assert names(cluster, namespace, stored) == []
 
 
-def test_deletion_of_one_and_of_all(cluster: Cluster, namespace: str) -> None:
+def test_delete_and_delete_collection_are_admitted(cluster: Cluster, namespace: str) -> None:
     for name in ("a", "b", "c"):
         assert cluster.create(namespace, request(name)).ok
     result = cluster.kubectl(namespace, "delete", "evictionrequests", "a")
@@ -174,7 +176,9 @@ def test_deletion_of_one_and_of_all(cluster: Cluster, namespace: str) -> None:
     assert names(cluster, namespace, request()) == []
 
 
-def test_columns_tell_who_acts(cluster: Cluster, namespace: str) -> None:
+def test_kubectl_get_shows_the_target_and_active_responder(
+    cluster: Cluster, namespace: str
+) -> None:
     assert cluster.create(namespace, eviction()).ok
     path = path_of(eviction(), namespace, "pod-1-web-0", "status")
     status = {"status": initial_status()}
@@ -184,7 +188,7 @@ def test_columns_tell_who_acts(cluster: Cluster, namespace: str) -> None:
     assert {"web-0", FIRST} <= set(row.split())
 
 
-def test_fields_are_explained(cluster: Cluster, namespace: str) -> None:
+def test_kubectl_explain_describes_the_fields(cluster: Cluster, namespace: str) -> None:
     result = cluster.kubectl(
         namespace,
         *("explain", "evictions.status.responders", "--api-version=lifecycle.k8s.io/v1alpha1"),
@@ -227,7 +231,9 @@ def test_the_webhook_is_named_in_its_refusals(cluster: Cluster, namespace: str) 
     ],
     ids=json.dumps,
 )
-def test_what_nobody_can_read_is_refused(cluster: Cluster, namespace: str, status: Object) -> None:
+def test_undecodable_status_is_rejected_before_the_webhook(
+    cluster: Cluster, namespace: str, status: Object
+) -> None:
     # If the API server let it through, the webhook would answer that it can't judge: a failure.
     assert cluster.create(namespace, eviction()).ok
     path = path_of(eviction(), namespace, "pod-1-web-0")

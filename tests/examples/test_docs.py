@@ -39,12 +39,12 @@ def _offline() -> list[str]:
 
 
 @pytest.mark.parametrize("script", _offline(), ids=lambda script: script.split()[0])
-def test_offline_commands(tmp_path: Path, script: str) -> None:
+def test_documented_offline_commands_succeed(tmp_path: Path, script: str) -> None:
     run = _shell(script, tmp_path)
     assert run.returncode == 0, run.stdout + run.stderr
 
 
-def test_the_refused_report(tmp_path: Path) -> None:
+def test_documented_report_is_denied_five_minutes_later(tmp_path: Path) -> None:
     script = next(block for block in _offline() if "changed.yaml" in block)
     run = _shell(script.replace("--now 2026-07-01T12:02", "--now 2026-07-01T12:07"), tmp_path)
     assert run.returncode == 1, run.stderr
@@ -100,7 +100,7 @@ REFUSALS: Final[dict[str, Callable[[Document], None]]] = {
 
 
 @pytest.mark.parametrize("text", REFUSALS)
-def test_refusals(usher: Usher, text: str) -> None:
+def test_documented_denial_messages_match_the_output(usher: Usher, text: str) -> None:
     stored = yaml.load(_yaml_block("# stored.yaml"), Loader=yaml.BaseLoader)
     for responder in stored["status"]["targetResponders"]:
         responder["priority"] = int(responder["priority"])
@@ -116,7 +116,7 @@ def test_refusals(usher: Usher, text: str) -> None:
     assert text.replace("imperative-eviction.k8s.io/evictor", "db.acme.io/failover") in PAGE
 
 
-def test_every_refusal_of_the_page_is_tried() -> None:
+def test_every_documented_denial_has_a_test_case() -> None:
     rows = re.findall(r"^\| `(.+?)` \|", PAGE.partition("| Error |")[2], re.MULTILINE)
     told = [row for row in rows if "may not respond as" not in row]  # in test_e2e_responder.py
     assert len(told) == len(REFUSALS)

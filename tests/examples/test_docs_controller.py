@@ -19,7 +19,7 @@ def rights() -> list[Object]:
     return list(yaml.safe_load_all(role_example("controller")))
 
 
-def test_rights() -> None:
+def test_documented_rbac_rules_match_the_controllers_permissions() -> None:
     assert _rules(rights()) == sorted([*PERMISSIONS, *UPSTREAM_PROBE], key=str)
 
 
@@ -28,7 +28,7 @@ def _rules(documents: Iterable[Object]) -> list[Object]:
     return sorted(rules, key=str)
 
 
-def test_the_plan(tmp_path: Path) -> None:
+def test_documented_plan_command_creates_an_eviction(tmp_path: Path) -> None:
     (script,) = blocks(PAGE, "sh")
     (tmp_path / "examples").symlink_to(ROOT / "examples")
     run = run_shell(script, tmp_path)

@@ -41,7 +41,7 @@ def user(cluster: Cluster) -> str:
     return ACCOUNT
 
 
-def test_first_steps_with_a_controller_of_these_rights(
+def test_first_request_succeeds_with_the_documented_controller_permissions(
     cluster: Cluster, user: str, tmp_path: Path
 ) -> None:
     with running(

@@ -16,7 +16,7 @@ SECOND = "mesh.example.com/drain"
 EVICTION = "pod-1-db-0"
 
 
-def test_from_the_manifests_to_the_end(database: Database) -> None:
+def test_example_manifests_lead_to_a_completed_eviction(database: Database) -> None:
     for document in documents("responder.yaml"):
         database.apply(document)
     mode = "native" if database.cluster.is_native else "crd"
@@ -36,7 +36,7 @@ def test_from_the_manifests_to_the_end(database: Database) -> None:
     assert entry["startTime"] <= entry["completionTime"]
 
 
-def test_life_and_estimate_are_told_while_it_lasts(database: Database) -> None:
+def test_heartbeats_and_estimate_are_reported_while_the_command_runs(database: Database) -> None:
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, database.script_that_waits("echo 40 percent")):
         eventually(lambda: "heartbeatTime" in database.entry(EVICTION), "it shows life")
@@ -50,7 +50,7 @@ def test_life_and_estimate_are_told_while_it_lasts(database: Database) -> None:
     assert "expectedCompletionTime" not in entry
 
 
-def test_two_in_order_of_priority(database: Database) -> None:
+def test_two_responders_run_in_priority_order(database: Database) -> None:
     with (
         responding(database, database.script("echo second >> order"), name=SECOND),
         responding(database, database.script("sleep 1; echo first >> order")),
@@ -61,7 +61,7 @@ def test_two_in_order_of_priority(database: Database) -> None:
     assert (database.folder / "order").read_text().split() == ["first", "second"]
 
 
-def test_killed_half_way_and_started_again(database: Database) -> None:
+def test_killed_responder_resumes_its_turn_after_a_restart(database: Database) -> None:
     drain = database.script_that_waits("echo begun >> attempts")
     database.request(database.create_pod("db-0", NAME), "drain")
     first = Responder(database, drain)
@@ -81,7 +81,7 @@ def test_killed_half_way_and_started_again(database: Database) -> None:
     assert (database.folder / "attempts").read_text().split() == ["begun", "begun"]
 
 
-def test_failures_are_told_and_tried_again(database: Database) -> None:
+def test_failed_command_is_reported_and_retried(database: Database) -> None:
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, database.script("test -e go-on || { echo no standby; exit 3; }")):
 
@@ -97,7 +97,7 @@ def test_failures_are_told_and_tried_again(database: Database) -> None:
     assert database.entry(EVICTION)["message"] == "Drained: done"
 
 
-def test_gives_up_and_hands_over(database: Database) -> None:
+def test_responder_with_hand_over_completes_its_turn_when_it_gives_up(database: Database) -> None:
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, "false", "--patience", "1", "--hand-over"):
         ended = database.wait_for_reason("evictions", EVICTION, "PodDeleted")
@@ -105,7 +105,7 @@ def test_gives_up_and_hands_over(database: Database) -> None:
     assert database.entry(EVICTION)["message"].startswith("Gave up: ")
 
 
-def test_gives_up_and_is_passed_over(database: Database) -> None:
+def test_responder_without_hand_over_times_out_after_it_gives_up(database: Database) -> None:
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, "false", "--patience", "1"):
 
@@ -142,7 +142,7 @@ def test_stops_when_the_request_is_withdrawn(database: Database) -> None:
     assert database.entry("pod-2-db-0")["message"] == "Drained: done"
 
 
-def test_ends_in_good_order(database: Database) -> None:
+def test_sigterm_stops_the_command_without_completing_the_turn(database: Database) -> None:
     drain = database.script_that_waits("trap 'touch undone; exit 1' TERM; touch begun")
     database.request(database.create_pod("db-0", NAME), "drain")
     responder = Responder(database, drain)
@@ -158,7 +158,7 @@ def test_ends_in_good_order(database: Database) -> None:
     assert "completionTime" not in database.entry(EVICTION)
 
 
-def test_api_server_restarts(database: Database) -> None:
+def test_responder_completes_across_an_api_server_restart(database: Database) -> None:
     cluster = database.cluster
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, database.script_that_waits()) as responder:
@@ -172,7 +172,7 @@ def test_api_server_restarts(database: Database) -> None:
     assert states(ended) == {NAME: "Completed", EVICTOR: "Completed"}
 
 
-def test_a_report_about_what_has_changed_is_a_conflict(database: Database) -> None:
+def test_report_with_a_stale_resource_version_is_a_conflict(database: Database) -> None:
     """Why a report carries the resource version; custom resources take any UID."""
     database.request(database.create_pod("db-0", NAME), "drain")
     found = database.wait_for("evictions", EVICTION, lambda e: states(e).get(NAME) == "Active")
@@ -190,7 +190,7 @@ def test_a_report_about_what_has_changed_is_a_conflict(database: Database) -> No
     assert "message" not in database.entry(EVICTION)
 
 
-def test_who_may_not_respond_is_refused(database: Database) -> None:
+def test_report_without_the_respond_permission_is_denied(database: Database) -> None:
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, "true", rights=SECOND) as responder:
         refusal = f"may not respond as '{NAME}' in namespace '{database.namespace}'"

@@ -36,7 +36,7 @@ async def _taken(example: Responder) -> FakeEviction:
     return eviction
 
 
-async def test_the_commands_last_words_are_the_message() -> None:
+async def test_last_output_line_of_the_command_becomes_the_message() -> None:
     eviction = await _taken(_example("echo failed over"))
     assert (eviction.outcome, eviction.messages[-1]) == ("completed", "Drained: failed over")
 
@@ -56,7 +56,7 @@ async def test_command_runs_without_permission_to_get_pods(monkeypatch) -> None:
 
 
 @pytest.mark.parametrize(("hand_over", "outcome"), [(True, "given up"), (False, "failed")])
-async def test_too_late_is_told_and_nothing_is_run(
+async def test_command_is_not_run_once_patience_has_expired(
     tmp_path: Path, *, hand_over: bool, outcome: str
 ) -> None:
     eviction = await _taken(_example(f"touch {tmp_path}/run", patience=-1, hand_over=hand_over))
@@ -89,7 +89,7 @@ async def test_a_command_that_does_not_stop_is_killed(
         (["--kubeconfig", "missing"], "no usable configuration"),
     ],
 )
-def test_bad_usage(
+def test_bad_arguments_exit_with_a_message(
     flags: list[str],
     message: str,
     monkeypatch: pytest.MonkeyPatch,
@@ -111,7 +111,7 @@ def test_help_has_an_example(
     assert "Example: responder.py --name db.acme.io/failover" in capsys.readouterr().out
 
 
-def test_the_manifests_name_one_responder() -> None:
+def test_example_manifests_use_the_same_responder_name() -> None:
     account, role, *_, deployment = documents("responder.yaml")
     flags = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
     assert f"--name={NAME}" in flags

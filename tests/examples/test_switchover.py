@@ -41,7 +41,9 @@ async def test_a_replica_leaves_at_once(primary: Path) -> None:
     assert _content(primary) == "db-0"
 
 
-async def test_nobody_to_take_over_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_missing_switchover_candidate_fails_with_a_message(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setenv("SWITCH_OVER", "false")
     assert await _last_words("db-0") == ("failed", "Failed: no other replica could take over")
 
@@ -60,7 +62,7 @@ async def test_switchover_without_effect_fails_so_that_it_is_retried(monkeypatch
     assert (await _last_words("db-0"))[0] == "failed"
 
 
-async def test_command_ends_with_the_turn(monkeypatch, tmp_path):
+async def test_command_is_killed_when_the_turn_ends(monkeypatch, tmp_path):
     pid = tmp_path / "pid"
     monkeypatch.setenv("SWITCH_OVER", f"echo $$ > {pid}.new; mv {pid}.new {pid}; sleep 60")
     turn = asyncio.create_task(_last_words("db-0"))

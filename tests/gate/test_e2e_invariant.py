@@ -56,7 +56,7 @@ def test_one_drain_evicts_a_statefulset_pod_once(cluster, tmp_path):
     assert compare(cluster, scenario) == 1
 
 
-def test_two_drains_at_once_under_a_pdb(cluster, tmp_path):
+def test_two_concurrent_drains_evict_a_held_pod_once(cluster, tmp_path):
     def scenario(db):
         db.deploy(maxUnavailable=1, unhealthyPodEvictionPolicy="AlwaysAllow")
         drains = [KubectlDrain(db, tmp_path) for _ in range(2)]
@@ -125,7 +125,7 @@ def test_lone_primary_under_a_closed_pdb_gets_its_turn(cluster, tmp_path):
     assert compare(cluster, scenario) == 1
 
 
-def test_grace_period_of_the_caller_arrives(cluster, tmp_path):
+def test_callers_grace_period_is_applied_to_the_pod(cluster, tmp_path):
     def scenario(db):
         db.deploy(stop="inf")
         drain = KubectlDrain(db, tmp_path, "--grace-period=600")

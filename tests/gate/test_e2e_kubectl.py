@@ -19,7 +19,7 @@ __all__ = ["bed", "cluster", "controller", "node"]
 pytestmark = pytest.mark.e2e
 
 
-def test_pods_go_after_their_responders(node: Node, tmp_path: Path) -> None:
+def test_pods_are_evicted_after_their_responders_finish(node: Node, tmp_path: Path) -> None:
     node.fill(plain=20, guarded=10)
     drain = KubectlDrain(node, tmp_path)
     # Whoever drains can read whom the node waits for.
@@ -31,7 +31,7 @@ def test_pods_go_after_their_responders(node: Node, tmp_path: Path) -> None:
     assert len(node.list("evictionrequests")) == 10
 
 
-def test_the_transcript_of_the_page_is_what_is_printed(node: Node, tmp_path: Path) -> None:
+def test_documented_transcript_matches_kubectls_output(node: Node, tmp_path: Path) -> None:
     node.run_pod("web-0")
     node.run_pod("db-0", FIRST)
     drain = KubectlDrain(node, tmp_path)
@@ -52,7 +52,7 @@ def _timeless(line: str) -> str:
     return re.sub(r"\b(\d+[dhms])+\b", "…", line)
 
 
-def test_a_namesake_is_another_pod(node: Node) -> None:
+def test_recreated_pod_with_the_same_name_gets_its_own_request(node: Node) -> None:
     """A StatefulSet makes pods of the same name again."""
     old = node.run_pod("db-0", FIRST)
     assert node.evict("db-0").code == 429
@@ -70,7 +70,7 @@ def test_a_namesake_is_another_pod(node: Node) -> None:
     node.wait_for_turn("db-0", number=2)
 
 
-def test_another_pod_is_meant(node: Node) -> None:
+def test_eviction_with_another_pods_uid_gets_409_and_starts_nothing(node: Node) -> None:
     node.run_pod("db-0", FIRST)
     other = node.run_pod("db-1")["metadata"]["uid"]
     answer = node.evict("db-0", preconditions={"uid": other})
@@ -91,7 +91,7 @@ def test_dry_runs_write_nothing(node: Node, tmp_path: Path) -> None:
     assert len(node.list("pods")) == 2
 
 
-def test_who_deletes_waits_for_nobody(node: Node, tmp_path: Path) -> None:
+def test_drain_with_disable_eviction_bypasses_the_gate(node: Node, tmp_path: Path) -> None:
     node.fill(plain=1, guarded=1)
     KubectlDrain(node, tmp_path, "--disable-eviction").wait()
     assert node.list("pods") == node.list("evictionrequests") == []

@@ -20,7 +20,7 @@ def node(cluster: Cluster) -> Node:
     return Node(cluster)
 
 
-def test_without_the_webhook_drains_go_as_ever(
+def test_drain_is_not_held_while_the_webhook_is_down(
     node: Node, webhook: Webhook, tmp_path: Path
 ) -> None:
     node.fill(plain=2, guarded=2)
@@ -32,7 +32,7 @@ def test_without_the_webhook_drains_go_as_ever(
         node.check_order()
 
 
-def test_without_the_controller_pods_wait(node: Node, tmp_path: Path) -> None:
+def test_pods_with_responders_wait_while_the_controller_is_down(node: Node, tmp_path: Path) -> None:
     node.fill(plain=2, guarded=2)
     drain = KubectlDrain(node, tmp_path)
     eventually(lambda: drain.count("responders to start") >= 2, "both pods wait")
@@ -63,7 +63,7 @@ def test_while_the_controller_is_paused_pods_wait(node: Node, tmp_path: Path) ->
     node.check_order()
 
 
-def test_a_drain_that_is_given_up_is_taken_back(node: Node, tmp_path: Path) -> None:
+def test_abandoned_drain_is_withdrawn_and_can_be_started_again(node: Node, tmp_path: Path) -> None:
     pod = node.run_pod("db-0", FIRST, SECOND)
     drain = KubectlDrain(node, tmp_path)
     with controlled(node.cluster, tmp_path / "controller"):

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.e2e
 
 
 @pytest.mark.parametrize("tool", [ClusterAutoscaler, Karpenter])
-def test_pods_go_after_their_responders(
+def test_pods_are_evicted_after_their_responders_finish(
     node: Node, tool: type[ClusterAutoscaler | Karpenter]
 ) -> None:
     node.fill(plain=20, guarded=10)
@@ -28,7 +28,7 @@ def test_pods_go_after_their_responders(
     node.check_order()
 
 
-def test_responders_outlast_the_autoscaler(node: Node) -> None:
+def test_responders_finish_after_the_autoscaler_gives_up_and_its_retry_evicts(node: Node) -> None:
     """It gives up after 2 minutes, and evicts the pods at once when it comes back."""
     node.fill(plain=0, guarded=2)
     assert not ClusterAutoscaler(node).ask()

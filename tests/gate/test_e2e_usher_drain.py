@@ -33,7 +33,7 @@ def _finish(node: Node, terminal: Terminal) -> None:
     assert terminal.end() == 0, terminal.text
 
 
-def test_pods_go_after_their_responders(node: Node) -> None:
+def test_pods_are_evicted_after_their_responders_finish(node: Node) -> None:
     node.fill(plain=20, guarded=10)
     with _draining(node) as terminal:
         terminal.wait_for("20 of 30 pods are gone")
@@ -43,7 +43,9 @@ def test_pods_go_after_their_responders(node: Node) -> None:
     node.check_order()
 
 
-def test_two_ask_for_the_same_pods(node: Node, tmp_path: Path) -> None:
+def test_usher_drain_and_kubectl_drain_share_one_eviction_per_pod(
+    node: Node, tmp_path: Path
+) -> None:
     """Nobody has to respond twice."""
     node.fill(plain=0, guarded=3)
     kubectl = KubectlDrain(node, tmp_path)
@@ -56,7 +58,7 @@ def test_two_ask_for_the_same_pods(node: Node, tmp_path: Path) -> None:
     assert len(node.list("evictions")) == 3
 
 
-def test_one_of_two_gives_up(node: Node, tmp_path: Path) -> None:
+def test_eviction_continues_when_one_of_two_drains_gives_up(node: Node, tmp_path: Path) -> None:
     """What the other one has asked for stands, and responders don't notice."""
     pod = node.create_pod("db-0", FIRST, SECOND, node=node.name)
     kubectl = KubectlDrain(node, tmp_path)

@@ -44,7 +44,7 @@ def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
 
 
 @pytest.mark.parametrize("seed", CLOCK_SEEDS)
-def test_pods_leave_when_the_rule_says(seed):
+def test_holds_end_when_the_documented_clock_rule_says(seed):
     assert hold_clock_model.violations(seed) == []
 
 

@@ -77,7 +77,7 @@ def requests_per_pod(deployments):
     return {kind: count / (deployments + 1) for kind, count in kinds.most_common()}
 
 
-def test_events_tell_the_story_of_a_replaced_pod_once():
+def test_replaced_pod_gets_each_event_once():
     events = filter(None, (each.event for each in drain(single("web"))))
     assert [(each["involvedObject"]["kind"], each["reason"]) for each in events] == [
         ("Pod", "EvictionHeld"),

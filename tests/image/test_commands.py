@@ -104,7 +104,7 @@ def image(tmp_path_factory: pytest.TempPathFactory, sources: Path) -> Image:
     return image
 
 
-def test_no_tools_are_left(image: Image) -> None:
+def test_image_contains_no_build_or_test_tools(image: Image) -> None:
     programs = {path.name for path in (image.tree / "bin").iterdir() if path.is_file()}
     assert {name for name in programs if not name.startswith("python")} == {"usher"}
     site = next(image.tree.glob("lib/python3*/site-packages"))
@@ -112,19 +112,19 @@ def test_no_tools_are_left(image: Image) -> None:
         assert not (site / tool).exists()
 
 
-def test_every_file_has_the_time_that_was_asked_for(image: Image) -> None:
+def test_every_file_has_the_source_date_epoch_as_mtime(image: Image) -> None:
     times = {path.lstat().st_mtime for path in image.tree.rglob("*")}
     assert times == {_EPOCH}
 
 
-def test_nothing_is_compiled_when_it_is_used(image: Image) -> None:
+def test_every_module_is_precompiled(image: Image) -> None:
     for module in image.tree.rglob("site-packages/**/*.py"):
         cached = module.parent / "__pycache__" / f"{module.stem}.{sys.implementation.cache_tag}.pyc"
         assert cached.exists(), module
 
 
 @pytest.mark.exhaustive
-def test_the_same_sources_make_the_same_bytes(image: Image) -> None:
+def test_build_is_reproducible(image: Image) -> None:
     before = _bytes(image.tree)
     image.root.rename(image.root.with_name("first"))
     try:

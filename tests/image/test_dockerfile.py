@@ -55,12 +55,12 @@ def test_there_is_no_healthcheck() -> None:
     assert not FINAL.all("HEALTHCHECK")
 
 
-def test_ports_are_those_of_the_programs() -> None:
+def test_webhook_and_health_ports_are_exposed() -> None:
     exposed = {int(port) for port in FINAL.one("EXPOSE").words}
     assert {WebhookSettings.port, WebhookSettings.health_port} < exposed
 
 
-def test_labels_and_version() -> None:
+def test_oci_labels_match_the_project_metadata() -> None:
     labels = dict(word.split("=", 1) for word in FINAL.one("LABEL").words)
     assert labels["org.opencontainers.image.title"] == "usher"
     assert labels["org.opencontainers.image.description"] == PROJECT["project"]["description"]
@@ -68,7 +68,7 @@ def test_labels_and_version() -> None:
     assert labels["org.opencontainers.image.base.name"] == FINAL.base.partition("@")[0]
 
 
-def test_every_package_is_copied_and_let_through() -> None:
+def test_every_package_is_copied_and_allowed_by_dockerignore() -> None:
     copied = [source for copy in BUILD.all("COPY") for source in copy.words[:-1]]
     assert {package.partition("/")[0] for package in PACKAGES} < set(copied)
     assert all((ROOT / source).exists() for source in copied)
@@ -76,7 +76,7 @@ def test_every_package_is_copied_and_let_through() -> None:
     assert {f"!{source}" for source in copied} == {line for line in IGNORED if line[0] == "!"}
 
 
-def test_everything_is_installed_by_hash_or_is_ours() -> None:
+def test_every_dependency_is_installed_by_hash() -> None:
     installs = [
         step
         for run in BUILD.all("RUN")
@@ -103,7 +103,7 @@ def _imported() -> set[str]:
 
 
 @pytest.mark.slow
-def test_what_the_program_imports_is_installed_at_run_time() -> None:
+def test_every_imported_package_is_in_the_runtime_requirements() -> None:
     text = (ROOT / "requirements" / "runtime.txt").read_text()
     locked = {name.lower() for name in re.findall(r"^([\w.-]+)==", text, re.MULTILINE)}
     providers = packages_distributions()

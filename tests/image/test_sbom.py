@@ -31,12 +31,12 @@ def bill(tmp_path_factory: pytest.TempPathFactory) -> Any:
     return json.loads(path.read_bytes())
 
 
-def test_it_names_every_package_in_its_version(bill: Any) -> None:
+def test_sbom_lists_every_locked_package_and_version(bill: Any) -> None:
     named = {(each["name"], each["version"]) for each in bill["components"]}
     assert named == set(re.findall(r"^([\w.-]+)==([\w.+!-]+)", LOCKED, re.MULTILINE))
 
 
-def test_it_has_every_hash(bill: Any) -> None:
+def test_sbom_lists_every_locked_hash(bill: Any) -> None:
     hashes = {
         digest["content"]
         for each in bill["components"]
@@ -46,7 +46,7 @@ def test_it_has_every_hash(bill: Any) -> None:
     assert hashes == set(re.findall(r"sha256:([0-9a-f]{64})", LOCKED))
 
 
-def test_it_is_about_usher_and_the_same_each_time(bill: Any) -> None:
+def test_sbom_describes_usher_and_has_no_timestamp_or_serial_number(bill: Any) -> None:
     assert bill["bomFormat"] == "CycloneDX"
     assert bill["metadata"]["component"]["name"] == "kube-usher"
     assert "serialNumber" not in bill

@@ -142,7 +142,7 @@ def _example_responder(command):
     return [*others, deployment]
 
 
-def test_drain_of_the_node_that_runs_both_leaders_and_every_kind_of_workload(cluster, release):
+def test_node_with_both_leaders_and_every_kind_of_workload_is_drained(cluster, release):
     release.use("sidecar")
     usher = cluster.leader(SYSTEM, "usher-controller")
     node = usher["spec"]["nodeName"]

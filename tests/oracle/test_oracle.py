@@ -51,7 +51,7 @@ def _fields(answer: dict[str, Any]) -> list[str]:
     return [cause["field"] for cause in answer.get("causes", [])]
 
 
-def test_answers_come_in_order_whatever_their_number(oracle: Oracle) -> None:
+def test_large_batch_is_answered_in_order(oracle: Oracle) -> None:
     # Enough to fill both pipes several times over.
     cases = [_case("Eviction", _eviction(uid=_UID if i % 3 else "no")) for i in range(9000)]
     allowed = [answer["allowed"] for answer in oracle.ask(cases)]
@@ -66,7 +66,7 @@ def test_refusals_carry_all_causes(oracle: Oracle) -> None:
     assert sorted(_fields(answer)) == ["spec.target.pod.name", "spec.target.pod.uid"]
 
 
-def test_a_crash_of_the_reference_is_told_apart(oracle: Oracle) -> None:
+def test_panic_in_upstream_validation_is_reported_and_survived(oracle: Oracle) -> None:
     def renamed(second: str) -> dict[str, Any]:
         states = [("acme.io/a", 3000, "Active"), (second, 2000, "Inactive")]
         return _eviction(
@@ -95,7 +95,7 @@ def test_a_crash_of_the_reference_is_told_apart(oracle: Oracle) -> None:
         ({"kind": "Pod"}, "now: missing"),
     ],
 )
-def test_bad_questions_are_errors(oracle: Oracle, case: dict[str, Any], error: str) -> None:
+def test_malformed_case_returns_an_error(oracle: Oracle, case: dict[str, Any], error: str) -> None:
     (answer,) = oracle.ask([case])
     assert answer["error"].startswith(error)
 
@@ -116,19 +116,19 @@ def test_bad_questions_are_errors(oracle: Oracle, case: dict[str, Any], error: s
         (_pod(nodeName="node"), _pod(), []),
     ],
 )
-def test_of_a_pod_only_the_responders_are_judged(
+def test_only_the_responders_of_a_pod_are_validated(
     oracle: Oracle, new: dict[str, Any], old: dict[str, Any] | None, fields: list[str]
 ) -> None:
     (answer,) = oracle.ask([_case("Pod", new, old)])
     assert (answer["allowed"], _fields(answer)) == (not fields, fields)
 
 
-def test_a_stopped_oracle_says_so() -> None:
+def test_stopped_oracle_raises_an_error() -> None:
     with pytest.raises(OracleError, match="not running"):
         Oracle().ask([])
 
 
-def test_vectors_are_answered_exactly(oracle: Oracle) -> None:
+def test_oracle_reproduces_the_recorded_vectors(oracle: Oracle) -> None:
     if not _VECTORS.exists():
         skip_or_fail("tests/vectors is not in this checkout")
     with gzip.open(_VECTORS, "rt") as lines:

@@ -212,5 +212,5 @@ def outcomes(cluster, tmp_path_factory):
 
 
 @pytest.mark.parametrize("scene", SCENES)
-def test_scene(outcomes, scene):
+def test_troubled_drain_scenario_ends_as_expected(outcomes, scene):
     outcomes[scene].result()

@@ -44,13 +44,13 @@ DOCUMENTS = st.recursive(
 
 
 @given(st.binary(max_size=200))
-def test_any_bytes(data: bytes) -> None:
+def test_random_bytes_load_or_raise_decode_error(data: bytes) -> None:
     with suppress(DecodeError):  # any other exception is a fault
         load(data)
 
 
 @given(JSON)
-def test_what_python_writes_is_read_back_without_its_nulls(value: Any) -> None:
+def test_json_round_trips_without_its_nulls(value: Any) -> None:
     def has_huge(item: Any) -> bool:
         if isinstance(item, dict | list):
             return any(map(has_huge, item.values() if isinstance(item, dict) else item))
@@ -70,7 +70,9 @@ def test_what_python_writes_is_read_back_without_its_nulls(value: Any) -> None:
 
 
 @given(st.sampled_from(sorted(KIND_SCHEMAS)), DOCUMENTS)
-def test_any_document(kind: tuple[str, str, str], document: dict[str, Any]) -> None:
+def test_random_document_decodes_or_raises_decode_error(
+    kind: tuple[str, str, str], document: dict[str, Any]
+) -> None:
     shape = KIND_SCHEMAS[kind]
     with suppress(DecodeError):  # any other exception is a fault
         decode_object(shape, document)
@@ -78,7 +80,7 @@ def test_any_document(kind: tuple[str, str, str], document: dict[str, Any]) -> N
 
 
 @given(JSON)
-def test_any_annotation(value: Any) -> None:
+def test_random_annotation_decodes_or_raises_decode_error(value: Any) -> None:
     with suppress(DecodeError):  # any other exception is a fault
         decode_responders(json.dumps(value))
 

@@ -118,7 +118,7 @@ def places(violations: tuple[Violation, ...]) -> set[tuple[str, str]]:
 
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
-def test_what_is_asked_is_what_has_to_be_known(
+def test_guards_declare_exactly_the_lookups_they_need(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
     for inquiry in inquiries(chance, user, policy):
@@ -135,7 +135,7 @@ def test_what_is_asked_is_what_has_to_be_known(
 
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
-def test_only_what_a_denying_guard_asks_must_be_had(
+def test_only_lookups_of_denying_guards_are_required(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
     for inquiry in inquiries(chance, user, policy):
@@ -146,7 +146,7 @@ def test_only_what_a_denying_guard_asks_must_be_had(
 
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
-def test_a_permission_more_refuses_nothing(
+def test_additional_permission_never_causes_a_denial(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
     for inquiry in inquiries(chance, user, policy):
@@ -172,7 +172,7 @@ def test_no_identity_guard_refuses_a_superuser(
 
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
-def test_no_guard_denies_those_who_break_the_glass(
+def test_no_guard_denies_a_break_glass_user(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
     member = user._replace(groups=(*user.groups, ONCALL))

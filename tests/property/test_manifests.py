@@ -89,7 +89,7 @@ _TERMS: Final = st.builds(
 @settings(max_examples=1000)
 @given(_NAMES, _CONTENT, _TERMS)
 @pytest.mark.slow
-def test_every_object_has_a_report(
+def test_random_manifest_is_validated_without_a_crash(
     name: tuple[str, str], content: Any, terms: ValidationSettings
 ) -> None:
     api_version, kind = name

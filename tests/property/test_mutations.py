@@ -90,22 +90,20 @@ def lists(pod: Json) -> list[list[Any]]:
 
 
 @given(pods(), clusters(), SETTINGS)
-def test_registering_twice_is_registering_once(
-    pod: Json, known: Facts, how: MutationPolicy
-) -> None:
+def test_responder_registration_is_idempotent(pod: Json, known: Facts, how: MutationPolicy) -> None:
     once = create(pod, known, how)
     assert create(once, known, how) == once
 
 
 @given(pods(), clusters(), SETTINGS)
-def test_a_lawful_pod_stays_lawful(pod: Json, known: Facts, how: MutationPolicy) -> None:
+def test_valid_pod_stays_valid_after_mutation(pod: Json, known: Facts, how: MutationPolicy) -> None:
     created = create(pod, known, how)
     if is_lawful(request("Pod", read(pod))):
         assert is_lawful(request("Pod", read(created)))
 
 
 @given(pods(), clusters(), SETTINGS)
-def test_nothing_but_one_list_changes_and_it_only_grows(
+def test_mutation_only_appends_to_one_responder_list(
     pod: Json, known: Facts, how: MutationPolicy
 ) -> None:
     created = create(pod, known, how)
@@ -125,7 +123,7 @@ def test_nothing_but_one_list_changes_and_it_only_grows(
 
 
 @given(pods(), clusters())
-def test_both_carriers_get_the_same_list(pod: Json, known: Facts) -> None:
+def test_field_and_annotation_get_the_same_responders(pod: Json, known: Facts) -> None:
     native = create(pod, known, MutationPolicy(mode=ApiMode.NATIVE))
     crd = create(pod, known, MutationPolicy(mode=ApiMode.CRD))
     if native != pod and not lists(pod)[0]:
@@ -135,7 +133,7 @@ def test_both_carriers_get_the_same_list(pod: Json, known: Facts) -> None:
 
 
 @given(st.lists(st.sampled_from(["Eviction", "Withdrawn", "", "?"]), max_size=130))
-def test_trimming_keeps_whoever_wants_the_eviction(intents: list[str]) -> None:
+def test_trimming_keeps_every_active_requester(intents: list[str]) -> None:
     document = {
         "metadata": {"name": "e"},
         "status": {
@@ -166,7 +164,7 @@ def test_trimming_keeps_whoever_wants_the_eviction(intents: list[str]) -> None:
 
 
 @given(st.sampled_from(["EvictionRequest", "Eviction", "Pod", "ResponderPolicy"]), DOCUMENTS)
-def test_any_document_that_can_be_read_can_be_revised(kind: str, document: Json) -> None:
+def test_any_decodable_document_is_mutated_idempotently(kind: str, document: Json) -> None:
     known = facts(policy("a", ("acme.io/x", 1000)), pods={"x": LivePod(UID)})
     for old, subresource in ((None, ""), ({}, ""), ({}, "status")):
         with suppress(DecodeError):  # any other exception is a fault

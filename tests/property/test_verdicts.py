@@ -56,7 +56,9 @@ def test_an_unchanged_object_is_admitted(chance: random.Random) -> None:
 
 
 @given(CHANCE, st.integers(-(10**8), 10**8))
-def test_only_differences_between_instants_count(chance: random.Random, seconds: int) -> None:
+def test_verdict_is_unchanged_when_all_timestamps_shift(
+    chance: random.Random, seconds: int
+) -> None:
     (case,) = Generator(chance).cases(1)
     delta = timedelta(seconds=seconds)
 
@@ -82,13 +84,13 @@ def test_the_order_of_the_lists_does_not_matter(chance: random.Random) -> None:
 
 
 @given(CHANCE)
-def test_a_verdict_can_be_repeated(chance: random.Random) -> None:
+def test_verdict_is_deterministic(chance: random.Random) -> None:
     (case,) = Generator(chance).cases(1)
     assert judge(case) == judge(copy.deepcopy(case))
 
 
 @given(CHANCE)
-def test_what_is_admitted_follows_the_state_table(chance: random.Random) -> None:
+def test_admitted_status_follows_the_responder_state_transitions(chance: random.Random) -> None:
     case = Generator(chance).status_update()
     if not judge(case).allowed:
         return

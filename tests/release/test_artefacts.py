@@ -32,7 +32,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def test_everything_is_there_and_has_its_checksum(folder: Path) -> None:
+def test_release_has_every_artifact_with_its_checksum(folder: Path) -> None:
     names = {str(path.relative_to(folder)) for path in files(folder)}
     assert names == {
         CHECKSUMS,
@@ -57,14 +57,14 @@ def test_wheels_and_chart_install(folder: Path) -> None:
     check(folder)
 
 
-def test_a_wheel_that_does_not_install_is_found(folder: Path, tmp_path: Path) -> None:
+def test_release_check_detects_a_broken_wheel(folder: Path, tmp_path: Path) -> None:
     (tmp_path / PYTHON).mkdir()
     (tmp_path / PYTHON / f"kube_usher-{VERSION}-py3-none-any.whl").write_bytes(b"broken")
     with pytest.raises(CheckError, match="kube_usher"):
         check(tmp_path)
 
 
-def test_the_chart_knows_its_image_and_what_is_in_it(folder: Path) -> None:
+def test_packaged_chart_lists_its_image_crds_and_changes(folder: Path) -> None:
     with tarfile.open(folder / f"usher-{VERSION}.tgz") as package:
         package.extractall(folder.parent / "chart", filter="data")
     chart = folder.parent / "chart" / "usher"
@@ -101,7 +101,7 @@ def test_checksums_are_signed(
     ]
 
 
-def test_packages_go_to_the_index_that_is_named(
+def test_packages_are_uploaded_to_the_configured_index(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("UV_PUBLISH_TOKEN", "secret")

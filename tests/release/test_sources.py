@@ -27,7 +27,7 @@ _CHANGELOG: Final = """\
 """
 
 
-def test_one_version_stands_everywhere() -> None:
+def test_all_files_have_the_same_version() -> None:
     (version,) = set(versions().values())
     assert list(complaints(version)) == []
     told = list(complaints("99.0.0-rc.1"))
@@ -35,7 +35,7 @@ def test_one_version_stands_everywhere() -> None:
 
 
 @pytest.mark.parametrize("version", ["v1.2.0", "1.2", "1.2.0rc1", "", "1.2.0-dev"])
-def test_a_version_is_one_for_charts_and_for_python(version: str) -> None:
+def test_version_must_be_valid_for_both_helm_and_python(version: str) -> None:
     (complaint,) = complaints(version)
     assert "must be like 1.2.0" in complaint
 
@@ -48,11 +48,13 @@ def test_a_version_is_one_for_charts_and_for_python(version: str) -> None:
         ("0.3.0", ("- Next.\n", False)),
     ],
 )
-def test_notes_are_those_of_the_version(version: str, wanted: tuple[str, bool]) -> None:
+def test_release_notes_are_the_changelog_section_of_the_version(
+    version: str, wanted: tuple[str, bool]
+) -> None:
     assert notes(_CHANGELOG, version) == wanted
 
 
-def test_the_image_says_what_it_was_made_of(tmp_path: Path) -> None:
+def test_image_build_records_version_revision_and_provenance(tmp_path: Path) -> None:
     command = image_command("docker", "1.2.0", "type=oci,dest=a.tar", tmp_path / "image.json")
     assert {
         "--platform=linux/amd64,linux/arm64",

@@ -101,7 +101,9 @@ def test_rows_with_an_error_have_a_flag_that_upstream_ignores(name):
         ((WAIT_RESPONDER,), "true", ("shop",), None),
     ],
 )
-def test_when_a_request_skips_the_wait(responders, busy, ungated, effect):
+def test_preflight_reports_when_the_upstream_controller_skips_the_wait(
+    responders, busy, ungated, effect
+):
     row = WITH_POLICY._replace(responders=responders)
     state = cluster_state(row, has_upstream=True, labels={"busy": busy})
     result = preflight(state, ungated=frozenset(ungated))
@@ -125,7 +127,7 @@ def test_controllers_deadline_is_shown_only_where_it_applies(has_upstream):
 
 
 @pytest.mark.parametrize("state", ["active", "absent", "unknown", "unchecked", "later", ""])
-def test_only_the_leaders_word_counts_as_standing_down(state):
+def test_leader_is_shown_as_standing_down_only_if_upstream_is_active(state):
     assert ("standing down" in describe_leader(leadership(state), NOW)) == (state == "active")
 
 

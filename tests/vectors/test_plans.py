@@ -34,7 +34,7 @@ DEVIATIONS: Final = KEPT_LISTS | WAITS
 _LISTS: Final = ("requesters", "targetResponders", "responders")
 
 
-def test_every_vector_has_the_planned_writes_and_time() -> None:
+def test_every_vector_gives_the_reference_writes_and_requeue_delay() -> None:
     wrong = {}
     count = 0
     for vector in plan_vectors():
@@ -48,7 +48,7 @@ def test_every_vector_has_the_planned_writes_and_time() -> None:
     assert set(wrong) == DEVIATIONS
 
 
-def test_a_deviation_keeps_lists_or_asks_to_look_again_and_nothing_else() -> None:
+def test_deviations_from_the_reference_only_keep_lists_or_requeue() -> None:
     for vector in plan_vectors():
         if vector["id"] not in DEVIATIONS:
             continue

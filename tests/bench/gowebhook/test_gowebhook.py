@@ -155,11 +155,11 @@ def judged_plane(controlplane: ControlPlane, webhook: Webhook) -> Iterator[Contr
     controlplane.kubectl("delete", "-f", "-", stdin=json.dumps(setup), check=True)
 
 
-def test_lawful_writes_are_allowed(webhook: Webhook) -> None:
+def test_valid_write_is_allowed(webhook: Webhook) -> None:
     assert webhook.ask(_review("CREATE", _UID))["allowed"]
 
 
-def test_refusals_carry_the_causes(webhook: Webhook) -> None:
+def test_denial_lists_its_causes(webhook: Webhook) -> None:
     response = webhook.ask(_review("CREATE", "no"))
     assert not response["allowed"]
     assert (response["status"]["code"], response["status"]["reason"]) == (422, "Invalid")
@@ -167,12 +167,12 @@ def test_refusals_carry_the_causes(webhook: Webhook) -> None:
     assert fields == ["spec.target.pod.uid"]
 
 
-def test_deletions_are_not_judged(webhook: Webhook) -> None:
+def test_deletion_is_allowed_without_validation(webhook: Webhook) -> None:
     assert webhook.ask(_review("DELETE", "no"))["allowed"]
 
 
 @only_crd
-def test_an_api_server_passes_its_verdicts_on(judged_plane: ControlPlane) -> None:
+def test_api_server_enforces_the_go_webhooks_verdicts(judged_plane: ControlPlane) -> None:
     path = "/apis/lifecycle.k8s.io/v1alpha1/namespaces/default/evictions"
     deadline = time.monotonic() + PATIENCE
     status = 0

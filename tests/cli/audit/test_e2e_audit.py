@@ -61,7 +61,9 @@ def unstarted() -> Any:
     return status
 
 
-def test_what_stands_is_judged(usher: Usher, cluster: Cluster, namespace: str) -> None:
+def test_audit_reports_invalid_stored_objects(
+    usher: Usher, cluster: Cluster, namespace: str
+) -> None:
     clean = called(usher, cluster, "-n", namespace)
     assert (clean.exit_code, clean.stderr) == (0, "")
     assert clean.stdout == "1 kind, 1 object: 0 errors, 0 warnings, 0 skipped\n"
@@ -79,7 +81,7 @@ def test_what_stands_is_judged(usher: Usher, cluster: Cluster, namespace: str) -
     assert summary == "2 kinds, 2 objects: 2 errors, 0 warnings, 0 skipped"
 
 
-def test_a_terminal_sees_how_far_it_is(cluster: Cluster, namespace: str) -> None:
+def test_progress_is_shown_on_a_terminal(cluster: Cluster, namespace: str) -> None:
     kubeconfig = str(cluster.plane.kubeconfig())
     command = [sys.executable, "-m", "cli.main", "audit", "--kubeconfig", kubeconfig]
     with Terminal([*command, "-n", namespace]) as terminal:
@@ -88,7 +90,9 @@ def test_a_terminal_sees_how_far_it_is(cluster: Cluster, namespace: str) -> None
 
 
 @pytest.mark.parametrize("make", [eviction, request], ids=["eviction", "request"])
-def test_untrue_claims_are_found(usher: Usher, cluster: Cluster, make: Any) -> None:
+def test_object_that_calls_a_live_pod_evicted_is_reported(
+    usher: Usher, cluster: Cluster, make: Any
+) -> None:
     namespace = cluster.new_namespace()
     uid = cluster.create(namespace, pod()).body["metadata"]["uid"]
     document = make()
@@ -110,7 +114,7 @@ def test_untrue_claims_are_found(usher: Usher, cluster: Cluster, make: Any) -> N
     )
 
 
-def test_the_rights_of_the_page_are_enough_and_all_needed(
+def test_documented_permissions_are_necessary_and_sufficient(
     usher: Usher, cluster: Cluster, namespace: str, reports: str
 ) -> None:
     role = yaml.safe_load(role_example("audit"))
@@ -153,7 +157,7 @@ def _is_served(cluster: Cluster, path: str) -> bool:
     return cluster.api("GET", path).ok
 
 
-def test_reports_follow_what_is_stored(
+def test_policy_reports_are_created_updated_and_deleted_with_the_objects(
     usher: Usher, cluster: Cluster, namespace: str, reports: str
 ) -> None:
     kind = "reports" if "openreports" in reports else "policyreports"
@@ -181,7 +185,9 @@ def test_reports_follow_what_is_stored(
     assert cluster.api("GET", path).code == 404
 
 
-def test_a_cluster_without_reports(usher: Usher, cluster: Cluster, namespace: str) -> None:
+def test_report_flag_exits_3_without_a_policy_report_api(
+    usher: Usher, cluster: Cluster, namespace: str
+) -> None:
     run = called(usher, cluster, "--report", "-n", namespace)
     assert run.exit_code == 3
     assert "serves neither openreports.io/v1alpha1 nor wgpolicyk8s.io/v1alpha2" in run.stderr

@@ -40,7 +40,7 @@ def reports(*documents: DocumentReport, api: int = 0) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("api", range(len(APIS)))
-def test_reports_fit_their_definitions(api: int) -> None:
+def test_reports_are_valid_against_their_crds(api: int) -> None:
     made = reports(document("db", finding()), document("", finding(Severity.NOTE)), api=api)
     for namespace, kind in (("db", KINDS_OF[api][0]), ("", KINDS_OF[api][1])):
         assert made[namespace]["kind"] == kind
@@ -53,7 +53,7 @@ KINDS_OF: Final = list(KINDS.values())
 DEFINITIONS: Final = [report_definitions(version) for version in KINDS]
 
 
-def test_what_is_counted() -> None:
+def test_summary_counts_passes_failures_and_warnings() -> None:
     accepted = finding(Severity.WARNING, suppressed="we know")
     made = reports(
         document("db", finding(), finding(Severity.WARNING)),
@@ -74,7 +74,7 @@ def test_a_report_fits_into_etcd() -> None:
     assert len(json.dumps(made)) < 2**20
 
 
-def test_a_dump_is_judged_as_it_stands(usher: Usher) -> None:
+def test_audit_of_a_dump_validates_the_stored_status(usher: Usher) -> None:
     stored = eviction()
     stored["status"] = {"observedGeneration": 0}
     Path("dump.json").write_text(json.dumps({"kind": "List", "items": [stored]}), encoding="utf-8")
@@ -83,7 +83,7 @@ def test_a_dump_is_judged_as_it_stands(usher: Usher) -> None:
     assert "status.observedGeneration: Invalid value: 0" in run.stdout
 
 
-def test_reports_are_for_clusters(usher: Usher) -> None:
+def test_report_flag_with_a_dump_exits_2(usher: Usher) -> None:
     run = usher("audit", "--report", "dump.json")
     assert run.exit_code == 2
     assert "--report writes to the audited cluster" in run.stderr

@@ -112,7 +112,7 @@ def wrong(database: Database, kind: str) -> Iterator[None]:
         process.stop(patience=0)
 
 
-def test_the_example_passes(database: Database) -> None:
+def test_example_responder_passes(database: Database) -> None:
     """As the page shows it, and restarted in mid-turn."""
     (steps,) = [block for block in blocks(_PAGE, "sh") if "usher conformance" in block]
     assert f"usher conformance --responder {NAME} --selector {_SELECTOR} -n db\n" in steps
@@ -132,12 +132,12 @@ def test_the_example_passes(database: Database) -> None:
     assert told - printed == without_restart
 
 
-def test_silence(database: Database) -> None:
+def test_responder_without_heartbeats_fails(database: Database) -> None:
     run = tried(database, "-o", "json", "--life", "3s")
     assert (run.exit_code, faults(run)) == (1, {"turn": {Sentence.LIFE}})
 
 
-def test_reports_for_others(database: Database) -> None:
+def test_responder_that_writes_another_responders_entry_fails(database: Database) -> None:
     with wrong(database, "helpful"):
         run = tried(database, "--life", "10s")
     assert run.exit_code == 1
@@ -146,7 +146,7 @@ def test_reports_for_others(database: Database) -> None:
     assert f'docs/responder-protocol.md: "{Sentence.OWN_ENTRY}"' in run.stdout
 
 
-def test_never_cancels(database: Database) -> None:
+def test_responder_that_ignores_cancellation_fails(database: Database) -> None:
     with wrong(database, "tenacious"):
         run = tried(database, "-o", "json", "--life", "10s")
     assert run.exit_code == 1
@@ -155,7 +155,9 @@ def test_never_cancels(database: Database) -> None:
 
 
 @pytest.mark.parametrize("seconds", [1, 600], ids=["reported", "silent"])
-def test_a_pod_that_goes_leaves_nothing_to_stop(database: Database, seconds: int) -> None:
+def test_cancellation_scenario_is_skipped_if_the_responder_deletes_the_pod(
+    database: Database, seconds: int
+) -> None:
     kubectl = f"{binary_path('kubectl-1.34')} --kubeconfig {database.cluster.plane.kubeconfig()}"
     delete = f'{kubectl} -n {database.namespace} delete pod "$POD_NAME"'
     with responding(database, database.script(f"{delete}; sleep {seconds}")):
@@ -173,7 +175,7 @@ def test_ctrl_c_leaves_nothing_behind(database: Database) -> None:
         assert ended(process).exit_code == 130
 
 
-def test_a_controller_at_work(database: Database, tmp_path: Path) -> None:
+def test_active_controller_exits_2_and_suggests_a_pause(database: Database, tmp_path: Path) -> None:
     with running(database.cluster, tmp_path, "--lease-name", "conformance") as controller:
         controller.wait_for_lead()
         run = tried(database, "--lease", "kube-system/conformance")
@@ -183,7 +185,7 @@ def test_a_controller_at_work(database: Database, tmp_path: Path) -> None:
     assert "is active and would evict the pods: run 'usher pause'" in run.stderr
 
 
-def test_no_pods(database: Database) -> None:
+def test_selector_without_running_pods_exits_2(database: Database) -> None:
     run = tried(database, "-l", "app=none")
     assert run.exit_code == 2
     assert "needs 1 running pod(s) matching 'app=none'" in run.stderr

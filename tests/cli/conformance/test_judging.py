@@ -56,7 +56,7 @@ def _owns_start(written: dict[str, Any]) -> None:
     manager["fieldsV1"] = {"f:status": {"f:responders": entry}}
 
 
-def test_a_lawful_report() -> None:
+def test_valid_report_violates_no_requirement() -> None:
     assert judged(lambda _: None) == set()
 
 
@@ -71,5 +71,7 @@ def test_a_lawful_report() -> None:
         (_owns_start, Sentence.START_TIME),
     ],
 )
-def test_broken(change: Callable[[dict[str, Any]], object], sentence: Sentence) -> None:
+def test_invalid_report_names_the_violated_requirement(
+    change: Callable[[dict[str, Any]], object], sentence: Sentence
+) -> None:
     assert sentence in judged(change)

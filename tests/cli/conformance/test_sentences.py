@@ -4,5 +4,5 @@ from cli.conformance.validation import REQUIREMENTS_BY_RULE
 from rules.catalog import RULES
 
 
-def test_rules_exist() -> None:
+def test_every_mapped_rule_exists() -> None:
     assert REQUIREMENTS_BY_RULE.keys() <= RULES.keys()

@@ -14,7 +14,7 @@ from cli.supervision.restarts import (
 _MEBI = 1024**2
 
 
-def test_pauses_are_those_of_the_kubelet() -> None:
+def test_restart_backoff_equals_the_kubelets() -> None:
     crashes = accumulate(
         [1.0] * 9, lambda count, lifetime: consecutive_crashes(lifetime, count), initial=0
     )
@@ -24,27 +24,27 @@ def test_pauses_are_those_of_the_kubelet() -> None:
     ]
 
 
-def test_a_good_life_makes_up_for_all_crashes() -> None:
+def test_ten_minutes_without_a_crash_reset_the_backoff() -> None:
     assert restart_delay(consecutive_crashes(599, 8)) == 300
     assert restart_delay(consecutive_crashes(600, 8)) == 0
 
 
-def test_who_crashes_for_years_is_still_started_again() -> None:
+def test_backoff_is_capped_at_five_minutes() -> None:
     assert restart_delay(10**6) == 300
 
 
-def test_what_works_within_its_memory_is_left_alone() -> None:
+def test_responsive_process_within_its_memory_limit_is_not_killed() -> None:
     assert kill_reason(SILENCE, 230 * _MEBI, 256 * _MEBI) == ""
     assert kill_reason(0, 10**12, math.inf) == ""
 
 
-def test_who_is_about_to_run_out_of_memory_is_told_what_to_raise() -> None:
+def test_process_near_its_memory_limit_is_killed_with_a_remedy() -> None:
     assert kill_reason(0, 231 * _MEBI, 256 * _MEBI) == (
         "out of memory: 231 MiB of 256 MiB in use; raise the container's resources.limits.memory"
     )
 
 
-def test_who_is_silent_for_too_long_hangs() -> None:
+def test_process_that_fails_livez_for_too_long_is_killed() -> None:
     assert kill_reason(SILENCE + 1, 0, math.inf) == "unresponsive: /livez has failed for 120 s"
 
 

@@ -100,13 +100,13 @@ def test_a_killed_program_is_started_again(begin: Begin) -> None:
     assert int(supervised.line("began")) != first
 
 
-def test_the_end_is_handed_on(begin: Begin) -> None:
+def test_sigterm_is_forwarded_and_the_childs_exit_code_returned(begin: Begin) -> None:
     supervised = begin(_IDLE)
     supervised.line("began")
     assert supervised.end() == 7
 
 
-def test_the_end_may_come_in_a_pause(begin: Begin) -> None:
+def test_sigterm_during_the_restart_backoff_exits_0(begin: Begin) -> None:
     supervised = begin("raise SystemExit(2)")
     assert [supervised.line("ended") for _ in range(2)] == ["exit code 2 0", "exit code 2 10"]
     assert supervised.end() == 0
@@ -127,7 +127,7 @@ class _Tiring(BaseHTTPRequestHandler):
         pass
 
 
-def test_a_program_that_hangs_is_ended(begin: Begin) -> None:
+def test_hanging_program_is_killed(begin: Begin) -> None:
     _Tiring.asked = []
     with HTTPServer(("localhost", 0), _Tiring) as server:
         Thread(target=server.serve_forever, daemon=True).start()
@@ -139,13 +139,13 @@ def test_a_program_that_hangs_is_ended(begin: Begin) -> None:
     assert len(_Tiring.asked) > _Tiring.good
 
 
-def test_a_program_is_ended_before_its_container_is(begin: Begin) -> None:
+def test_program_is_killed_before_its_container_runs_out_of_memory(begin: Begin) -> None:
     supervised = begin(_HUNGRY, limit=str(100 * 2**20))
     supervised.line("began")
     assert supervised.line("ended").startswith("out of memory: 9")
 
 
-def test_a_wrong_flag_is_told_as_all_else_is() -> None:
+def test_child_with_a_wrong_flag_is_logged_in_the_configured_format() -> None:
     command = (
         *(Path(sys.executable).with_name("usher"), "supervise", "--health-port", "1"),
         *("--log-format", "json", "controller", "--no-such-flag"),

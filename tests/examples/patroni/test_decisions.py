@@ -25,7 +25,9 @@ REPLICA = {"name": "b", "role": "replica", "state": "streaming", "lag": 0}
         ({"role": "sync_standby"}, {"is_being_evicted": True}, None, None),
     ],
 )
-def test_candidate(member, pod, alone, beside_another):
+def test_switchover_prefers_a_healthy_replica_that_is_not_being_evicted(
+    member, pod, alone, beside_another
+):
     pods = {"a": MemberPod(""), "b": MemberPod("", **pod), "c": MemberPod("")}
     members = [LEADER, REPLICA | member]
     assert choose_candidate(members, pods) == alone

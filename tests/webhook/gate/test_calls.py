@@ -93,7 +93,7 @@ def begin(world: World, site: Running) -> None:
 # --- who need not wait --------------------------------------------------------------------------
 
 
-def test_a_pod_without_responders_goes_at_once(world: World, site: Running) -> None:
+def test_pod_without_responders_is_admitted_without_a_write(world: World, site: Running) -> None:
     world.put_pod()
     answer = call(site)
     assert not told(answer)
@@ -102,14 +102,14 @@ def test_a_pod_without_responders_goes_at_once(world: World, site: Running) -> N
     assert calls(site, "admit", "no-responders") == 1
 
 
-def test_a_pod_that_is_gone_is_no_business_of_the_gate(world: World, site: Running) -> None:
+def test_deleted_or_replaced_pod_is_admitted(world: World, site: Running) -> None:
     assert not told(call(site))
     world.put_pod(FAILOVER)
     assert not told(call(site, {"preconditions": {"uid": OTHER_UID}}))
     assert world.writes() == []
 
 
-def test_evictors_are_not_held_by_those_who_wait_for_them(world: World, tmp_path: Path) -> None:
+def test_evictors_and_break_glass_users_are_admitted(world: World, tmp_path: Path) -> None:
     world.put_pod(FAILOVER)
     policy = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
     with gated(tmp_path, world, policy=policy) as site:
@@ -122,7 +122,9 @@ def test_evictors_are_not_held_by_those_who_wait_for_them(world: World, tmp_path
         assert world.writes() == []
 
 
-def test_broken_responders_are_passed_by_with_a_warning(world: World, site: Running) -> None:
+def test_pod_with_invalid_responders_is_admitted_with_a_warning(
+    world: World, site: Running
+) -> None:
     world.put_pod("no-domain")
     answer = call(site)
     assert not told(answer)
@@ -131,7 +133,9 @@ def test_broken_responders_are_passed_by_with_a_warning(world: World, site: Runn
     eventually(lambda: world.writes() == ["create events RespondersUnreadable"])
 
 
-def test_where_there_is_no_api_nobody_waits(world: World, tmp_path: Path) -> None:
+def test_pod_is_admitted_with_a_warning_if_the_lifecycle_api_is_missing(
+    world: World, tmp_path: Path
+) -> None:
     world.served = False
     world.put_pod(FAILOVER)
     with gated(tmp_path, world) as site:  # it is ready all the same
@@ -143,7 +147,7 @@ def test_where_there_is_no_api_nobody_waits(world: World, tmp_path: Path) -> Non
 # --- who waits ----------------------------------------------------------------------------------
 
 
-def test_the_first_call_asks_for_the_eviction(world: World, site: Running) -> None:
+def test_first_call_creates_an_eviction_request_and_a_hold(world: World, site: Running) -> None:
     world.put_pod(FAILOVER, MESH)
     world.put(NODES, {"metadata": {"name": "node-0"}, "spec": {"unschedulable": True}})
     message = told(call(site))
@@ -169,27 +173,29 @@ def test_the_first_call_asks_for_the_eviction(world: World, site: Running) -> No
     assert site.metric("usher_webhook_gate_held_pods") == 1
 
 
-def test_a_pod_that_is_new_is_found(world: World, site: Running) -> None:
+def test_new_pod_missing_from_the_watch_cache_is_held(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
     world.is_behind = True
     assert told(call(site))
 
 
-def test_for_a_pod_that_is_going_the_storage_is_asked(world: World, site: Running) -> None:
+def test_terminating_pod_is_reread_from_storage(world: World, site: Running) -> None:
     """The next one of its name may be there already, and not yet in the cache."""
     world.put_pod(FAILOVER, metadata={"deletionTimestamp": "2026-07-01T12:00:00Z"})
     assert not told(call(site))
     assert world.asked == 2 * ["get pods/web-0"]
 
 
-def test_what_the_gate_writes_is_lawful() -> None:
+def test_gates_eviction_request_passes_validation() -> None:
     pod = PodReference(name="web-0", uid=POD_UID)
     document = request_document("default", pod, "jane" * 1000, NOW, "node-0")
     request = decode_model(EvictionRequest, document)
     assert evaluate(Request(Operation.CREATE, NOW, request, namespace="default")).allowed
 
 
-def test_later_calls_cost_nothing_and_tell_who_is_at_work(world: World, site: Running) -> None:
+def test_retries_make_no_api_request_and_name_the_active_responder(
+    world: World, site: Running
+) -> None:
     begin(world, site)
     answer = call(site)
     message = told(answer)
@@ -202,7 +208,7 @@ def test_later_calls_cost_nothing_and_tell_who_is_at_work(world: World, site: Ru
     assert world.asked == []
 
 
-def test_it_is_noted_that_calls_go_on(
+def test_retries_update_the_last_call_time(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("cluster.facts.EVICTEE_SECONDS", 0)
@@ -218,7 +224,7 @@ def test_it_is_noted_that_calls_go_on(
     assert request["metadata"]["generation"] == 2
 
 
-def test_who_waits_goes_on_waiting_while_the_cluster_is_silent(
+def test_held_pod_stays_held_when_api_server_is_unreachable(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("cluster.facts.EVICTEE_SECONDS", 0)
@@ -232,7 +238,7 @@ def test_who_waits_goes_on_waiting_while_the_cluster_is_silent(
     assert "connection refused" in denial(call(site, pod="web-1"))
 
 
-def test_who_waits_goes_on_waiting_while_the_cluster_is_too_busy(
+def test_held_pod_stays_held_when_api_server_times_out(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As after a pause in a drain of thousands: nobody can say in time whether it is that pod."""
@@ -243,7 +249,7 @@ def test_who_waits_goes_on_waiting_while_the_cluster_is_too_busy(
     assert "failing over" in told(call(site))
 
 
-def test_after_the_last_turn_budgets_decide(world: World, site: Running) -> None:
+def test_pod_is_admitted_after_its_last_responder(world: World, site: Running) -> None:
     begin(world, site)
     world.put(EVICTIONS, under_way(EVICTOR))
     eventually(lambda: not told(call(site)))
@@ -263,14 +269,14 @@ def end(world: World, reason: str) -> None:
     world.put(EVICTION_REQUESTS, json.loads(json.dumps(request | {"status": status})))
 
 
-def test_after_the_deadline_budgets_decide(world: World, site: Running) -> None:
+def test_pod_is_admitted_after_the_deadline(world: World, site: Running) -> None:
     begin(world, site)
     end(world, "DeadlineExceeded")
     eventually(lambda: not told(call(site)))
     assert calls(site, "admit", "failed") >= 1
 
 
-def test_who_was_withdrawn_is_asked_for_anew(world: World, site: Running) -> None:
+def test_call_after_a_withdrawal_requests_the_eviction_again(world: World, site: Running) -> None:
     begin(world, site)
     (request,) = world.requests()
     withdrawn: Json = json.loads(json.dumps(request))
@@ -287,7 +293,9 @@ def test_who_was_withdrawn_is_asked_for_anew(world: World, site: Running) -> Non
         assert told(call(site))
 
 
-def test_a_namesake_does_not_wait_for_others(world: World, site: Running) -> None:
+def test_recreated_pod_is_not_held_for_its_predecessors_responders(
+    world: World, site: Running
+) -> None:
     begin(world, site)
     assert told(call(site, {"preconditions": {"uid": POD_UID}}))
     assert world.asked == []
@@ -295,7 +303,7 @@ def test_a_namesake_does_not_wait_for_others(world: World, site: Running) -> Non
     assert not told(call(site, {"preconditions": {"uid": OTHER_UID}}))
 
 
-def test_who_comes_to_a_drain_joins_it(world: World, site: Running) -> None:
+def test_call_joins_an_eviction_that_is_in_progress(world: World, site: Running) -> None:
     world.put_pod(FAILOVER, MESH)
     world.put(EVICTIONS, under_way())
     eventually(lambda: "failing over" in told(call(site)))
@@ -320,7 +328,7 @@ def drain(world: World, site: Running, source: str) -> list[str]:
     return pods[PREFETCH_THRESHOLD:]
 
 
-def test_of_a_drained_node_all_pods_are_looked_at_together(world: World, site: Running) -> None:
+def test_pods_of_a_drained_node_are_read_with_one_list(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
     for pod in drain(world, site, "cluster"):
         assert not told(call(site, pod=pod))
@@ -328,7 +336,7 @@ def test_of_a_drained_node_all_pods_are_looked_at_together(world: World, site: R
     assert told(call(site))
 
 
-def test_who_may_not_list_pods_looks_them_up_one_by_one(world: World, site: Running) -> None:
+def test_pods_are_read_one_by_one_without_the_list_permission(world: World, site: Running) -> None:
     world.lists_pods = False
     others = drain(world, site, "failed")
     for pod in others:
@@ -336,7 +344,7 @@ def test_who_may_not_list_pods_looks_them_up_one_by_one(world: World, site: Runn
     assert world.asked == [f"get pods/{pod}" for pod in others]
 
 
-def test_responders_that_are_named_during_a_drain_are_waited_for(
+def test_responders_added_during_a_drain_hold_the_pod(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("cluster.facts.EVICTEE_SECONDS", 0.1)
@@ -359,7 +367,7 @@ def test_dry_runs_write_nothing(world: World, site: Running) -> None:
     assert world.writes() == []
 
 
-def test_a_gate_that_warns_lets_everybody_pass(world: World, tmp_path: Path) -> None:
+def test_gate_in_warn_mode_admits_with_a_warning(world: World, tmp_path: Path) -> None:
     world.put_pod(FAILOVER)
     with gated(tmp_path, world, GateMode.WARN) as site:
         answer = call(site)
@@ -368,7 +376,7 @@ def test_a_gate_that_warns_lets_everybody_pass(world: World, tmp_path: Path) -> 
     assert world.writes() == []
 
 
-def test_a_gate_that_is_off_looks_at_nothing(world: World, tmp_path: Path) -> None:
+def test_disabled_gate_admits_without_a_lookup(world: World, tmp_path: Path) -> None:
     with gated(tmp_path, world, GateMode.OFF) as site:
         assert not told(call(site))
         assert site.metric("usher_webhook_requests_total", webhook="gate") == 1
@@ -385,7 +393,7 @@ def test_failed_write_holds_the_pod(world: World, site: Running, log: Any) -> No
     assert "patch evictionrequests" in log.getvalue()
 
 
-def test_nobody_passes_because_the_cluster_is_too_busy(world: World, site: Running) -> None:
+def test_pod_lookup_timeout_answers_429(world: World, site: Running) -> None:
     """It has no time to say whether the pod has responders: he who calls again hears more."""
     world.put_pod(FAILOVER)
     world.is_stuck = True
@@ -398,7 +406,7 @@ def test_nobody_passes_because_the_cluster_is_too_busy(world: World, site: Runni
     eventually(lambda: FAILOVER in call(site).response["status"]["message"])
 
 
-def test_who_is_throttled_for_long_waits(
+def test_persistent_throttling_is_reported_and_the_pod_stays_held(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch, log: Any
 ) -> None:
     monkeypatch.setattr(background, "WRITE_RETRY_SECONDS", 0.1)
@@ -418,7 +426,7 @@ def test_pod_stays_held_when_api_server_is_unreachable_for_long(
     assert "too busy" in denial(call(site))
 
 
-def test_a_slow_cluster_lets_nobody_pass(
+def test_slow_write_holds_the_pod_and_creates_one_request(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(background, "WRITE_WAIT_SECONDS", 0.05)
@@ -448,7 +456,7 @@ def test_no_call_waits_for_the_writes_of_others(
     eventually(lambda: len(world.requests()) == MAX_CONCURRENT_WRITES + 1)
 
 
-def test_who_is_cut_off_tries_again(
+def test_write_is_retried_after_a_connection_reset(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(background, "WRITE_WAIT_SECONDS", 0.05)
@@ -459,7 +467,7 @@ def test_who_is_cut_off_tries_again(
     eventually(world.requests)
 
 
-def test_who_is_cut_off_for_long_fails(
+def test_persistent_connection_failure_is_reported_to_the_next_call(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The next caller hears of it, however quickly the last one was told to wait."""
@@ -472,7 +480,7 @@ def test_who_is_cut_off_for_long_fails(
     eventually(lambda: "connection reset" in call(site).response["status"]["message"])
 
 
-def test_what_is_no_eviction_is_refused(site: Running) -> None:
+def test_malformed_eviction_is_a_400(site: Running) -> None:
     asked = review(
         "CREATE", {"metadata": metadata(), "deleteOptions": []}, kind=("policy", "v1", "Eviction")
     )

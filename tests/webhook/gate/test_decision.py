@@ -42,12 +42,12 @@ def waiting(mode: GateMode) -> set[tuple[PodState, EvictionState, CallerKind, Ga
     return {(pod, eviction, CallerKind.ANYBODY, mode) for pod, eviction in pods} | evictors
 
 
-def test_a_call_is_held_in_these_cells_and_in_no_other() -> None:
+def test_call_is_held_in_exactly_the_expected_states() -> None:
     held = {cell for cell in CELLS if decide(*cell).answer is Answer.HOLD}
     assert held == waiting(GateMode.HOLD)
 
 
-def test_a_warning_says_that_responders_are_passed_by() -> None:
+def test_call_gets_a_warning_whenever_its_responders_are_skipped() -> None:
     warned = {cell for cell in CELLS if decide(*cell).answer is Answer.WARN}
     listened = [CallerKind.ANYBODY, CallerKind.BREAK_GLASS], [GateMode.HOLD, GateMode.WARN]
     hopeless = set(product([PodState.GUARDED], HOPELESS, *listened))
@@ -89,7 +89,7 @@ def test_server_dry_run_gets_a_warning_in_place_of_each_denial() -> None:
         assert decide(*cell, wait, is_dry_run=True).answer is expected
 
 
-def test_the_reason_is_one_of_the_four() -> None:
+def test_reason_is_always_one_of_the_decisions_inputs() -> None:
     assert [cell for cell in CELLS if decide(*cell).reason not in cell] == []
 
 
@@ -119,7 +119,9 @@ def annotated(text: str) -> Pod:
         (PodToEvict(LIVE, annotated('[{"name": "a"}]')), "", PodState.UNREADABLE),
     ],
 )
-def test_what_a_pod_is(evictee: PodToEvict | None, uid: str, state: PodState) -> None:
+def test_pod_is_classified_by_its_uid_state_and_responders(
+    evictee: PodToEvict | None, uid: str, state: PodState
+) -> None:
     found = classify_pod(evictee, uid, ApiMode.AUTO, NOW)
     assert found.state is state
     assert bool(found.problem) == (state is PodState.UNREADABLE)
@@ -136,13 +138,13 @@ def test_what_a_pod_is(evictee: PodToEvict | None, uid: str, state: PodState) ->
         (annotated('[{"name": "a.io/b", "priority": 5000}]'), ApiMode.NATIVE, PodState.PLAIN),
     ],
 )
-def test_responders_count_where_pods_may_list_them(
+def test_api_mode_decides_which_responder_list_counts(
     declared: Pod, mode: ApiMode, state: PodState
 ) -> None:
     assert classify_pod(PodToEvict(LIVE, declared), "", mode, NOW).state is state
 
 
-def test_callers() -> None:
+def test_caller_is_classified_as_evictor_break_glass_or_ordinary() -> None:
     policy = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
     evictor = "system:serviceaccount:kube-system:imperative-eviction-responder-controller"
     assert classify_caller_kind(User("usher"), policy) is CallerKind.EVICTOR

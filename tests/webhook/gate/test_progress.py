@@ -60,13 +60,15 @@ def request(
         (request(Intent.WITHDRAWN, 2, Failed="DeadlineExceeded"), EvictionState.UNASKED),
     ],
 )
-def test_without_an_eviction_the_request_tells(made: EvictionRequest, state: EvictionState) -> None:
+def test_progress_comes_from_the_request_if_there_is_no_eviction(
+    made: EvictionRequest, state: EvictionState
+) -> None:
     own = read_gate_request(made)
     assert (own.pod, own.call_time) == (POD, NOW)
     assert gate_progress(None, own).state is state
 
 
-def test_a_failure_is_believed_when_no_newer_eviction_can_be_unknown() -> None:
+def test_request_failure_is_ignored_while_the_eviction_cache_is_incomplete() -> None:
     own = read_gate_request(request(observed=2, Failed="DeadlineExceeded"))
     assert gate_progress(None, own, is_complete=False).state is EvictionState.REQUESTED
 
@@ -91,7 +93,9 @@ TURN = ActiveResponder("db.acme.io/failover", 1, 2, start_time=NOW - timedelta(s
         ({"start_time": None}, "(1 of 2)"),
     ],
 )
-def test_who_waits_reads_for_whom(changes: dict[str, Any], told: str) -> None:
+def test_denial_message_names_the_active_responder_and_its_progress(
+    changes: dict[str, Any], told: str
+) -> None:
     text = waiting_message(TURN._replace(**changes), (), NOW)
     assert text.startswith(
         "Eviction triggered evacuation: waiting for responder db.acme.io/failover (1 of 2)"
@@ -100,14 +104,14 @@ def test_who_waits_reads_for_whom(changes: dict[str, Any], told: str) -> None:
     assert len(text) < 500
 
 
-def test_before_the_first_turn_all_are_named_that_are_known() -> None:
+def test_denial_before_the_first_turn_lists_the_known_responders() -> None:
     responders = (EvictionResponder(name="a.io/b"), EvictionResponder(name="c.io/d"))
     assert waiting_message(None, responders, NOW).endswith("responders to start: a.io/b, c.io/d")
     assert waiting_message(None, (), NOW).endswith("the controller to call the pod's responders")
     assert "a.io/b, c.io/d" in held_event_message([each.name for each in responders])
 
 
-def test_an_eviction_that_can_not_be_says_why() -> None:
+def test_invalid_eviction_gives_a_warning_with_its_cause() -> None:
     own = read_gate_request(request(observed=2, Failed="EvictionInvalid"))._replace(
         message="No such pod."
     )
