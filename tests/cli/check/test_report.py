@@ -304,7 +304,7 @@ def test_catalog_lists_every_finding_under_a_name_of_its_own(module):
 
 
 def test_every_warning_of_the_webhook_is_a_finding():
-    source = "".join((ROOT / f"rules/policy/{f}.py").read_text() for f in ("_warnings", "_slips"))
+    source = "".join((ROOT / f"rules/_warnings/{f}.py").read_text() for f in ("policies", "slips"))
     reasons = set(re.findall(r'"((?:[A-Z][a-z]+){2,})"', source))
     assert "MissingUnit" in reasons
     covered_by_others = {"GateOff", "GateOnlyWarns", "NamespaceExcluded", "UpstreamController"}
