@@ -16,8 +16,8 @@ from typing import Any, Final, TypeAlias
 
 from msgspec import Struct
 
+from cli._finding import Finding
 from cli.preflight.catalog import REASONS
-from cli.preflight.check import PreflightCheck
 from cli.validation.checks import CHECKS
 from rules.api import ApiType, Eviction, EvictionRequest, Pod
 from rules.catalog import EVICTION, EVICTION_REQUEST, POD, POLICY, RULES
@@ -90,7 +90,7 @@ TIERS: Final = {
 """The heading and introduction of each tier."""
 
 
-_Documented: TypeAlias = Rule[Any] | Mutation[Any] | PreflightCheck
+_Documented: TypeAlias = Rule[Any] | Mutation[Any] | Finding
 
 
 @cache
@@ -133,7 +133,7 @@ def _build_rule_doc(rule: _Documented, tier: str) -> RuleDoc:
 
 
 def _default_enforcement(rule: _Documented) -> str:
-    if isinstance(rule, PreflightCheck):
+    if isinstance(rule, Finding):
         return " or ".join(rule.effects)
     return "" if isinstance(rule, Mutation) else rule.enforcement
 
@@ -181,7 +181,7 @@ def _describe_rule_scope(
     if isinstance(rule, Mutation):
         part = f" of {rule.subresource}" if rule.subresource else ""
         yield f"{rule.kind.__name__}: {rule.operation}{part}"
-    elif isinstance(rule, PreflightCheck):
+    elif isinstance(rule, Finding):
         yield "pods of a drained node"
     elif tier == "check":
         yield "files"

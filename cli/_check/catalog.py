@@ -5,7 +5,6 @@ docs/check.md lists them, except for the preflight's reasons, which docs/rules.m
 
 from typing import Final
 
-from cli._check.finding import Finding
 from cli._check.findings import (
     admission_policies,
     autoscaler,
@@ -26,6 +25,7 @@ from cli._check.findings import (
     surge,
     webhooks,
 )
+from cli._finding import Finding
 
 FINDINGS: Final[dict[str, Finding]] = {
     finding.name: finding

@@ -51,9 +51,7 @@ def _select_rule_docs(name: str | None) -> list[RuleDoc]:
     known = dict(rule_docs())
     for each, finding in FINDINGS.items():
         kind = "a note" if finding.is_note else "a problem (exit code 1)"
-        doc = RuleDoc(
-            each, finding.meaning, "", "", "", "", "", "", "", "", "finding", kind, (), ()
-        )
+        doc = RuleDoc(each, finding.doc, "", "", "", "", "", "", "", "", "finding", kind, (), ())
         known.setdefault(each, doc)
     if name not in known and name not in FAMILIES:
         hint = did_you_mean(name, [*known, *FAMILIES]) or "; 'usher explain' lists all of them"

@@ -3,7 +3,6 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Final
 
 from msgspec import structs
 
@@ -16,9 +15,6 @@ from cluster.key import Key
 from rules._disruption.pdb_outlook import is_healthy, is_primary, recount
 from rules._hold.responders import may_disrupt
 from rules.pdbs import DisruptionBudget
-
-UNSCHEDULABLE: Final = "cannot be scheduled: "
-"""Precedes the scheduler's message."""
 
 
 def with_all_pods(
@@ -84,13 +80,18 @@ def _with_unscheduled_pods(
 ) -> PreflightContext:
     """Add the scheduler's reasons for those of ``pods`` that a closed PDB waits for."""
     closed = pdb_index(filter(_is_closed, context.budgets))
-    reasons = {
-        pdb_key(budget): f"pod {pod.metadata.name} {UNSCHEDULABLE}{pod.scheduling_error}"
+    awaited = {
+        pdb_key(budget): pod
         for pod in pods
         if pod.scheduling_error
         for budget in selecting_pdbs(closed, pod.pdb_check_input)
     }
-    return replace(context, unschedulable=reasons)
+    reasons = {key: f"pod {p.metadata.name} {why_unscheduled(p)}" for key, p in awaited.items()}
+    return replace(context, unschedulable=reasons, unscheduled_pods=awaited)
+
+
+def why_unscheduled(pod: DrainedPod) -> str:
+    return f"cannot be scheduled: {pod.scheduling_error}"
 
 
 def _is_closed(budget: DisruptionBudget) -> bool:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from cli.preflight.check import PreflightCheck
+from cli._finding import Finding
 from cli.preflight.reasons import (
     _operator_budget,
     _paused,
@@ -25,7 +25,7 @@ from cli.preflight.reasons import (
     unreadable_responders,
 )
 
-REASONS: Final[tuple[PreflightCheck, ...]] = (
+REASONS: Final[tuple[Finding, ...]] = (
     ended_pod.REASON,
     daemon_set_pod.REASON,
     mirror_pod.REASON,

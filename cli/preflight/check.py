@@ -1,6 +1,6 @@
-"""The types of a drain's preflight checks, which the CLI's output calls "reasons"."""
+"""The input and the result of a preflight check, which the CLI's output calls a "reason"."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
@@ -105,6 +105,8 @@ class PreflightContext:
     """The pods for which that depends on settings of the webhook that are unknown."""
     has_hidden_policies: bool = False
     """Whether ``policies`` lacks those of a kind that the user may not list."""
+    unscheduled_pods: Mapping[Key, DrainedPod] = field(default_factory=dict)
+    """The pod that each entry of ``unschedulable`` is about."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""
@@ -120,21 +122,4 @@ class CheckFinding(NamedTuple):
     text: str
     """The problem, worded to follow the pod's name."""
     remedy: str = ""
-    """Empty if there is nothing to fix, or if ``text`` names a flag that accepts the risk."""
-
-
-@dataclass(frozen=True, slots=True)
-class PreflightCheck:
-    name: str
-    doc: str
-    """The text for ``usher explain``, in the format of a rule's docstring."""
-    effects: tuple[DrainEffect, ...]
-    """Every effect that the check can report."""
-    look: Callable[[DrainedPod, PreflightContext], CheckFinding | None]
-    """The check itself, which returns None if it finds nothing."""
-    ends_look: bool = False
-    """Whether a finding skips all later checks. Only these checks run on terminating pods."""
-    is_note: bool = False
-    """Whether ``usher check`` still exits with 0 after a finding."""
-    flag: str = ""
-    """The flag that accepts the risk, in ``usher drain`` and in ``kubectl drain``."""
+    """``usher check`` reports only the results that have one."""

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
+from cli._finding import Finding, Occurrence
 from cluster._patch_limits import REMEDY
 
 
@@ -17,6 +17,6 @@ FINDINGS: Final = (
     Finding(
         "admission-policy-missing",
         "Usher has a permission to patch, without the admission policy that limits it.",
-        _missing_policies,
+        find=_missing_policies,
     ),
 )

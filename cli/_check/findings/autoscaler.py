@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.pods import subject_of
+from cli._finding import Finding, Occurrence
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._waits import decide_pod_hold, hold_of, selecting_policies
 from rules._hold.autoscaler import (
@@ -70,17 +70,17 @@ FINDINGS: Final = (
     Finding(
         "leftover-annotation",
         "A node keeps Usher's annotation, so cluster-autoscaler skips it.",
-        _leftover_annotations,
+        find=_leftover_annotations,
     ),
     Finding(
         "leftover-taint",
         "A node keeps Usher's taint, so the scheduler avoids it.",
-        _leftover_taints,
+        find=_leftover_taints,
     ),
     Finding(
         "autoscaler-delayed",
         "cluster-autoscaler spends its attempts on held pods.",
-        _delays,
+        find=_delays,
         is_note=True,
     ),
 )

@@ -9,9 +9,9 @@ from typing import Final
 
 from msgspec import structs
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.pods import subject_of
+from cli._finding import Finding, Occurrence
 from cli.preflight._operators import CNPG_ROLE
 from cli.preflight._waits import predict_wait
 from cli.preflight.check import PreflightContext
@@ -50,7 +50,7 @@ FINDINGS: Final = (
     Finding(
         "unheld-primary",
         "No policy holds a CloudNativePG primary during its switchover.",
-        _unheld_primaries,
+        find=_unheld_primaries,
         is_note=True,
     ),
 )

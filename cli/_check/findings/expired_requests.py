@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
+from cli._finding import Finding, Occurrence
 from controller.eviction.planning._expired_requests import has_missed_deadline
 from controller.node_health.planning.plan import request_name
 from rules.api import EvictionRequest
@@ -42,7 +42,7 @@ FINDINGS: Final = (
     Finding(
         "expired-request",
         "Kubernetes' own controller would evict the pod of a failed request.",
-        _expired_requests,
+        find=_expired_requests,
         is_note=True,
     ),
 )

@@ -3,12 +3,12 @@
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.pods import stays_on_node, subject_of
 from cli._check.scheduling.replacements import Shortage
 from cli._check.strandings import has_default_scheduler
 from cli._check.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
+from cli._finding import Finding, Occurrence
 from cluster._registration.probe import Probe
 
 _REPORT: Final = "This report"
@@ -99,12 +99,12 @@ FINDINGS: Final = (
     Finding(
         "missing-permission",
         "The report is incomplete.",
-        lambda forecast: _without(forecast.state.missing_permissions),
+        find=lambda forecast: _without(forecast.state.missing_permissions),
     ),
     Finding(
         "not-checked",
         "One check is skipped, for example for an older Usher or another scheduler.",
-        _skipped_checks,
+        find=_skipped_checks,
         is_note=True,
     ),
 )

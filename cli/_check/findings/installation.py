@@ -1,13 +1,16 @@
 """Whether Usher's components are in place."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence, cluster_where
+from cli._check.finders import cluster_where
 from cli._check.forecast import Forecast
 from cli._check.reading.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
+from cli._finding import Finding, Occurrence
 from cli._missing_api import MISSING_API
 from cli.preflight._upstream import TURN_OFF
+from cli.preflight.reasons import _paused
 from cli.status.formatting import describe_leader
 from cluster._registration.faults import NO_ANSWER, WRONG_SECRET
 from cluster._registration.probe import Probe
@@ -104,7 +107,7 @@ FINDINGS: Final = (
     Finding(
         "api-not-served",
         "The cluster lacks the API that responders use, so no responder starts.",
-        cluster_where(
+        find=cluster_where(
             lambda state: not state.is_api_served,
             "The cluster",
             MISSING_API,
@@ -114,20 +117,20 @@ FINDINGS: Final = (
     Finding(
         _BROKEN_REGISTRATION,
         "One of Usher's webhook configurations is missing, or does not lead to Usher.",
-        _broken_registration,
+        find=_broken_registration,
     ),
-    Finding("gate-not-registered", "Evictions skip the gate.", _unregistered_gate),
-    Finding("gate-not-answering", "Evictions skip the gate, or fail.", _failed_probe),
-    Finding("gate-not-holding", "The gate admits every eviction.", _other_mode),
+    Finding("gate-not-registered", "Evictions skip the gate.", find=_unregistered_gate),
+    Finding("gate-not-answering", "Evictions skip the gate, or fail.", find=_failed_probe),
+    Finding("gate-not-holding", "The gate admits every eviction.", find=_other_mode),
     Finding(
         "gate-wrong-secret",
         "The gate is called without its secret, so it starts no responder.",
-        _wrong_secret,
+        find=_wrong_secret,
     ),
     Finding(
         "gate-without-secret",
         "Any client that reaches the gate can start responders.",
-        cluster_where(
+        find=cluster_where(
             lambda state: state.gate.mode == "hold" and state.gate.authentication == "unset",
             _GATE,
             "has no secret, so any client that reaches it can start responders",
@@ -138,7 +141,7 @@ FINDINGS: Final = (
     Finding(
         "standing-down",
         "Kubernetes' own controller handles Evictions, without Usher's extensions.",
-        cluster_where(
+        find=cluster_where(
             lambda state: state.leadership and state.leadership.stood_down,
             _CONTROLLER,
             "stands down for Kubernetes' own controller, so deadlines and TTLs do not apply, a "
@@ -150,12 +153,12 @@ FINDINGS: Final = (
     Finding(
         "no-leader",
         "No replica of the controller is the leader, so no responder starts.",
-        cluster_where(
+        find=cluster_where(
             lambda state: state.leadership and not state.leadership.leader,
             _CONTROLLER,
             "has no leader, so no responder starts",
             "check that it is running, or name its Lease with --lease",
         ),
     ),
-    Finding("paused", "Protected pods stay while Usher is paused.", _pause),
+    replace(_paused.REASON, find=_pause),
 )

@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterator
 from datetime import timedelta
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.nodes import QueueTime, queue_times
 from cli._check.platform_drains import node_drains
+from cli._finding import Finding, Occurrence
 from rules.times import format_duration
 
 
@@ -90,11 +90,11 @@ def _long_turns(forecast: Forecast) -> Iterator[Occurrence]:
 
 
 FINDINGS: Final = (
-    Finding("over-limit", "A node's waits and grace periods exceed --limit.", _long_waits),
+    Finding("over-limit", "A node's waits and grace periods exceed --limit.", find=_long_waits),
     Finding(
         "responder-timeout",
         "A node exceeds --limit only if a responder is slow or silent.",
-        _long_turns,
+        find=_long_turns,
         is_note=True,
     ),
 )

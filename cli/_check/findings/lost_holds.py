@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.platforms import KARPENTER, find_skips
 from cli._check.pods import PodForecast
 from cli._check.reading.state import ClusterState
+from cli._finding import Finding, Occurrence
 from cli.preflight._objects import ObjectWithSpec
 
 _SPOT_LABELS: Final = {
@@ -86,19 +86,19 @@ FINDINGS: Final = (
     Finding(
         "spot-node",
         "The node of a protected pod can be reclaimed while the pod is held.",
-        _on_spot_nodes,
+        find=_on_spot_nodes,
         is_note=True,
     ),
     Finding(
         "never-evicted",
         "A platform or node autoscaler makes no eviction call for a pod.",
-        _never_evicted,
+        find=_never_evicted,
         is_note=True,
     ),
     Finding(
         "only-node",
         "A drain of the only node would evict Usher before the pods that it holds.",
-        _on_only_node,
+        find=_on_only_node,
         is_note=True,
     ),
 )

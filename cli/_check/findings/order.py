@@ -5,13 +5,14 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence, cluster_where
+from cli._check.finders import cluster_where
 from cli._check.forecast import Forecast
 from cli._check.hold_storage import APPLY_CRDS
 from cli._check.platform_drains import NodeDrain, node_drains
 from cli._check.pods import PodForecast, is_kept_by_pdb
 from cli._check.replicas import node_bound_workloads
 from cli._check.report.model import Outcome
+from cli._finding import Finding, Occurrence
 from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight._order import GOES_LAST, describe_last_place, is_held_for_itself
 from cluster.key import Key
@@ -98,7 +99,7 @@ FINDINGS: Final = (
     Finding(
         "outdated-crd",
         "The EvictionHold CRD lacks a field that keepAvailable needs.",
-        cluster_where(
+        find=cluster_where(
             lambda state: state.hold_storage.is_outdated,
             "The CRD evictionholds.usher.dev",
             "is out of date, so a pod that must go down does not go last",
@@ -108,13 +109,13 @@ FINDINGS: Final = (
     Finding(
         "kept-down",
         "A workload that fits only one node stays down while Usher holds another pod there.",
-        _kept_down,
+        find=_kept_down,
         is_note=True,
     ),
     Finding(
         GOES_LAST,
         "A pod that keepAvailable cannot save waits for the other held pods of its node.",
-        _last_places,
+        find=_last_places,
         is_note=True,
         is_abridged=True,
     ),

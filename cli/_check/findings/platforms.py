@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.nodes import QueueTime, queue_times
 from cli._check.platform_drains import node_drains
 from cli._check.platforms import Platform
+from cli._finding import Finding, Occurrence
 from cli.preflight._availability import keeps_available
 from rules._hold.limits import longest_wait
 from rules.times import format_duration
@@ -100,7 +100,7 @@ FINDINGS: Final = (
     Finding(
         "platform-limit",
         "A hold can outlast the time for which the node's platform waits by default.",
-        _long_holds,
+        find=_long_holds,
         is_note=True,
     ),
 )

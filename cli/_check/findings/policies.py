@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.warnings import policy_name
+from cli._finding import Finding, Occurrence
 from rules._hold.conditions import policy_waits
 from rules._warnings.policy_status import validation_errors
 
@@ -53,13 +53,13 @@ FINDINGS: Final = (
     Finding(
         "invalid-policy",
         "An invalid policy was stored while the webhook was unavailable.",
-        _invalid_policies,
+        find=_invalid_policies,
     ),
-    *(Finding(name, meaning, partial(_warnings, name)) for name, meaning in _WARNINGS.items()),
+    *(Finding(name, meaning, find=partial(_warnings, name)) for name, meaning in _WARNINGS.items()),
     Finding(
         "single-replicas-unprotected",
         "A policy has keepAvailable, but surge cannot start replacements for it.",
-        _unprotected_single_replicas,
+        find=_unprotected_single_replicas,
         is_note=True,
     ),
 )

@@ -3,11 +3,12 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence, pods_where
+from cli._check.finders import pods_where
 from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, has_finding
 from cli._check.reading.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._check.warnings import policy_name
+from cli._finding import Finding, Occurrence
 from rules._disruption.availability import SURGE_LABEL
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._warnings.policy_status import validation_errors
@@ -133,24 +134,26 @@ def _unstored_holds(forecast: Forecast) -> Iterator[Occurrence]:
 
 
 FINDINGS: Final = (
-    Finding("excluded-namespace", "Usher's webhooks skip the namespace.", _in_excluded_namespaces),
     Finding(
-        "missing-responders", "Pods are older than a policy's responders.", _missing_responders
+        "excluded-namespace", "Usher's webhooks skip the namespace.", find=_in_excluded_namespaces
+    ),
+    Finding(
+        "missing-responders", "Pods are older than a policy's responders.", find=_missing_responders
     ),
     Finding(
         "ignored-annotation",
         "No policy honors a pod's do-not-disrupt or safe-to-evict annotation.",
-        _ignored_annotations,
+        find=_ignored_annotations,
     ),
     Finding(
         "invalid-annotation",
         "The value of a do-not-disrupt or safe-to-evict annotation protects nothing.",
-        _invalid_annotations,
+        find=_invalid_annotations,
     ),
     Finding(
         "surge-off",
         "Pods ask for surge, which is disabled.",
-        pods_where(
+        find=pods_where(
             _lacks_surge,
             "asks for surge, which is off",
             "set Usher's chart values surge.enabled=true and registration.pods.policies=true",
@@ -159,7 +162,7 @@ FINDINGS: Final = (
     Finding(
         "not-fail-closed",
         "failClosed does not protect the pods while Usher is down.",
-        pods_where(
+        find=pods_where(
             _escapes_fail_closed,
             "is not covered by failClosed, so it is evicted while Usher is down",
             "set the chart value registration.gate.failurePolicy=Fail",
@@ -169,6 +172,6 @@ FINDINGS: Final = (
     Finding(
         "hold-not-stored",
         "Usher cannot store EvictionHolds, so the limit of a wait never runs.",
-        _unstored_holds,
+        find=_unstored_holds,
     ),
 )

@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.pods import subject_of
 from cli._check.scheduling.needs import NodeNeed
 from cli._check.scheduling.replacements import Shortage
 from cli._check.scheduling.switchovers import StuckSwitchover
-from cli.preflight._closed_pdbs import UNSCHEDULABLE
+from cli._finding import Finding, Occurrence
+from cli.preflight._closed_pdbs import why_unscheduled
 from cli.preflight._operators import Operator, known_operator
 from cli.preflight._spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY
 
@@ -80,8 +80,8 @@ def _not_created(forecast: Forecast) -> Iterator[Occurrence]:
         if stranding is None or (unready := stranding.shortage.predecessor) is None:
             continue
         message = "recreates no evicted pod while one with a lower ordinal"
-        if error := unready.scheduling_error:
-            message, remedy = f"{message} {UNSCHEDULABLE}{error}", NEW_NODE_REMEDY
+        if unready.scheduling_error:
+            message, remedy = f"{message} {why_unscheduled(unready)}", NEW_NODE_REMEDY
         else:
             message, remedy = f"{message} is not ready", UNREADY_REMEDY
         yield Occurrence(subject_of(pod), message, remedy)
@@ -112,22 +112,22 @@ FINDINGS: Final = (
     Finding(
         "unschedulable-replacement",
         "A PDB would wait for a replacement or a standby that fits no node.",
-        _awaited,
+        find=_awaited,
     ),
     Finding(
         "replacement-not-created",
         "A StatefulSet waits for an unready pod before it recreates an evicted one.",
-        _not_created,
+        find=_not_created,
     ),
     Finding(
         "no-remaining-node",
         "Pods fit no node outside the selection, so they stay Pending.",
-        _pending_for_good,
+        find=_pending_for_good,
     ),
     Finding(
         "pending-replacement",
         "Pods fit no other node, so they stay Pending until theirs returns.",
-        _pending_until_uncordon,
+        find=_pending_until_uncordon,
         is_note=True,
     ),
 )

@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.nodes import longest_drain, pods_by_node
 from cli._check.pods import PodForecast, subject_of
 from cli._check.report.model import Outcome
 from cli._check.scheduling.replacements import Shortage
+from cli._finding import Finding, Occurrence
 from cli.preflight._availability import keeps_available
 from rules.times import format_duration
 
@@ -83,27 +83,27 @@ FINDINGS: Final = (
     Finding(
         "no-room",
         "Replacements may find no room, so the drain waits in vain or the pods stay Pending.",
-        _lacking,
+        find=_lacking,
         is_abridged=True,
     ),
     Finding(
         "no-room-until-uncordon",
         "Replacements may find no room until their node returns. The drain does not wait.",
-        _lacking_until_uncordon,
+        find=_lacking_until_uncordon,
         is_note=True,
         is_abridged=True,
     ),
     Finding(
         "may-be-preempted",
         "A replacement with a higher priority may take a pod's room.",
-        _preempted,
+        find=_preempted,
         is_note=True,
         is_abridged=True,
     ),
     Finding(
         "new-node",
         "Karpenter or cluster-autoscaler must add a node for the replacements.",
-        _new_nodes,
+        find=_new_nodes,
         is_note=True,
     ),
 )

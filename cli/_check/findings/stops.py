@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
+from cli._finding import Finding, Occurrence
 
 
 def _unready_nodes(forecast: Forecast) -> Iterator[Occurrence]:
@@ -32,9 +32,11 @@ FINDINGS: Final = (
     Finding(
         "node-not-ready",
         "No kubelet may confirm that the node's pods have stopped.",
-        _unready_nodes,
+        find=_unready_nodes,
     ),
     Finding(
-        "stuck-pod", "The drain would wait for a pod that does not finish terminating.", _stuck_pods
+        "stuck-pod",
+        "The drain would wait for a pod that does not finish terminating.",
+        find=_stuck_pods,
     ),
 )

@@ -4,9 +4,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
 from cli._check.platforms import KARPENTER
+from cli._finding import Finding, Occurrence
 from rules._disruption.availability import can_surge
 from rules._disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules.policies import SURGE_RESPONDER
@@ -77,19 +77,19 @@ FINDINGS: Final = (
     Finding(
         "owned-autoscaler",
         "Surge hands over, because a controller other than KEDA owns the HPA.",
-        _owned_autoscalers,
+        find=_owned_autoscalers,
     ),
     Finding(
         "surge-obstacle",
         "A quota, a scheduling constraint or an owner can keep surge from starting a second pod.",
-        _missing_replacements,
+        find=_missing_replacements,
         is_note=True,
         is_abridged=True,
     ),
     Finding(
         "old-karpenter",
         "A Karpenter older than 1.12 launches extra nodes during a surge.",
-        _ignored_marks,
+        find=_ignored_marks,
         is_note=True,
     ),
 )

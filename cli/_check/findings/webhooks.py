@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finding import Finding, Occurrence
 from cli._check.forecast import Forecast
+from cli._finding import Finding, Occurrence
 
 
 def _deadlocks(forecast: Forecast) -> Iterator[Occurrence]:
@@ -30,12 +30,12 @@ FINDINGS: Final = (
     Finding(
         "self-blocking-webhook",
         "The drain evicts all pods of a webhook that must admit their replacements.",
-        _deadlocks,
+        find=_deadlocks,
     ),
     Finding(
         "other-webhook",
         "A webhook besides Usher's can deny evictions.",
-        _on_evictions,
+        find=_on_evictions,
         is_note=True,
     ),
 )

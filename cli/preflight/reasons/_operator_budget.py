@@ -10,9 +10,10 @@ Admitted: {disruptionsAllowed: 1}
 Refused: {minAvailable: 1} for the primary of a database with two standbys
 """
 
+from cli._finding import Finding
 from cli.preflight._operators import Operator, find_operator
 from cli.preflight._spent_pdb import find_spent_pdb
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -30,4 +31,4 @@ def _awaited_operator(pod: DrainedPod, context: PreflightContext) -> Operator | 
     return operator if operator and operator.swaps_open_pdb else None
 
 
-REASON = PreflightCheck("operator-budget", __doc__, (DrainEffect.WARN,), _check, is_note=True)
+REASON = Finding("operator-budget", __doc__, (DrainEffect.WARN,), _check, is_note=True)

@@ -13,9 +13,10 @@ Admitted: a pod without responders or a policy
 Refused: a pod with a responder, after usher pause
 """
 
+from cli._finding import Finding
 from cli.preflight._upstream import TURN_OFF, responders_in_order
 from cli.preflight._waits import selecting_policies
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules._hold.responders import may_disrupt
 
@@ -40,4 +41,4 @@ def _upstream_effect(pod: DrainedPod, context: PreflightContext) -> str:
     return "have its responders started" if may_disrupt(responders_in_order(pod, context)) else ""
 
 
-REASON = PreflightCheck("paused", __doc__, (DrainEffect.BLOCK, DrainEffect.REFUSE), _check)
+REASON = Finding("paused", __doc__, (DrainEffect.BLOCK, DrainEffect.REFUSE), _check)

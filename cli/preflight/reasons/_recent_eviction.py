@@ -8,7 +8,8 @@ Admitted: {disruptedPods: {}}
 Refused: {disruptedPods: {db-0: "2026-07-01T12:00:00Z"}}, while a new db-0 is ready
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -22,4 +23,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("recent-eviction", __doc__, (DrainEffect.WARN,), _check, is_note=True)
+REASON = Finding("recent-eviction", __doc__, (DrainEffect.WARN,), _check, is_note=True)

@@ -9,7 +9,8 @@ Admitted: a pod with three responders, under a response-budget of 2 with warn
 Refused: the same with deny
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -20,4 +21,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return CheckFinding(DrainEffect.WARN, denial.problem, denial.remedy)
 
 
-REASON = PreflightCheck("replacement-denied", __doc__, (DrainEffect.WARN,), _check)
+REASON = Finding("replacement-denied", __doc__, (DrainEffect.WARN,), _check)

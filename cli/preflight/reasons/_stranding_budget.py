@@ -10,8 +10,9 @@ Admitted: {maxUnavailable: 1, unhealthyPodEvictionPolicy: AlwaysAllow} for one r
 Refused: {maxUnavailable: 1} for one replica with a responder
 """
 
+from cli._finding import Finding
 from cli.preflight._operators import remedy_for_pdb
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._disruption.pdb_outlook import needs_always_allow
@@ -34,4 +35,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("stranding-budget", __doc__, (DrainEffect.WARN,), _check)
+REASON = Finding("stranding-budget", __doc__, (DrainEffect.WARN,), _check)

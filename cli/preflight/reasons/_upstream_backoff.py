@@ -9,9 +9,10 @@ Admitted: a held pod whose first responder is wait.usher.dev/policy
 Refused: a held pod without responders, while Usher stands down
 """
 
+from cli._finding import Finding
 from cli.preflight._upstream import TURN_OFF, responders_in_order, why_request_skips_wait
 from cli.preflight._waits import predict_wait
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.policies import WAIT_RESPONDER
 
@@ -29,4 +30,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("upstream-backoff", __doc__, (DrainEffect.WARN,), _check, is_note=True)
+REASON = Finding("upstream-backoff", __doc__, (DrainEffect.WARN,), _check, is_note=True)

@@ -10,9 +10,10 @@ Refused: the same pod with controller.evictionDeadline, while Usher stands down
 
 from datetime import timedelta
 
+from cli._finding import Finding
 from cli.preflight._upstream import TURN_OFF, responders_in_order
 from cli.preflight._waits import predict_wait
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.times import format_duration
 
@@ -31,4 +32,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("upstream-ignores-deadline", __doc__, (DrainEffect.WARN,), _check)
+REASON = Finding("upstream-ignores-deadline", __doc__, (DrainEffect.WARN,), _check)

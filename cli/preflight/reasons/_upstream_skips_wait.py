@@ -11,9 +11,10 @@ Admitted: a held pod whose first responder is wait.usher.dev/policy
 Refused: a held pod with only a failover responder, while Usher stands down
 """
 
+from cli._finding import Finding
 from cli.preflight._upstream import TURN_OFF, why_request_skips_wait
 from cli.preflight._waits import predict_wait
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.policies import WAIT_RESPONDER
 
@@ -30,6 +31,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck(
-    "upstream-skips-wait", __doc__, (DrainEffect.WARN, DrainEffect.REFUSE), _check
-)
+REASON = Finding("upstream-skips-wait", __doc__, (DrainEffect.WARN, DrainEffect.REFUSE), _check)

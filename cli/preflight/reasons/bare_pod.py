@@ -6,7 +6,8 @@ Admitted: a pod of a StatefulSet
 Refused: a pod created by kubectl run, without --force
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -17,11 +18,12 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         return CheckFinding(DrainEffect.WARN, "has no controller and will not be recreated")
     return CheckFinding(
         DrainEffect.REFUSE,
-        "has no controller and would not be recreated; use --force to evict it",
+        "has no controller and would not be recreated",
+        "use --force to evict it",
     )
 
 
-REASON = PreflightCheck(
+REASON = Finding(
     "bare-pod",
     __doc__,
     (DrainEffect.WARN, DrainEffect.REFUSE),

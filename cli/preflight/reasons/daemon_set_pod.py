@@ -9,7 +9,8 @@ Admitted: a pod of a Deployment
 Refused: a pod of a DaemonSet, without --ignore-daemonsets
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -21,12 +22,12 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         return CheckFinding(DrainEffect.LEAVE, f"belongs to the DaemonSet {owner.name}")
     return CheckFinding(
         DrainEffect.REFUSE,
-        f"belongs to the DaemonSet {owner.name}, which would recreate it; "
+        f"belongs to the DaemonSet {owner.name}, which would recreate it",
         "use --ignore-daemonsets to skip it",
     )
 
 
-REASON = PreflightCheck(
+REASON = Finding(
     "daemon-set-pod",
     __doc__,
     (DrainEffect.LEAVE, DrainEffect.REFUSE),

@@ -11,7 +11,8 @@ Admitted: {status: {phase: Running}}
 Refused: {status: {phase: Succeeded}}, which is skipped
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -21,4 +22,4 @@ def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
     return None
 
 
-REASON = PreflightCheck("ended-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)
+REASON = Finding("ended-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)

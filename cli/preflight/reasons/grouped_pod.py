@@ -9,7 +9,8 @@ Admitted: a pod without schedulingGroup
 Refused: {schedulingGroup: {podGroupName: training}}
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -23,4 +24,4 @@ def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("grouped-pod", __doc__, (DrainEffect.REFUSE,), _check)
+REASON = Finding("grouped-pod", __doc__, (DrainEffect.REFUSE,), _check)

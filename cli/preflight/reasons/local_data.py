@@ -6,7 +6,8 @@ Admitted: {volumes: [{name: data, persistentVolumeClaim: {claimName: db-0}}]}
 Refused: {volumes: [{name: data, emptyDir: {}}]}, without --delete-emptydir-data
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 
 
@@ -16,12 +17,11 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     if context.permits.delete_emptydir_data:
         return CheckFinding(DrainEffect.WARN, "will lose its emptyDir data")
     return CheckFinding(
-        DrainEffect.REFUSE,
-        "would lose its emptyDir data; use --delete-emptydir-data to evict it",
+        DrainEffect.REFUSE, "would lose its emptyDir data", "use --delete-emptydir-data to evict it"
     )
 
 
-REASON = PreflightCheck(
+REASON = Finding(
     "local-data",
     __doc__,
     (DrainEffect.WARN, DrainEffect.REFUSE),

@@ -6,7 +6,8 @@ Admitted: a pod created through the API
 Refused: a pod with the annotation kubernetes.io/config.mirror, which is skipped
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import MIRROR_ANNOTATION
 
@@ -17,4 +18,4 @@ def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
     return CheckFinding(DrainEffect.LEAVE, "is a static pod")
 
 
-REASON = PreflightCheck("mirror-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)
+REASON = Finding("mirror-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)

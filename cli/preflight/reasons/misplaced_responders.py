@@ -10,7 +10,8 @@ Admitted: spec.evictionResponders in native mode
 Refused: only the annotation in native mode
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.api import RESPONDERS_ANNOTATION
 from rules.mutation import ApiMode
@@ -42,4 +43,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("misplaced-responders", __doc__, (DrainEffect.BLOCK,), _check)
+REASON = Finding("misplaced-responders", __doc__, (DrainEffect.BLOCK,), _check)

@@ -8,8 +8,9 @@ Refused: one for {app: db} and one for {tier: data}, and a pod with both labels
 
 from collections.abc import Sequence
 
+from cli._finding import Finding
 from cli.preflight._operators import pdb_owner
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.pdbs import DisruptionBudget
 
@@ -35,4 +36,4 @@ def _remedy(budgets: Sequence[DisruptionBudget]) -> str:
     return "turn one off in the resource that owns it"
 
 
-REASON = PreflightCheck("several-budgets", __doc__, (DrainEffect.BLOCK,), _check)
+REASON = Finding("several-budgets", __doc__, (DrainEffect.BLOCK,), _check)

@@ -15,7 +15,8 @@ Refused: {disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1}
 import math
 from collections.abc import Iterator
 
-from cli.preflight._closed_pdbs import UNSCHEDULABLE
+from cli._finding import Finding
+from cli.preflight._closed_pdbs import why_unscheduled
 from cli.preflight._index import pdb_key
 from cli.preflight._operators import pdb_owner, remedy_for_pdb
 from cli.preflight._spent_pdb import (
@@ -26,7 +27,7 @@ from cli.preflight._spent_pdb import (
     is_always_closed,
 )
 from cli.preflight._workloads import can_add_replica
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules._disruption.availability import is_service, opts_out_of_surge
 from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
@@ -54,8 +55,8 @@ def _explain_block(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) 
     budget, cause = spent.budget, spent.reason
     if member := spent.unready_member:
         cause = f"its operator promotes no standby while pod {member.metadata.name}"
-        if error := member.scheduling_error:
-            return f"{cause} {UNSCHEDULABLE}{error}", NEW_NODE_REMEDY
+        if member.scheduling_error:
+            return f"{cause} {why_unscheduled(member)}", NEW_NODE_REMEDY
         return f"{cause} is not ready", "fix that pod, or wait for it"
     if spent.operator and spent.lacks_standby and pdb_owner(budget):
         return "its operator has no ready standby to promote", spent.operator.without_standby
@@ -123,4 +124,4 @@ def _more_replicas(
         yield f"run {replicas} replicas"
 
 
-REASON = PreflightCheck("spent-budget", __doc__, (DrainEffect.WARN, DrainEffect.BLOCK), _check)
+REASON = Finding("spent-budget", __doc__, (DrainEffect.WARN, DrainEffect.BLOCK), _check)

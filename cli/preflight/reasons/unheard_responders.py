@@ -11,7 +11,8 @@ Refused: a responder whose name is misspelled
 
 from typing import Final
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.states import HEARTBEAT_DEADLINE
@@ -43,4 +44,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("unheard-responders", __doc__, (DrainEffect.WARN,), _check, is_note=True)
+REASON = Finding("unheard-responders", __doc__, (DrainEffect.WARN,), _check, is_note=True)

@@ -8,7 +8,8 @@ Admitted: [{name: db.acme.io/failover, priority: 10000}]
 Refused: [{name: failover}]
 """
 
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightCheck, PreflightContext
+from cli._finding import Finding
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules.responders import effective_responders_pod, responder_list_error
 
@@ -25,4 +26,4 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-REASON = PreflightCheck("unreadable-responders", __doc__, (DrainEffect.REFUSE,), _check)
+REASON = Finding("unreadable-responders", __doc__, (DrainEffect.REFUSE,), _check)

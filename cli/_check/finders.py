@@ -1,0 +1,63 @@
+"""Find the occurrences of a finding in the forecast."""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from cli._check.forecast import Forecast
+from cli._check.pods import PodForecast, stays_on_node, subject_of
+from cli._check.reading.state import ClusterState
+from cli._finding import Finder, Finding, Occurrence
+from cli.preflight.results import PreflightFinding
+
+
+def find_occurrences(finding: Finding, forecast: Forecast) -> Iterable[Occurrence]:
+    if finding.find:
+        return finding.find(forecast)
+    if finding.flag:
+        return _missing_flag(finding, forecast)
+    remarks = reported_remarks(finding, forecast)
+    return (Occurrence(each.subject, remark.problem, remark.remedy) for each, remark in remarks)
+
+
+def reported_remarks(
+    finding: Finding, forecast: Forecast
+) -> Iterator[tuple[PodForecast, PreflightFinding]]:
+    """Without Usher, or without its gate, only what ``kubectl drain`` would meet matters."""
+    is_installed = forecast.state.is_installed
+    for each in forecast.evictions:
+        result = each.declared if is_installed and not each.is_excluded else each.result
+        for remark in result.remarks:
+            if remark.reason == finding.name and remark.remedy:
+                yield each, remark
+
+
+def _missing_flag(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:
+    """Name the pods for which ``kubectl drain`` refuses to start without the finding's flag."""
+    for pod in forecast.pods:
+        is_checked = not pod.has_ended and (finding.ends_look or not stays_on_node(pod))
+        if is_checked and (found := finding.look(pod, forecast.state.context)):
+            yield Occurrence(subject_of(pod), found.text, found.remedy)
+
+
+def cluster_where(
+    condition: Callable[[ClusterState], object], subject: str, message: str, remedy: str
+) -> Finder:
+    """Return a finder that reports ``subject`` once, if the cluster meets ``condition``."""
+
+    def find(forecast: Forecast) -> Iterator[Occurrence]:
+        if condition(forecast.state):
+            yield Occurrence(subject, message, remedy)
+
+    return find
+
+
+def pods_where(
+    condition: Callable[[PodForecast, ClusterState], object], message: str, remedy: str
+) -> Finder:
+    """Return a finder that reports the workload of each gated pod that meets ``condition``."""
+
+    def find(forecast: Forecast) -> Iterator[Occurrence]:
+        for each in forecast.gated:
+            if condition(each, forecast.state):
+                yield Occurrence(each.subject, message, remedy)
+
+    return find

@@ -1,0 +1,48 @@
+"""A problem or note of ``usher check``. CONTRIBUTING.md says how to add one."""
+
+from collections.abc import Callable, Iterable
+from dataclasses import KW_ONLY, dataclass
+from typing import TYPE_CHECKING, NamedTuple
+
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
+from cli.preflight.pods import DrainedPod
+
+if TYPE_CHECKING:
+    from cli._check.forecast import Forecast
+
+
+class Occurrence(NamedTuple):
+    """The report merges the occurrences that differ only in their subject."""
+
+    subject: str
+    """As in ``shop/Deployment/web`` or ``Node/node-1``."""
+    message: str
+    """Worded to follow the subject."""
+    remedy: str
+
+
+Finder = Callable[["Forecast"], Iterable[Occurrence]]
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """It has ``find``, or else ``look`` if one pod decides it and ``usher drain`` must know it."""
+
+    name: str
+    doc: str
+    """The text for ``usher explain``: one sentence, or with ``look`` a docstring like a rule's."""
+    effects: tuple[DrainEffect, ...] = ()
+    """Every effect that ``look`` can report."""
+    look: Callable[[DrainedPod, PreflightContext], CheckFinding | None] = lambda _pod, _: None
+    """Checks one pod. The forecast is built from these results."""
+    ends_look: bool = False
+    """Whether a result skips all later checks. Only these checks run on terminating pods."""
+    is_note: bool = False
+    """Whether it leaves the exit code of ``usher check`` at 0."""
+    flag: str = ""
+    """The flag that accepts the risk, in ``usher drain`` and in ``kubectl drain``."""
+    _: KW_ONLY
+    find: Finder | None = None
+    """Reads the finished forecast. Without it, the report lists the results of ``look``."""
+    is_abridged: bool = False
+    """Whether only wide output has all of its messages, because a healthy cluster has many."""
