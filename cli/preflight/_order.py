@@ -1,7 +1,7 @@
-"""Predict which pods go last on their node, and whom they wait for. See rules/_hold/order.py."""
+"""Predict which pods go last on their node, by giving rules/_hold/order.py the predicted holds."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from cli.preflight._availability import is_serving, keeps_available, predict_protection
@@ -11,10 +11,13 @@ from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.results import PreflightFinding, PreflightResult
 from cluster.key import Key
 from rules._disruption.availability import Protection
+from rules._hold.order import HeldNeighbor, awaited_neighbors, extends_wait
 from rules.policies import WAIT_RESPONDER
-from rules.times import format_duration
+from rules.times import ZERO, format_duration
 
 GOES_LAST: Final = "goes-last"
+_START: Final = ZERO
+"""The time of the drain's calls. Only the durations from then on matter."""
 
 
 def with_last_places(
@@ -24,10 +27,10 @@ def with_last_places(
 
     ``stranded`` are the workloads whose ready pods fit no other node.
     """
-    held: defaultdict[str, list[PreflightResult]] = defaultdict(list)
+    held: defaultdict[str, dict[HeldNeighbor, PodWait]] = defaultdict(dict)
     for each in results:
         if is_held_for_itself(each, context):
-            held[each.pod.spec.node_name].append(each)
+            held[each.pod.spec.node_name][_as_neighbor(each)] = each.wait
     return [
         _behind(each, held[each.pod.spec.node_name], context)
         if each.pod.spec.node_name in held and _must_go_down(each, context, stranded)
@@ -59,22 +62,27 @@ def _must_go_down(
     return protection is not Protection.PDB
 
 
+def _as_neighbor(result: PreflightResult) -> HeldNeighbor:
+    pod, workload = "/".join(result.pod.key), "/".join(result.pod.workload_key)
+    limit = _START + result.wait.limit
+    return HeldNeighbor(pod, workload, limit, is_provisional=False, called_until=_START)
+
+
 def _behind(
-    result: PreflightResult, held: Iterable[PreflightResult], context: PreflightContext
+    result: PreflightResult, held: Mapping[HeldNeighbor, PodWait], context: PreflightContext
 ) -> PreflightResult:
-    pod, own = result.pod, result.wait
-    neighbors = [each for each in held if each.pod.workload_key != pod.workload_key]
-    latest = max(neighbors, key=lambda each: (each.wait.limit, each.pod.key), default=None)
-    if latest is None or (is_held_for_itself(result, context) and own.limit >= latest.wait.limit):
+    pod, own, itself = result.pod, result.wait, _as_neighbor(result)
+    awaited = awaited_neighbors(itself.pod, itself.workload, _START, held, _START)
+    if not (awaited and extends_wait(awaited[0].limit, itself.limit if itself in held else None)):
         return result
     keeping = list(filter(keeps_available, selecting_policies(pod, context)))
     if not keeping or (context.is_requested and why_request_skips_wait(pod, context)):
         return result
     wait = PodWait(
         (*own.policies, *(each for each in keeping if each not in own.policies)),
-        max(own.limit, latest.wait.limit),
-        own.holds_now or any(each.wait.holds_now for each in neighbors),
-        after="/".join(latest.pod.key),
+        max(own.limit, held[awaited[0]].limit),
+        own.holds_now or any(held[each].holds_now for each in awaited),
+        after=awaited[0].pod,
     )
     responders = result.responders
     if WAIT_RESPONDER not in responders:

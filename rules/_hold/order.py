@@ -71,9 +71,9 @@ def plan_last_place(
     now, stored = now.replace(microsecond=0), hold.status.workload.last
     hold = record_answer(hold, answer, inputs, now)
     workload = hold.status.workload
-    awaited = _awaited_neighbors(hold, neighbors, now)
-    if awaited:
-        latest = max(awaited, key=lambda each: (each.limit, each.pod))
+    called = last_call_time(hold.status, now)
+    if awaited := awaited_neighbors(_pod_name(hold), _workload_name(hold), called, neighbors, now):
+        latest = awaited[0]
         place = LastPlace(latest.pod, latest.limit)
         may_be_saved = workload.takes_turns or (workload.is_surged and not inputs.has_surge_ended)
         if stored and (may_be_saved or are_calls_arriving) and _is_close(stored, place, now):
@@ -84,26 +84,31 @@ def plan_last_place(
         place = _keep_stored(stored, LastPlace("", now + _ARRIVAL_LIMIT), now)
     else:
         return None
-    if workload.takes_turns:
-        own_limit = _own_decision(hold, inputs, now).until
-        if own_limit is not None and own_limit >= place.limit_time:
-            return None
-    return place
+    own_limit = _own_decision(hold, inputs, now).until if workload.takes_turns else None
+    return place if extends_wait(place.limit_time, own_limit) else None
+
+
+def awaited_neighbors(
+    pod: str, workload: str, called: datetime, neighbors: Iterable[HeldNeighbor], now: datetime
+) -> list[HeldNeighbor]:
+    """Return the pods that ``pod`` waits for. It shares the limit of the first.
+
+    A tool that calls for this pod alone may not turn to a neighbor until this one is gone.
+    """
+    others = (each for each in neighbors if each.pod != pod and each.workload != workload)
+    awaited = (each for each in others if each.limit > now and each.called_until >= called)
+    return sorted(awaited, key=lambda each: (each.limit, each.pod), reverse=True)
+
+
+def extends_wait(limit: datetime, own_limit: datetime | None) -> bool:
+    """Whether going last, until ``limit``, outlasts a pod's own hold."""
+    return own_limit is None or own_limit < limit
 
 
 def _is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
     """cluster-autoscaler removes its taint between two attempts, and while it is paused."""
     is_cordoned = inputs.node.drain not in (None, NodeDrainState.NONE)
     return is_cordoned or hold.status.cordoned or hold.status.deferred
-
-
-def _awaited_neighbors(
-    hold: EvictionHold, neighbors: Iterable[HeldNeighbor], now: datetime
-) -> list[HeldNeighbor]:
-    """A tool that calls for this pod alone may not turn to a neighbor until this one is gone."""
-    pod, workload, called = _pod_name(hold), _workload_name(hold), last_call_time(hold.status, now)
-    others = (each for each in neighbors if each.pod != pod and each.workload != workload)
-    return [each for each in others if each.limit > now and each.called_until >= called]
 
 
 def _keep_stored(stored: LastPlace | None, place: LastPlace, now: datetime) -> LastPlace:

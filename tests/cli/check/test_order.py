@@ -91,6 +91,13 @@ def test_preflight_names_the_awaited_pod_only_if_the_drain_evicts_it():
     assert with_last_places(results[:1], context) == results[:1]
 
 
+def test_of_two_equal_holds_the_forecast_names_the_one_that_the_controller_stores():
+    jobs = ("shop/Job/export", "shop-eu/Job/export")
+    holds = [policy(each, wait={"atMost": "4h"}) for each in jobs]
+    (note,) = notes(cluster(pod(DB), *map(pod, jobs), *holds, *KEPT), "goes-last")
+    assert note.message == LAST
+
+
 def test_remedy_for_the_limit_names_the_awaited_pod():
     report = build_report(cluster(pod(DB), pod(JOB), HOLD, *KEPT), limit=timedelta(hours=1))
     (problem,) = (each for each in report.problems if DB in each.message)
