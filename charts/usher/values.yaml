@@ -73,9 +73,10 @@ crds:
 registration:
   # Extra annotations for all webhook configurations.
   annotations: {}
-  # Validation of Evictions, EvictionRequests and policies.
+  # Validation of Evictions and EvictionRequests. The webhook for policies shares only the timeout.
   validating:
-    # `Fail` or `Ignore`: whether writes fail while the webhook is unavailable.
+    # `Fail` or `Ignore`: whether writes of those two kinds fail while the webhook is unavailable.
+    # Policies always have `Ignore`.
     failurePolicy: Fail
     # Webhook timeout in seconds (1 to 30).
     timeoutSeconds: 5
@@ -253,7 +254,7 @@ webhook:
   controllers: []
   # Groups that bypass the guards and the gate. Their requests are audited.
   breakGlass: []
-  # Maximum number of responders per pod. Each unresponsive one delays a drain by 20 minutes.
+  # Maximum number of responders per pod. Each unresponsive one delays a drain until it times out.
   responseBudget: 5
   # Enabled mutations; at least one. `register-responders` needs `registration.pods.policies`.
   mutations: [fill-target-uid, trim-requesters, register-responders]
@@ -287,12 +288,12 @@ controller:
   # Fail an unfinished Eviction after this long. 0 disables the deadline.
   evictionDeadline: 0
   # Delete a finished EvictionRequest and its Eviction after this long. 0 keeps them, which
-  # costs memory in every replica.
+  # costs memory in every replica. See docs/controller.md#deadlines-and-cleanup.
   requestTTL: 86400
   # Delete a finished Eviction that has no requests after this long. 0 keeps it.
   orphanTTL: 3600
-  # Withdraw a drain's EvictionRequest after this long without a retry. 0 disables the
-  # timeout.
+  # Treat a drain as given up after this long without a retry. With 0, neither silence nor an
+  # uncordon gives up a drain. See docs/gate.md#when-a-drain-is-given-up.
   gatePatience: 1200
   # Upper limit for a policy's `wait.atMost`. With 0, policies hold no pod.
   waitLimit: 86400
@@ -461,8 +462,8 @@ serviceAccount:
 rbac:
   # Create and bind the Roles and ClusterRoles that the enabled features need.
   create: true
-  # Add a ValidatingAdmissionPolicy that lets Usher change only `caBundle` in its webhook
-  # configurations. Without it, that patch permission is equivalent to cluster-admin.
+  # Add a ValidatingAdmissionPolicy that lets Usher change only `caBundle` and the gate's path in its
+  # webhook configurations. Without it, that patch permission is equivalent to cluster-admin.
   onlyBundles: true
 # ClusterRoles for your users and workloads. The chart does not bind them.
 roles:
