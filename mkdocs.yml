@@ -22,23 +22,22 @@ nav:
       - Drain nodes: draining.md
       - Drain tools: drain-tools.md
       - Policies: policies.md
-      - When a drain goes badly: keep-available.md
+      - Keep workloads available: keep-available.md
       - Surge: surge.md
       - Write a responder: responders.md
       - Request evictions: requesters.md
       - Node health: node-health.md
       - Validate and audit: validate-and-audit.md
   - Operations:
-      - Roll out enforcement: enforcement.md
+      - Guards: guards.md
       - Upgrade and uninstall: upgrade-and-uninstall.md
-      - Upgrade from 0.1 to 0.4: upgrade-from-older-releases.md
       - Incidents: incidents.md
       - Troubleshooting: troubleshooting.md
       - Alerts: alerts.md
       - Certificates: certificates.md
       - Migration and backup: migration-and-backup.md
       - Security: security.md
-      - Authorization: authorization.md
+      - Kubernetes' own controller: upstream-controller.md
   - Reference:
       - Webhook: webhook.md
       - Gate: gate.md
@@ -48,8 +47,7 @@ nav:
       - Rules: rules.md
       - API: api.md
       - Commands: commands.md
-      - Configuration: configuration.md
-      - File formats: file-formats.md
+      - Configuration and file formats: file-formats.md
       - Chart values: values.md
       - Kustomize: kustomize.md
       - RBAC permissions: rbac.md

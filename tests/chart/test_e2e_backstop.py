@@ -127,7 +127,7 @@ def test_emergency_step_audit_and_warn_release_all_pods(release):
     pods = Pods(release.cluster, "modes")
     pods.create_held("db-0")
     pods.wait_for("db-0", 403)
-    command = blocks(page("incidents.md").partition("### Release held pods")[2], "sh")[0]
+    (command,) = (each for each in blocks(page("incidents.md"), "sh") if "policybinding" in each)
     release.cluster.plane.kubectl(*shlex.split(command)[1:], check=True)
     pods.wait_for("db-0", 201)
     release.upgrade({})

@@ -1,4 +1,4 @@
-"""Each step of docs/enforcement.md is stricter, and the last is the chart's defaults."""
+"""Each step of the rollout in docs/guards.md is stricter, and the last is the chart's defaults."""
 
 import re
 from functools import cache
@@ -14,7 +14,7 @@ from tests.examples.shell import blocks, page
 
 pytestmark = pytest.mark.e2e
 
-_PAGE: Final = page("enforcement.md")
+_PAGE: Final = page("guards.md").partition("## Roll out the guards")[2]
 _FILES: Final = {
     block.partition("\n")[0].removeprefix("# "): block for block in blocks(_PAGE, "yaml")
 }

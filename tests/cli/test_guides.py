@@ -1,4 +1,4 @@
-"""Run the commands of docs/authorization.md and docs/enforcement.md."""
+"""Run the commands of docs/guards.md."""
 
 import json
 import re
@@ -19,9 +19,8 @@ from tools.generate.metrics import webhook
 
 pytestmark = pytest.mark.slow
 
-IDENTITY: Final = page("authorization.md")
-ROLLOUT: Final = page("enforcement.md")
-PAGES: Final = {"authorization.md": IDENTITY, "enforcement.md": ROLLOUT}
+IDENTITY, ROLLOUT = page("guards.md").split("## Roll out the guards")
+PAGES: Final = {"identity": IDENTITY, "rollout": ROLLOUT}
 KUBECTL: Final = """#!/bin/sh
 case "$*" in
   "get roles,"*) cat examples/rbac/responder.yaml;;

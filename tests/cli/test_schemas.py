@@ -38,7 +38,7 @@ def test_configuration_schema_agrees_with_the_reader(usher, tmp_path, text, vali
 
 
 def test_the_documented_configuration_is_valid(usher, tmp_path):
-    text = (FOLDER.parent / "configuration.md").read_text().split("```")[1].removeprefix("yaml")
+    text = (FOLDER.parent / "file-formats.md").read_text().split("```")[1].removeprefix("yaml")
     (tmp_path / "config.yaml").write_text(text)
     run = usher("version", "--config", "config.yaml")
     assert (run.exit_code, run.stderr) == (0, "")

@@ -50,9 +50,12 @@ def await_output(terminal, command, expected):
 
 def install(cluster, terminal):
     answer = section("Install")
-    (values,), (command,) = answer.blocks("yaml"), answer.blocks("sh")
+    (values,) = answer.blocks("yaml")
+    (flags,) = re.findall(r"`(--values [^`]+)`", answer.text)
+    (commands,) = Answer("install.md", "The chart").blocks("sh")
+    helm, kubectl, rollout = commands.partition("\nkubectl")
     terminal.files["webhook-only.yaml"] = with_test_values(values)
-    terminal.run(command)
+    terminal.run(f"{helm} {flags}{kubectl}{rollout}")
     cluster.await_rollout()
     (pod,) = cluster.pods()
     containers = [*pod["spec"]["initContainers"], *pod["spec"]["containers"]]
@@ -76,21 +79,23 @@ def see_a_mutation(cluster, terminal):
 
 def roll_out_the_guards(cluster, terminal):
     answer = section("Roll out the guards")
-    grant, read_log, step, enforce = answer.blocks("sh")
-    ((request, admitted),) = transcript(answer)
-    terminal.run(grant)
-    await_output(terminal, request, admitted)
+    step, enforce = answer.blocks("sh")
+    # Jane may create requests, but may neither evict the pod nor use the requester's name.
+    terminal.run("kubectl create role requests --verb=create --resource=evictionrequests")
+    terminal.run("kubectl create rolebinding jane --role=requests --user=jane")
+    request = "kubectl create --dry-run=server -f request.yaml --as jane"
+    await_output(terminal, request, "drain-web created (server dry run)")
 
-    # The test's kubelet serves no logs, so the command's filter reads the container's log file.
     (pod,) = cluster.pods()
     name = pod["metadata"]["name"]
     eventually(lambda: "requester-identity" in cluster.log(name, "webhook"), "it is logged")
-    terminal.files["webhook.log"] = cluster.log(name, "webhook")
-    log = terminal.run(f"cat webhook.log |{read_log.partition('|')[2]}")
-    answer.assert_explains(log, "eviction-right", "requester-identity")
+    lines = cluster.log(name, "webhook").splitlines()
+    audited = "".join(line for line in lines if "audited" in line)
+    assert "eviction-right" in audited
+    assert "requester-identity" in audited
 
     # The step's file turns the gate on, and the command must keep it off.
-    steps = blocks(page("enforcement.md"), "yaml")
+    steps = blocks(page("guards.md"), "yaml")
     terminal.files["2-truth.yaml"] = next(each for each in steps if "2-truth.yaml" in each)
     rendered = terminal.run(f"{step.strip()} --dry-run=client")
     assert "--gate=off" in rendered

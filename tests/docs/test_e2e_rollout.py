@@ -1,4 +1,4 @@
-"""docs/enforcement.md, file by file, with the page's own commands on a cluster."""
+"""The rollout in docs/guards.md, file by file, with the page's own commands on a cluster."""
 
 import shlex
 from pathlib import Path
@@ -16,7 +16,7 @@ from tests.examples.shell import blocks, page
 __all__ = ["cluster", "release"]
 pytestmark = pytest.mark.e2e
 
-PAGE: Final = page("enforcement.md")
+PAGE: Final = page("guards.md").partition("## Roll out the guards")[2]
 _OURS: Final = {
     "image": {"registry": "registry.example.com"},
     "replicas": 1,

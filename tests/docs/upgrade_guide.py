@@ -27,9 +27,9 @@ _PAGE = page("node-pool-upgrade.md")
     DRAIN_WITH_BARE_PODS,
     REMOVE_NODE,
     WATCH,
-    RELEASE,
     CANCEL,
 ) = blocks(_PAGE, "sh")
+(RELEASE,) = (each for each in blocks(page("incidents.md"), "sh") if "usher evict" in each)
 (OUTAGE_LINE,) = blocks(_PAGE, "text")
 
 

@@ -8,7 +8,8 @@ EXAMPLES = sorted((ROOT / "examples/policies").glob("*.yaml"))
 
 
 def test_every_recipe_is_an_example():
-    recipes = [yaml.safe_load(block) for block in blocks(page("policies.md"), "yaml")]
+    text = page("policies.md") + page("keep-available.md")
+    recipes = [yaml.safe_load(block) for block in blocks(text, "yaml")]
     specs = [yaml.safe_load(path.read_text())["spec"] for path in EXAMPLES]
     assert recipes
     assert [each for each in recipes if each.get("spec", each) not in specs] == []

@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.docs.answer import Answer
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
 from tests.nodes.terminal import Terminal
@@ -17,12 +18,13 @@ GUIDE = page("responders.md")
 
 
 def test_quick_start_from_install_to_uninstall(cluster, tmp_path):
-    check, install, protect, drain, clean_up = blocks(PAGE, "sh")
+    check, protect, drain, clean_up = blocks(PAGE, "sh")
+    (image,) = Answer("install.md", "The image").blocks("sh")
+    (install,) = Answer("install.md", "The chart").blocks("sh")
     terminal = Terminal(cluster, tmp_path)
     # The command and the images are there already.
     assert "not installed" in terminal.run(check.partition("\n")[2], exit_codes=(1,))
-    build, _, install = install.split("\n", 2)
-    assert build == f"make image IMAGE={USHER}"
+    assert image.partition("\n")[0] == f"make image IMAGE={USHER}"
     terminal.run(install)
     terminal.run(protect.replace("--image=busybox", f"--image={RESPONDER}"))
 

@@ -1,4 +1,4 @@
-"""The policies in docs/policies.md are valid."""
+"""The policies in docs/policies.md and docs/keep-available.md are valid."""
 
 import re
 from pathlib import Path
@@ -11,7 +11,10 @@ from rules.evaluate import evaluate
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 from tests.rules.revising import read, request
 
-PAGE: Final = (Path(__file__).parents[2] / "docs" / "policies.md").read_text(encoding="utf-8")
+PAGE: Final = "".join(
+    (Path(__file__).parents[2] / "docs" / name).read_text(encoding="utf-8")
+    for name in ("policies.md", "keep-available.md")
+)
 BLOCKS: Final[list[Any]] = [
     yaml.safe_load(block)
     for block in re.findall(r"^```yaml\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)

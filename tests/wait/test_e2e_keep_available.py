@@ -181,8 +181,8 @@ def test_namespace_saved_after_a_drain_is_restored_as_the_manual_says(bed, tmp_p
 
 
 def run_step(cluster, words):
-    """Run the command of the upgrade page that has these words."""
-    (command,) = (b for b in blocks(page("upgrade-and-uninstall.md"), "sh") if words in b)
+    """Run the upgrade or rollback step in the changelog that has these words."""
+    (command,) = (b for b in blocks(page("../CHANGELOG.md"), "sh") if words in b)
     plane = cluster.plane
     path = f"{plane.binary('kubectl').parent}:{os.environ['PATH']}"
     environment = {"PATH": path, "KUBECONFIG": str(plane.kubeconfig()), "HOME": str(plane.folder)}

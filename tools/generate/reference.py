@@ -13,9 +13,9 @@ from rules.crd import definitions
 
 _COMMANDS: Final = """# Commands
 
-Flags can also come from the environment or a [configuration file](configuration.md). The exit codes
-are 0 for success, 1 for violations, 2 for bad usage or input, 3 for an internal or cluster failure,
-and 130 for Ctrl-C.
+Flags can also come from the environment or a [configuration file](file-formats.md#configuration).
+The exit codes are 0 for success, 1 for violations, 2 for bad usage or input, 3 for an internal or
+cluster failure, and 130 for Ctrl-C.
 """
 _API: Final = """# API
 
