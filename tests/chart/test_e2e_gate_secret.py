@@ -12,7 +12,7 @@ from tests.chart.cluster import CHART, NAMESPACE, RELEASE, running_cluster
 from tests.chart.holds import Pods
 from tests.chart.release import MERGE_PATCH, SECRET, Release, flags
 from tests.chart.scene import ROLES, Scene
-from tests.chart.small import SMALL
+from tests.chart.shared_release import SMALL
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 

@@ -21,7 +21,7 @@ from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
 from tests.chart.released import EIGHTH, FIFTH, FOURTH, SEVENTH, SIXTH, THIRD
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
-from tests.chart.small import SMALL
+from tests.chart.shared_release import SMALL
 from tests.controlplane import Mode
 from tests.controlplane.process import ChildProcess
 from tests.e2e.waiting import eventually, repeatedly

@@ -7,7 +7,7 @@ import pytest
 
 from tests.chart.cluster import CHART, HELM_VERSIONS, NAMESPACE, RELEASE, documents
 from tests.chart.release import SECRET, Release, flags
-from tests.chart.small import FAILS, SMALL, cluster, release
+from tests.chart.shared_release import FAILS, SMALL, cluster, release
 from tests.e2e.waiting import eventually
 
 __all__ = ["cluster", "release"]

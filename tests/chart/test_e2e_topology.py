@@ -11,7 +11,7 @@ from tests.chart.cluster import NAMESPACE, RELEASE, Cluster
 from tests.chart.load import load
 from tests.chart.release import Release
 from tests.chart.scene import ROLES, Scene
-from tests.chart.small import cluster, release
+from tests.chart.shared_release import cluster, release
 from tests.e2e.waiting import eventually
 
 __all__ = ["cluster", "release"]

@@ -13,8 +13,8 @@ import click
 import pytest
 import yaml
 
-from tests.chart.dice import roll
 from tests.chart.parameters import LISTS, PARAMETERS, parsed
+from tests.chart.random_values import roll
 from tests.chart.rendering import HELM_SECONDS, Loader, Object, containers, helm_path
 from tests.chart.sandbox import expand
 from tests.chart.values import CHART, DEFAULTS, Values

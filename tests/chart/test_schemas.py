@@ -9,8 +9,8 @@ from typing import Any, Final
 
 import pytest
 
-from tests.chart.dice import roll
 from tests.chart.matrix import MATRIX
+from tests.chart.random_values import roll
 from tests.chart.rendering import NAMESPACE, Object, Rendered, render
 from tests.chart.schemas import RELEASES, foreign_definitions, problems
 from tests.controlplane import ControlPlane, Mode, NoToolchainError

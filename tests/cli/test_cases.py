@@ -9,7 +9,7 @@ import xmlschema
 from tests.cli.conftest import Usher
 from tests.cli.test_output import SCHEMAS
 from tests.cli.test_patches import STORED
-from tests.cli.test_writes import ROLE
+from tests.cli.test_validate_operations import ROLE
 
 TABLE = """\
 now: "2026-07-01T12:02:05Z"

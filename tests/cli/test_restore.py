@@ -1,5 +1,5 @@
 """``usher export`` and ``usher restore``: what is carried over, and what becomes of bad files and
-failing clusters. tests/cli/test_e2e_switch.py does it with a real cluster."""
+failing clusters. tests/cli/test_e2e_migration.py does it with a real cluster."""
 
 import json
 import re

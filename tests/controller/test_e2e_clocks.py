@@ -9,7 +9,7 @@ import pytest
 from rules.api import API_VERSION, EVICTOR
 from rules.states import HEARTBEAT_DEADLINE
 from rules.times import parse_time
-from tests.controller.charted import cluster, proxy, users
+from tests.controller.chart_cluster import cluster, proxy, users
 from tests.controller.program import Program, Users, present, reasons, running, states
 from tests.controller.proxy import Proxy
 from tests.controller.rights import CONTROLLER, DELETE

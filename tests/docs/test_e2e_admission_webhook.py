@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from tests.chart.release import Release
-from tests.chart.small import SMALL, cluster
+from tests.chart.shared_release import SMALL, cluster
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page

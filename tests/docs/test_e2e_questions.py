@@ -16,7 +16,7 @@ from tests.chart.cluster import running_cluster
 from tests.chart.holds import Pods
 from tests.chart.release import MERGE_PATCH, Release
 from tests.chart.schemas import foreign_definitions
-from tests.chart.small import SMALL
+from tests.chart.shared_release import SMALL
 from tests.cli.check.operators import owner
 from tests.controlplane import Mode
 from tests.docs.answer import Answer, Terminal

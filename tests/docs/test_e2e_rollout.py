@@ -9,7 +9,7 @@ import yaml
 
 from tests.chart.cluster import Cluster
 from tests.chart.release import Release
-from tests.chart.small import cluster, release
+from tests.chart.shared_release import cluster, release
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
 

@@ -28,7 +28,7 @@ from tests.webhook.reviews import (
     review,
 )
 from tests.webhook.running import Answer, Running, Timely, running
-from tests.webhook.test_hostile import BAD_BODIES
+from tests.webhook.test_malformed_requests import BAD_BODIES
 
 POD = ("", "v1", "Pod")
 EVICTION = ("lifecycle.k8s.io", "v1alpha1", "Eviction")

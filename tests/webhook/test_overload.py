@@ -11,7 +11,7 @@ import pytest
 
 from tests.webhook.reviews import encoded, heartbeat, review
 from tests.webhook.running import Running, eventually, running
-from tests.webhook.test_asking import RESPONDER, FakeCluster, by
+from tests.webhook.test_guard_lookups import RESPONDER, FakeCluster, by
 
 _ROOM: Final = 8
 _BURST: Final = 60

@@ -17,7 +17,7 @@ import yaml
 
 from cli.conformance.requirements import Sentence
 from cli.conformance.scenario_run import NOTHING_TO_STOP
-from tests.cli.conformance.wrong import WATCHING
+from tests.cli.conformance.faulty_responders import WATCHING
 from tests.cli.conftest import Run
 from tests.controller.program import prepared, running
 from tests.controller.rights import STRANGER
@@ -31,7 +31,7 @@ from tests.examples.shell import blocks, page, role_example
 
 pytestmark = pytest.mark.e2e
 
-_WRONG: Final = Path(__file__).with_name("wrong.py")
+_WRONG: Final = Path(__file__).with_name("faulty_responders.py")
 _ROOT: Final = Path(__file__).parents[3]
 _SELECTOR: Final = "app=db"
 _PAGE: Final = page("responder-protocol.md")

@@ -12,7 +12,7 @@ import pytest
 
 from controller.upstream_controller import ROLE
 from rules.api import API_VERSION, EVICTOR
-from tests.controller.charted import cluster, proxy, users
+from tests.controller.chart_cluster import cluster, proxy, users
 from tests.controller.program import Users, present, reasons, running, states
 from tests.controller.proxy import Judge, Proxy, Seen
 from tests.controller.rights import CONTROLLER

@@ -1,4 +1,4 @@
-"""Two responders that break the protocol: ``wrong.py helpful|tenacious KUBECONFIG NAMESPACE``."""
+"""Protocol-breaking responders: ``faulty_responders.py helpful|tenacious KUBECONFIG NAMESPACE``."""
 
 import asyncio
 import sys

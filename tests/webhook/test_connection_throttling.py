@@ -13,7 +13,7 @@ from tests.patience import PATIENCE
 from tests.webhook.reviews import creation, encoded, heartbeat
 from tests.webhook.running import HOST, JSON, Running, answer, eventually, head, running
 from tests.webhook.served import served
-from tests.webhook.test_asking import FakeCluster
+from tests.webhook.test_guard_lookups import FakeCluster
 
 _ENOUGH = 2
 

@@ -10,7 +10,7 @@ import pytest
 from certs.issue import Authority, issue_authority, issue_serving
 from tests.chart.cluster import NAMESPACE, RELEASE
 from tests.chart.release import MERGE_PATCH, SECRET, Release
-from tests.chart.small import FAILS, SMALL, cluster, release
+from tests.chart.shared_release import FAILS, SMALL, cluster, release
 from tests.e2e.waiting import eventually, repeatedly
 
 __all__ = ["cluster", "release"]
