@@ -9,12 +9,13 @@ from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules._disruption.availability import Protection
 from rules._hold.clock import reset_clocks
-from rules._hold.conditions import WaitingPod
 from rules._hold.limits import WaitDecision, longest_wait
 from rules._hold.node import NodeState
 from rules._hold.phases import HoldInputs, decide_hold
-from rules._hold.record import EvictionHold
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy, policy_selects_pod
+from rules._hold.record import ConditionKind, EvictionHold
+from rules._wait.condition import WaitingPod
+from rules._wait.table import conditions_of
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy, WaitSpec, policy_selects_pod
 
 
 class PodWait(NamedTuple):
@@ -47,8 +48,8 @@ def gets_surge(pod: DrainedPod, context: PreflightContext) -> bool:
 def predict_wait(pod: DrainedPod, context: PreflightContext) -> PodWait:
     """Predict the wait of a drain that starts now or later.
 
-    Labels, windows, endpoints and workloads count in full, because they change while a pod runs.
-    Its age and its annotations count as they are. A hold that is under way counts to its limit.
+    A condition that can change counts in full, and the others count as they are. A hold that is
+    under way counts to its limit.
     """
     cap, now = context.settings.wait_limit, context.now.replace(microsecond=0)
     if not pod.has_started:
@@ -59,14 +60,21 @@ def predict_wait(pod: DrainedPod, context: PreflightContext) -> PodWait:
     decision = decide_pod_hold(pod, selecting, context)
     if not selecting or (decision.reason and not decision.holds):
         return PodWait()
-    changing = [p for p in selecting if (w := p.spec.wait) and (w.while_ or w.windows or w.until)]
-    if predict_protection(pod, context) in (Protection.TURNS, Protection.SURGE):
-        changing += [p for p in selecting if keeps_available(p) and p not in changing]
+    is_protected = predict_protection(pod, context) in (Protection.TURNS, Protection.SURGE)
+    changing = [each for each in selecting if _can_change(each, is_protected=is_protected)]
     limit = (decision.until or now) - now
     if decision.is_provisional or not decision.holds:
         limit = max(limit, longest_wait(changing, cap))
     policies = (p for p in selecting if p in changing or decide_pod_hold(pod, [p], context).holds)
     return PodWait(tuple(policies), limit, decision.holds) if limit else PodWait()
+
+
+def _can_change(policy: AnyPolicy, *, is_protected: bool) -> bool:
+    return any(
+        condition.can_change
+        and (is_protected or ConditionKind.AVAILABILITY not in condition.checks)
+        for condition, _ in conditions_of(policy.spec.wait or WaitSpec())
+    )
 
 
 def decide_pod_hold(

@@ -1,7 +1,6 @@
 """Turn a manifest into an admission request, run the rules, and collect the findings."""
 
 import dataclasses
-import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -36,6 +35,7 @@ from cli.validation.responder_declarations import (
 from cli.validation.skipped_guards import NEEDS, RBAC, USER
 from cli.validation.stored_status import validate_stored_status
 from cli.validation.suppressions import suppress
+from rules._wait.table import is_duration
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
 from rules.decode import DecodeError, KindSchema, decode_model, decode_object, unknown_fields
 from rules.evaluate import Policy, Validation, Violation
@@ -54,7 +54,6 @@ SEVERITIES: Final = {
 }
 _NOTHING_STORED: Final = StoredObjects(())
 _UID: Final = "spec.target.pod.uid"
-_is_policy_duration = re.compile(r"spec\.wait\.(atMost|minAge|windows\[\d+\]\.for)").fullmatch
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -240,7 +239,7 @@ def _type_error_finding(manifest: Manifest, error: DecodeError) -> Finding:
     hint = ""
     if RESPONDERS_ANNOTATION in error.path:
         hint = ' that holds the list as JSON: \'[{"name": …, "priority": …}]\''
-    elif _is_policy_duration(error.path):
+    elif is_duration(error.path):
         hint = " with a unit, such as 90s, 30m or 4h"
     elif error.path.startswith("spec.wait.windows[") and error.path.endswith("].from"):
         hint = ' of the form HH:MM, such as "02:00"'

@@ -12,8 +12,9 @@ from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from rules._hold import conditions, limits
+from rules._hold import limits
 from rules._hold.record import Clocks
+from rules._wait import condition
 from rules.facts import PodToEvictLookup
 from rules.policies import AnyPolicy
 
@@ -27,7 +28,7 @@ class WaitingPod(NamedTuple):
     is_node_ready: bool = True
     annotations: Mapping[str, str] = MappingProxyType({})
     start_time: datetime | None = None
-    probe_problem: str = conditions.NOT_PROBED
+    probe_problem: str = condition.NOT_PROBED
 
 
 class WaitDecision(NamedTuple):
@@ -46,7 +47,7 @@ def decide_wait(
         return WaitDecision("the pod is not running")
     if not pod.is_node_ready:
         return WaitDecision("the pod's node is not ready")
-    waiting = conditions.WaitingPod(
+    waiting = condition.WaitingPod(
         pod.created, pod.labels, pod.policies, pod.annotations, pod.start_time, pod.probe_problem
     )
     return WaitDecision(*limits.decide_wait(waiting, Clocks(start, start), cap, now)[:2])

@@ -25,9 +25,11 @@ from controller.eviction.caches import PodCacheEntry, unpack_pod
 from controller.eviction.writer import NotLeadingError
 from controller.wait import _http_probe
 from controller.wait._turns import WorkloadState, WorkloadTurn, last_turn_call
-from rules._hold.conditions import NOT_PROBED
+from rules._hold.conditions import policy_waits
 from rules._hold.probes import ProbeResult, needed_probes, record_probe
-from rules._hold.record import LAPSE_TIME
+from rules._hold.record import LAPSE_TIME, ConditionKind
+from rules._wait.condition import NOT_PROBED
+from rules._wait.table import kinds_of
 from rules.decode import DecodeError
 from rules.disruption_slots import STUCK_TIME
 from rules.policies import HttpGet
@@ -97,8 +99,9 @@ class Prober:
             policies = await self._core.policies.read_wait_policies(pod.key.namespace)
         except (ClusterFailure, DecodeError):
             return pod.uid in self._pods
-        waits = (each.spec.wait for each in policies.selecting(dict(pod.value.labels)))
-        return not pod.value.health.is_deleted and any(wait and wait.until for wait in waits)
+        waits = policy_waits(policies.selecting(dict(pod.value.labels)))
+        kinds = (kind for wait in waits for kind in kinds_of(wait.spec))
+        return not pod.value.health.is_deleted and ConditionKind.PROBE in kinds
 
     def _observe_workloads(self) -> None:
         now, probed = self._now(), {pod.workload for pod in self._pods.values()}

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from rules._disruption.availability import Protection
 from rules._hold.clock import note_conditions, reset_clocks, without_clocks
-from rules._hold.conditions import NO_TURN, policy_waits
+from rules._hold.conditions import policy_waits
 from rules._hold.phases import HoldInputs, decide_hold, note_inputs
 from rules._hold.record import (
     LAPSE_TIME,
@@ -22,6 +22,7 @@ from rules._hold.record import (
     WorkloadStatus,
     is_recent,
 )
+from rules._wait.condition import NO_TURN
 from rules.texts import truncate
 
 _TURN_RENEWAL: Final = timedelta(seconds=4)

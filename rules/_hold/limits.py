@@ -10,9 +10,10 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules._hold.conditions import PolicyWait, Unmet, WaitingPod, policy_waits
+from rules._hold.conditions import PolicyWait, policy_waits
 from rules._hold.record import CLOCK_ERROR, Clocks, ConditionKind, PolicyClock
 from rules._hold.windows import next_close_time
+from rules._wait.condition import Unmet, WaitingPod
 from rules.policies import AnyPolicy, HttpGet
 from rules.times import add_duration, format_duration, format_time
 

@@ -10,7 +10,7 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
 from rules._hold.clock import met_policies, note_conditions, reset_clocks, start_clocks
-from rules._hold.conditions import NO_TURN, NOT_PROBED, PROBES_OFF, WaitingPod, unmet_conditions
+from rules._hold.conditions import unmet_conditions
 from rules._hold.limits import DEFAULT_WAIT_LIMIT, WaitDecision, decide_wait
 from rules._hold.node import NodeState
 from rules._hold.record import (
@@ -26,6 +26,7 @@ from rules._hold.record import (
     caller_digest,
     is_recent,
 )
+from rules._wait.condition import NO_TURN, NOT_PROBED, PROBES_OFF, WaitingPod
 from rules.node_drain import NodeDrainState
 from rules.texts import truncate
 

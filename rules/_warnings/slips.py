@@ -4,10 +4,13 @@ Stored policies depend on what these values mean, so they cause warnings and not
 """
 
 from collections.abc import Collection, Iterator
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from rules._durations import has_no_unit
+from rules._wait.table import CONDITIONS, field_name, is_duration
+from rules.api import ApiType
 from rules.field import Path
+from rules.field_validation import fields_of
 from rules.policies import LabelSelector, ResponderPolicySpec, WaitSpec
 from rules.policy.wait import WAIT_FIELD
 
@@ -20,6 +23,7 @@ EMPTY_SELECTOR_EFFECTS: Final = {
     "spec.namespaceSelector": "every namespace is selected",
     "spec.wait.while": HOLDS_ALL,
 }
+_WHEN_EMPTY: Final = {name: text for each in CONDITIONS for name, text in each.when_empty.items()}
 
 
 def find_slips(spec: ResponderPolicySpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
@@ -46,8 +50,7 @@ def _empty_selector(
 
 
 def _empty_conditions(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
-    others: dict[str, object] = {"whileAnnotated": wait.while_annotated, "minAge": wait.min_age}
-    others |= {"windows": wait.windows, "until": wait.until, "keepAvailable": wait.keep_available}
+    others = {each.field: each.read(wait) for each in CONDITIONS if each.field != "while"}
     path, has_others = WAIT_FIELD.child("while"), any(others.values())
     if not has_others:
         yield from _empty_selector(path, wait.while_, empty_fields)
@@ -61,21 +64,23 @@ def _empty_conditions(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterato
 
 
 def _empty_options(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
-    effects: dict[Path, str] = {}
-    for index in range(len(wait.windows)):
-        window = WAIT_FIELD.child("windows").at(index)
-        effects[window.child("days")] = "the window opens every day"
-        effects[window.child("timeZone")] = "the window is in UTC"
-    effects[WAIT_FIELD.child("until.httpGet.path")] = "Usher asks '/'"
-    for path, effect in effects.items():
-        if path in empty_fields:
+    for path, _ in _walk(WAIT_FIELD, wait):
+        if path in empty_fields and (effect := _WHEN_EMPTY.get(field_name(path))):
             yield _EMPTY, path, f"is empty, so {effect}; set it, or remove it if that is intended"
 
 
 def _missing_units(wait: WaitSpec) -> Iterator[_Slip]:
-    durations = {"atMost": wait.at_most, "minAge": wait.min_age}
-    durations |= {f"windows[{at}].for": each.duration for at, each in enumerate(wait.windows)}
-    for name, text in durations.items():
-        if has_no_unit(text):
+    for path, text in _walk(WAIT_FIELD, wait):
+        if is_duration(path) and has_no_unit(text):
             detail = f"has no unit, so it counts seconds; write '{text}s', '{text}m' or '{text}h'"
-            yield "MissingUnit", WAIT_FIELD.child(name), detail
+            yield "MissingUnit", path, detail
+
+
+def _walk(path: Path, value: Any) -> Iterator[tuple[Path, Any]]:
+    yield path, value
+    if isinstance(value, ApiType):
+        for field in fields_of(type(value)):
+            yield from _walk(path.child(field.name), getattr(value, field.attribute))
+    elif isinstance(value, tuple):
+        for index, item in enumerate(value):
+            yield from _walk(path.at(index), item)

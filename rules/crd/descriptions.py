@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
+from rules._wait.table import CONDITIONS
 from rules.api import (
     EVICTOR,
     EVICTOR_PRIORITY,
@@ -67,6 +68,12 @@ _POLICY_SPEC: Final = {
     "wait": "Delays the eviction of the selected pods, including those that already run.",
 }
 _KEY_FORM: Final = "of the form <domain>/<name>, such as db.acme.io/failover"
+
+
+def _wait_conditions(parent: str) -> dict[str, str]:
+    fields = ((each.field.rpartition("."), each.description) for each in CONDITIONS)
+    return {name: description for (above, _, name), description in fields if above == parent}
+
 
 DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
     **HOLD_DESCRIPTIONS,
@@ -177,20 +184,12 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "ends.",
         "atMost": "Longest wait, such as 4h or 7d, counted from the first attempt to evict the "
         "pod. The cluster's administrator can set a lower limit. Required.",
-        "while": "Hold the pod while its current labels match; {} holds it until it ends.",
-        "minAge": "Hold the pod until it is this old, such as 30m.",
-        "windows": "Hold the pod until one of these maintenance windows is open.",
-        "whileAnnotated": "Hold the pod while its annotation karpenter.sh/do-not-disrupt or "
-        "cluster-autoscaler.kubernetes.io/safe-to-evict asks for it.",
         "until": "Hold the pod until it answers that it is safe to evict.",
-        "keepAvailable": "Hold a ready pod while its workload cannot spare it. Without a "
-        "PodDisruptionBudget, a quarter of a workload's pods, rounded up, may be unavailable. If "
-        "surge is enabled, the only pod of a Deployment is replaced first.",
+        **_wait_conditions(parent=""),
     },
     WaitUntil: {
         "": "A question to the pod. It may be asked at any time, and repeatedly.",
-        "httpGet": "Hold the pod until this endpoint on its own IP answers 200. The cluster's "
-        "administrator must enable probes. Required.",
+        **_wait_conditions(parent="until"),
     },
     HttpGet: {
         "": "A plain HTTP GET to the pod's own IP. Redirects are not followed.",

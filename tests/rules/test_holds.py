@@ -9,7 +9,6 @@ from rules._hold.conditions import (
     ContainerSpec,
     InitializingPod,
     StatusWithInitContainers,
-    WaitingPod,
     unmet_conditions,
     waiting_pod,
 )
@@ -28,6 +27,7 @@ from rules._hold.probes import ProbeResult, needed_probes, record_probe
 from rules._hold.record import RELEASE_ANNOTATION, Phase, is_recent, new_hold
 from rules._hold.responders import has_disruption_started
 from rules._hold.review import Observation, OpenRequests, review_hold
+from rules._wait.condition import WaitingPod
 from rules.api import EVICTOR, Eviction, Pod, PodReference
 from rules.decode import decode_model
 from rules.facts import LivePod, PodToEvict

@@ -9,8 +9,9 @@ from msgspec import to_builtins
 from msgspec.structs import replace
 
 from rules._durations import policy_duration
-from rules._hold.conditions import WaitingPod, policy_waits
+from rules._hold.conditions import policy_waits
 from rules._hold.record import ConditionKind
+from rules._wait.condition import WaitingPod
 from rules._warnings.empty_fields import find_empty_fields, read_stored_policy
 from rules._warnings.installation import Installation
 from rules._warnings.policies import policy_warnings, surge_label_warnings

@@ -6,9 +6,9 @@ import pytest
 
 from controller.wait.planning import next_responder_status
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, with_karpenter_mark
-from rules._hold.conditions import WaitingPod
 from rules._hold.limits import decide_wait, longest_wait
 from rules._hold.record import Clocks
+from rules._wait.condition import WaitingPod
 from rules.api import ResponderStatus
 from rules.policies import WAIT_RESPONDER, HttpGet
 from tests.rules.test_wait_planning import BUSY, CAP, MINUTE, START, policy
@@ -102,3 +102,7 @@ def test_longest_wait_is_capped(waits, hours):
 def test_limit_is_not_reported_as_an_expected_end(wait, expected):
     report = next_responder_status(ResponderStatus(WAIT_RESPONDER, START), decide(pod(wait)), START)
     assert report.expected_completion_time == (expected and START + expected * MINUTE)
+
+
+def test_pod_created_ahead_of_the_clock_is_not_held_without_min_age():
+    assert not decide(pod(ANNOTATED, created=START + MINUTE)).holds
