@@ -13,6 +13,7 @@ from tests.compat import RELEASED, RELEASES
 from tests.compat.names import public_modules, record
 
 ROOT = Path(__file__).parents[2]
+RULE_PACKAGES = ("rules.eviction", "rules.guards", "rules.meta", "rules.pod", "rules.policy")
 
 
 def top_level_names(words):
@@ -24,6 +25,8 @@ def is_offered(name, docs):
     module, _, member = name.partition(":")
     if module.startswith("cli.commands.") and member in ("", "command"):
         return True  # the subcommand's name is the module's
+    if module.rpartition(".")[0] in RULE_PACKAGES and member in ("", "RULE"):
+        return True  # `usher explain` offers the rule under the module's name
     patterns = [rf"from {module} import [^\n]*\b{member}\b", rf"\b{module}\.{member}\b"]
     if module == "usher_responder":
         patterns.append(rf"`{member}\b")
@@ -52,6 +55,8 @@ def test_new_names_are_private_or_documented():
         ("rules.api:Turn", False),
         ("cli.commands.check:command", True),
         ("cli.commands.check:CheckOptions", False),
+        ("rules.eviction.my_rule:RULE", True),
+        ("rules.eviction.my_rule:check", False),
     ],
 )
 def test_docs_offer_a_name_by_importing_it_or_in_the_sdk_reference(name, offered):

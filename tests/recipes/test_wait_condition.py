@@ -1,0 +1,44 @@
+"""The recipe "Add a wait condition"."""
+
+import pytest
+
+from tests.recipes.tree import SLOW_TARGETS, Tree
+
+pytestmark = pytest.mark.slow
+
+RECIPE = "Add a wait condition"
+VERIFY = "tests/recipes/verify_wait_condition.py"
+
+
+def test_new_condition_works_everywhere_after_at_most_three_edited_files(tmp_path):
+    tree = Tree(tmp_path)
+    tree.follow(RECIPE, skipped_targets=SLOW_TARGETS)
+    assert 1 <= len(tree.changed_product_files()) <= 3
+    tree.lint()
+    tree.run("pytest", VERIFY)
+
+
+@pytest.mark.exhaustive
+def test_whole_recipe_passes_the_checks(tmp_path):
+    tree = Tree(tmp_path)
+    tree.follow(RECIPE)
+    tree.check_types_and_layers()
+    compat = (f"tests/compat/test_{name}.py" for name in ("new_names", "names", "classes"))
+    tree.run("pytest", VERIFY, "tests/chart/test_files.py", "tests/rules/test_crd.py", *compat)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("file", "last_field", "name"),
+    [
+        ("policies.py", "    keep_available: bool = False\n", "wait.forgotten"),
+        ("_policy_until.py", "Required()] = None\n", "wait.until.forgotten"),
+    ],
+)
+def test_field_without_an_entry_fails_a_test_that_names_it(tmp_path, file, last_field, name):
+    tree = Tree(tmp_path)
+    path = tree.root / "rules" / file
+    before, _, after = path.read_text(encoding="utf-8").rpartition(last_field)
+    path.write_text(f"{before}{last_field}    forgotten: bool = False\n{after}", encoding="utf-8")
+    output = tree.run("pytest", "tests/rules/test_wait_table.py", check=False)
+    assert f"{name} has no entry" in output
