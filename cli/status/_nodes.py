@@ -12,7 +12,7 @@ from cli.drain.targets import list_pods
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import PreflightContext
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
-from cli.status._summary import UnlistedHolds
+from cli.status._summary import unlisted_holds
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PartialPod, Phase, PodEviction, PodFilter, summarize_pod
 from cluster.client import Cluster
@@ -70,7 +70,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
         except Forbidden as denied:
             return [f"whether a quota rejects EvictionHolds: {denied.explanation}"]
         return [
-            UnlistedHolds.because(
+            unlisted_holds(
                 f"the ResourceQuota {namespace}/{name} admits no further EvictionHold, so new "
                 "holds there are not listed and have no limit; 'usher check' names the workloads"
             )

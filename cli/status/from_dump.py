@@ -8,7 +8,7 @@ from cli.dumps import read_dump
 from cli.exits import InputError
 from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
-from cli.status._summary import UnlistedHolds
+from cli.status._summary import unlisted_holds
 from cli.status.overview import Overview, PartialPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, split_pods_and_nodes
 from cluster.files.documents import Document, read_documents
@@ -68,7 +68,7 @@ def overview_of_dump(
     if not holds:
         unknown.append(_NO_HOLDS)
     if any(each.is_waiting and is_silent(each, now) for each in holds):
-        unknown.append(UnlistedHolds.because(_OLD_HOLDS))
+        unknown.append(unlisted_holds(_OLD_HOLDS))
     return Overview(
         now=now,
         leadership=None,

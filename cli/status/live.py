@@ -12,7 +12,7 @@ from cli._lease.search import refresh_leases, search_leases
 from cli._missing_api import MISSING_API
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
-from cli.status._summary import UnlistedEvictions, UnlistedHolds
+from cli.status._summary import Unlisted, unlisted_holds
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
 from cluster.client import Cluster
@@ -198,15 +198,15 @@ class StatusCache(Generic[PodT]):
         errors: list[str | None] = [*self._lease_doubts, self._upstream_doubt]
         errors += [informer.not_ready_reason for informer in self._pods]
         for informer in (self._evictions, self._requests):
-            reason, is_denied = informer.not_ready_reason, isinstance(informer.failure, Forbidden)
-            errors.append(UnlistedEvictions(reason) if reason and is_denied else reason)
+            is_denied = isinstance(informer.failure, Forbidden)
+            errors.append(Unlisted(informer.not_ready_reason or "", evictions=is_denied))
         if isinstance(self._evictions.failure, NotFound):
             errors.append(f"the cluster {MISSING_API}")
         if isinstance(self._holds.failure, Forbidden):
-            errors.append(UnlistedHolds(self._holds.not_ready_reason or ""))
+            errors.append(Unlisted(self._holds.not_ready_reason or "", holds=True))
         needs_holds = self._leadership is not None and self._leadership.settings.stores_holds
         if needs_holds and isinstance(self._holds.failure, NotFound):
-            errors.append(UnlistedHolds.because(f"the CRD {HOLDS} is not installed"))
+            errors.append(unlisted_holds(f"the CRD {HOLDS} is not installed"))
         return Overview(
             now=now,
             leadership=self._leadership,

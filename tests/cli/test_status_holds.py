@@ -10,7 +10,7 @@ from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import PreflightContext
 from cli.status._remaining import remaining_pods
-from cli.status._summary import UnlistedHolds
+from cli.status._summary import unlisted_holds
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
@@ -273,7 +273,7 @@ def test_dump_without_holds_says_that_held_pods_are_unknown(usher):
 
 
 def test_empty_status_rules_out_evictions_only_if_holds_can_be_listed():
-    unlisted = shown([], [])._replace(unknown=[UnlistedHolds.because("a quota is full")])
+    unlisted = shown([], [])._replace(unknown=[unlisted_holds("a quota is full")])
     control = shown([], [])._replace(unknown=["controller state: there is no Lease"])
     for output in (table, lambda status: next(overview_lines(status))):
         assert "a policy may hold pods that cannot be listed" in output(unlisted)
