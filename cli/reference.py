@@ -77,17 +77,24 @@ class RuleDoc(Struct, frozen=True, rename="camel"):
     """The fields that declare this constraint. Empty for other entries."""
 
 
-TIERS: Final = {
-    "built-in": "Built-in rules: Validation of Kubernetes' and Usher's fields. They always deny.",
-    "guard": "Guards: Usher's own. The flag --enforce sets each to deny, warn, audit or off.",
-    "mutation": "Mutations: Changes that /mutate makes before validation. The flag "
-    "--mutations selects them.",
-    "check": "Checks of 'usher validate': Problems in a file that no rule covers. The webhook "
-    "repeats the warnings about ineffective policies and workloads.",
-    "reason": "Reasons of 'usher drain': Why a pod is skipped (leave), cannot be evicted now "
-    "(block), aborts the drain (refuse), or causes a warning (warn).",
+_HEADINGS: Final = {
+    "built-in": "Built-in rules",
+    "guard": "Guards",
+    "mutation": "Mutations",
+    "check": "Checks of 'usher validate'",
+    "reason": "Reasons of 'usher drain'",
+    "finding": "Findings of 'usher check'",
 }
-"""The heading and introduction of each tier."""
+_INTRODUCTIONS: Final = {
+    "built-in": "Validation of Kubernetes' and Usher's fields. They always deny.",
+    "guard": "Usher's own. The flag --enforce sets each to deny, warn, audit or off.",
+    "mutation": "Changes that /mutate makes before validation. The flag --mutations selects them.",
+    "check": "Problems in a file that no rule covers. The webhook repeats the warnings about "
+    "ineffective policies and workloads.",
+    "reason": "Why a pod is skipped (leave), cannot be evicted now (block), aborts the drain "
+    "(refuse), or causes a warning (warn).",
+}
+TIERS: Final = {tier: f"{_HEADINGS[tier]}: {text}" for tier, text in _INTRODUCTIONS.items()}
 
 
 _Documented: TypeAlias = Rule[Any] | Mutation[Any] | Finding

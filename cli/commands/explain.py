@@ -11,7 +11,7 @@ from msgspec import to_builtins
 from cli._check.catalog import FINDINGS
 from cli.exits import InputError
 from cli.options import CONTEXT_SETTINGS, common_options, output_option
-from cli.reference import TIERS, RuleDoc, rule_docs
+from cli.reference import _HEADINGS, _INTRODUCTIONS, TIERS, RuleDoc, rule_docs
 from cli.suggestions import did_you_mean
 from rules import FAMILIES
 
@@ -135,11 +135,10 @@ _is_own_source = re.compile(r"Usher's own( \w+)?\.").fullmatch
 
 def _render_markdown(chosen: list[RuleDoc]) -> Iterator[str]:
     yield _PREFACE
-    for tier, headline in (TIERS | {"finding": "Findings of 'usher check'"}).items():
+    for tier, heading in _HEADINGS.items():
         members = [entry for entry in chosen if entry.tier == tier]
         if members:
-            title, _, rest = headline.partition(": ")
-            yield f"\n## {title}\n\n{_escape_markdown(rest)}"
+            yield f"\n## {heading}\n\n{_escape_markdown(_INTRODUCTIONS.get(tier, ''))}"
         for entry in members:
             yield f"\n### {entry.name}\n\n{_escape_markdown(entry.requirement)}"
             if entry.details:

@@ -77,7 +77,7 @@ def _rule_descriptor(entry: RuleDoc, rules_url: str) -> dict[str, Any]:
         "shortDescription": {"text": entry.requirement},
         "fullDescription": {"text": f"{entry.requirement} Why: {entry.why}"},
         "help": {
-            "text": "\n".join(f"{title}: {text}".removeprefix(": ") for title, text in lines),
+            "text": "\n".join(f"{title}: {text}" if title else text for title, text in lines),
             "markdown": "\n\n".join(
                 f"**{title}:** {text}" if title else text for title, text in lines
             ),

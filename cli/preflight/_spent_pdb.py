@@ -7,7 +7,7 @@ from cli.preflight._waits import gets_surge
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from rules._disruption.availability import can_surge
-from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
+from rules._disruption.pdb_counts import NO_HEALTHY_POD, describe_counts
 from rules.disruption_slots import EvictionCandidate, find_blocker
 from rules.pdbs import DisruptionBudget, find_pdb_denial
 from rules.policies import SURGE_RESPONDER
@@ -19,6 +19,7 @@ UNREADY_REMEDY: Final = "fix its unready pods, or wait for them"
 class SpentPdb(NamedTuple):
     budget: DisruptionBudget
     reason: str
+    """Without a remedy, because the right one depends on the PDB's owner."""
     candidate: EvictionCandidate
     would_surge: bool
     """Whether surge would unblock the PDB, if the pod had that responder."""
@@ -58,7 +59,7 @@ def find_spent_pdb(pod: DrainedPod, context: PreflightContext) -> SpentPdb | Non
     operator = find_operator(pod, budget, context)
     return SpentPdb(
         budget,
-        refusal.reason.removesuffix(f"; {ALWAYS_ALLOW_REMEDY}"),
+        NO_HEALTHY_POD if refusal.reason == describe_counts(0, 0) else refusal.reason,
         EvictionCandidate(
             pod.metadata.name, pdb_input, pod.responders, is_primary=pod.key in context.primaries
         ),

@@ -6,6 +6,7 @@ from typing import Final
 from rules.texts import pluralize
 
 ALWAYS_ALLOW_REMEDY: Final = "set unhealthyPodEvictionPolicy: AlwaysAllow on it"
+NO_HEALTHY_POD: Final = "it refuses to evict an unready pod while no pod is healthy"
 _API_SERVER_COUNTS: Final = re.compile(
     r"needs ([0-9]{1,9}) healthy pods and has ([0-9]{1,9}) currently"
 )
@@ -16,7 +17,7 @@ def describe_counts(desired: int, healthy: int) -> str:
     if healthy > desired:
         return "other evictions have used up its disruptions, or its status is out of date"
     if desired == 0:
-        return f"it refuses to evict an unready pod while no pod is healthy; {ALWAYS_ALLOW_REMEDY}"
+        return f"{NO_HEALTHY_POD}; {ALWAYS_ALLOW_REMEDY}"
     has = "none to spare" if healthy == desired else healthy
     return f"it needs {pluralize(desired, 'healthy pod')} and has {has}"
 

@@ -161,6 +161,16 @@ def test_cloudnativepg_waits_for_an_unready_instance_unless_one_is_pending(
     assert found.remedy.startswith(remedy)
 
 
+def test_pdbs_that_wait_for_the_same_missing_node_share_one_problem():
+    web = (pod(WEB), unschedulable(pod(WEB, 1)), with_counts(pdb(WEB, 1, 1), expected_pods=2))
+    postgres = (instance(0, "primary"), unschedulable(STANDBY), CNPG_PDB)
+    (problem,) = build_report(cluster(*web, *postgres)).problems
+    assert (problem.name, problem.subjects) == ("spent-budget", (POSTGRES, WEB))
+    assert problem.message == (
+        "is held by a PDB that waits for a pod that cannot be scheduled: 0/2 nodes are available"
+    )
+
+
 def placed(one, host, *, is_pinned=False):
     selector = {HOSTNAME: host} if is_pinned else {}
     spec = structs.replace(one.spec, node_name=host, node_selector=selector)
