@@ -3,9 +3,9 @@
 from typing import Final
 
 PATIENCE: Final = 120.0
-"""Seconds after which a test gives up, and fails: a safety net, far above what anything takes.
+"""Seconds after which a waiting test fails. It is far above what any step takes.
 
-No test waits so long when all is well. A program that starts in 0.7 s on a quiet machine has taken
-29 s on two cores that 25 processes wanted. Not longer than this: a watch that has told something
-and then nothing for 150 s is begun anew (``cluster.client``), which hides that an event was lost.
+No passing test waits this long. A program that starts in 0.7 s on an idle machine has taken 29 s on
+two cores shared by 25 processes. It must not be longer, because ``cluster.client`` restarts a watch
+that is silent for 150 s after an event, which would hide a lost event.
 """

@@ -1,4 +1,4 @@
-"""What the API server's answers mean to the kit."""
+"""How the SDK handles the API server's responses."""
 
 import asyncio
 from collections.abc import Iterator
@@ -40,7 +40,7 @@ def failure(status: HTTPStatus) -> Exception:
 
 
 class Api:
-    """The library's API object; the requests come to these ``failures`` first."""
+    """A fake of the library's API object, whose first requests raise these ``failures``."""
 
     def __init__(self, fake: FakeEvictions, *failures: Exception | None) -> None:
         self._fake = fake
@@ -111,7 +111,7 @@ async def test_no_report_is_sent_for_a_deleted_or_recreated_eviction() -> None:
 
 
 class OldWatch:
-    """What the API server does not remember."""
+    """A watch whose resource version is too old for the API server."""
 
     async def __aenter__(self) -> Self:
         return self

@@ -93,7 +93,7 @@ def test_every_report_is_admitted_without_a_warning(
 
 
 def _violations(stored: Document, report: Document, now: datetime) -> Any:
-    """What the rules of a cluster say of the write that applies ``report``."""
+    """Return the rules' violations for the write that applies ``report``."""
     from rules.api import Eviction  # noqa: PLC0415 - see importorskip
     from rules.decode import decode_model  # noqa: PLC0415
     from rules.request import STATUS, Operation, Request  # noqa: PLC0415

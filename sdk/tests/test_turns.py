@@ -1,4 +1,4 @@
-"""What the kit does for an author: turns, reports, cancelation, restarts, failures."""
+"""How the SDK runs a handler: turns, reports, cancellation, restarts and failures."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -15,7 +15,7 @@ NAME = "db.acme.io/failover"
 
 @asynccontextmanager
 async def responding(responder: Responder, evictions: FakeEvictions) -> AsyncIterator[None]:
-    """The responder as a program, as long as the block lasts."""
+    """Run the responder until the block ends."""
     task = asyncio.create_task(respond(responder, evictions=evictions))
     try:
         yield

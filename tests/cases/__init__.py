@@ -32,7 +32,7 @@ _steps: Final = re.compile(r"\[(\d+)\]|\[([^\]]+)\]|([^.\[\]]+)")
 _CHANGE: Final = {"name", "base", "operation", "subresource", "old", "set", "unset", "wanted"}
 _KEYS: Final = _CHANGE | {"user", "groups", "may", "pods"}
 SUPERUSER: Final = User("admin", ("system:masters",))
-"""Who writes where a case is not about that."""
+"""The user of cases that do not test authorization."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ class Wanted:
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """One write and what must come of it."""
+    """One write and its expected verdict."""
 
     rule: str
     name: str
@@ -60,7 +60,7 @@ class Case:
     may: Mapping[str, Sequence[str]] | None = None
     """Verb → names for which ``user`` has the permission; None for all of them."""
     pods: Mapping[str, LivePod] | None = None
-    """The pods that exist; None where all is as the write has it."""
+    """The pods that exist. None: the defaults of ``live_pods`` apply."""
 
     @property
     def id(self) -> str:
@@ -79,8 +79,7 @@ class Case:
     def live_pods(self) -> Mapping[str, LivePod]:
         """The pods that exist, by name.
 
-        Unless it says which: a new object is about a pod that is there, an eviction that ends about
-        one that is gone.
+        By default, the target pod exists for a new object, and is gone for an eviction that ends.
         """
         if self.pods is not None:
             return self.pods
@@ -90,7 +89,7 @@ class Case:
         return {pod.get("name", ""): LivePod(pod.get("uid", ""))}
 
     def fact(self, question: Lookup) -> LookupResult:
-        """What a cluster answers to ``question``."""
+        """Return the cluster's answer to a lookup."""
         if isinstance(question, Permission):
             names = set(question.names)
             return self.may is None or not names.isdisjoint(self.may.get(question.verb, ()))
@@ -102,7 +101,7 @@ class Case:
 def fact_about(
     question: Lookup, pods: Mapping[str, LivePod], permits: Callable[[Permission], bool]
 ) -> PodsByNameAndUid | EvictPermissionResult:
-    """What a cluster that has ``pods``, by name, answers to a question about a target."""
+    """Answer a lookup of a target pod from ``pods``, which are keyed by name."""
     if isinstance(question, EvictPermissionLookup):
         found = fact_about(question.target, pods, permits)
         assert isinstance(found, PodsByNameAndUid)

@@ -49,10 +49,10 @@ main()
 
 
 class Program:
-    """One ``usher`` command that runs on."""
+    """One long-running ``usher`` command."""
 
     def __init__(self, folder: Path, *arguments: str, hours_ahead: int = 0) -> None:
-        """Start it; its clock is so many hours ahead."""
+        """Start the command, with its clock the given number of hours ahead."""
         self._process = UsherProcess(f"usher {arguments[0]}", folder / f"{uuid.uuid4()}.log")
         program = ("-c", _AHEAD, str(hours_ahead)) if hours_ahead else ("-m", "cli.main")
         command = (sys.executable, *program, *arguments, "--log-format", "json")
@@ -74,7 +74,7 @@ class Program:
         os.kill(self._process.pid, signal.SIGTERM)
 
     def status(self) -> str:
-        """How it has ended; "" while it runs."""
+        """Describe how the process exited, or return "" while it runs."""
         try:
             self._process.ensure_alive()
         except ProcessError as error:
@@ -86,7 +86,7 @@ class Program:
 
 
 class Site:
-    """A control plane with the configurations, the permissions, and a namespace that is judged."""
+    """A control plane with webhook configurations, RBAC and a validated namespace."""
 
     def __init__(self, plane: ControlPlane, folder: Path) -> None:
         self.plane = plane
@@ -105,7 +105,7 @@ class Site:
         self.plane.kubectl("apply", "-f", "-", stdin=_permissions(), check=True)
 
     def reset(self, port: int = 1) -> None:
-        """Configurations without bundles, for a webhook at ``port``; no Secret."""
+        """Recreate the configurations without CA bundles for ``port``, and delete the Secret."""
         self.plane.request("DELETE", SECRET)
         for kind, path in CONFIGURATIONS.items():
             self.plane.request("DELETE", path)
@@ -151,7 +151,7 @@ class Site:
         ]
 
     def agrees(self) -> bool:
-        """Whether there is a pair, and every bundle holds its CAs."""
+        """Whether the Secret has a key pair, and every CA bundle holds its CAs."""
         held = self.held()
         return (
             held.serving is not None
@@ -188,13 +188,13 @@ class Site:
             self.call("PATCH", path, {"webhooks": webhooks}, content_type=_MERGE)
 
     def write(self) -> str:
-        """A write that needs the webhook; why it was refused, or ""."""
+        """Make a write that needs the webhook. Return the error, or "" on success."""
         path = "/api/v1/namespaces/judged/configmaps?dryRun=All"
         status, answer = self.plane.request("POST", path, {"metadata": {"name": "a"}})
         return "" if status == 201 else str(answer)
 
     def writing(self) -> AbstractContextManager[list[str]]:
-        """Write ten times a second or somewhat less, meanwhile; what :meth:`write` has answered."""
+        """Write up to ten times a second during the block. Yield the results of :meth:`write`."""
         return repeatedly(self.write, 0.1)
 
 

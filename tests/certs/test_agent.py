@@ -1,4 +1,4 @@
-"""What an agent says of itself: to the kubelet, and to Prometheus."""
+"""The certificate agent's health checks and metrics."""
 
 import asyncio
 import socket
@@ -88,7 +88,7 @@ def test_agent_is_ready_only_with_a_valid_key_pair() -> None:
     assert replica.agent.not_ready() == ["no key pair yet"]
     settle(world, replica)
     assert replica.agent.not_ready() == []
-    world.advance(timedelta(days=400))  # everything was off
+    world.advance(timedelta(days=400))  # nothing ran meanwhile
     assert replica.agent.not_ready() == ["the serving certificate has expired or is not valid yet"]
     settle(world, replica)
     assert replica.agent.not_ready() == []
@@ -120,7 +120,7 @@ def test_lost_secret_is_replaced_soon_after_the_propagation_wait() -> None:
             replica.finish()
         world.advance(timedelta(seconds=POLL_SECONDS))
     taken = timedelta(seconds=world.steady - began)
-    # Startup probes must be more patient: see the chart, and docs/certificates.md.
+    # The startup probe must allow for this time: see the chart and docs/certificates.md.
     assert WAIT <= taken < WAIT + timedelta(minutes=1)
 
 

@@ -139,7 +139,7 @@ def _context(folder: str) -> ssl.SSLContext:
 
 @contextmanager
 def _serving(folder: str, *, reloads: bool = False) -> Iterator[str]:
-    """Shows the pair of ``folder`` on a free port; its address."""
+    """Serve the key pair of ``folder`` on a free port, and yield the address."""
     context = _context(folder)
     if reloads:
 

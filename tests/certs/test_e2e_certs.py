@@ -65,7 +65,7 @@ def test_five_concurrent_agents_agree_on_one_ca(site: Site, tmp_path: Path) -> N
     assert serving is not None
     assert {(folder / CERTIFICATE).read_bytes() for folder in folders} == {serving.pair.certificate}
     assert site.bundles() == [{authority}] * 2
-    # What an installer owns stays its own.
+    # The installer keeps the ownership of its fields.
     for path in CONFIGURATIONS.values():
         managers = {
             entry["manager"]: json.dumps(entry["fieldsV1"])
@@ -217,7 +217,7 @@ def test_two_rotations_in_a_row_fail_no_call(site: Site, tmp_path: Path) -> None
 
 
 def readiness(webhook: Program) -> AbstractContextManager[list[str]]:
-    """What the webhook's ``/readyz`` says meanwhile."""
+    """Collect the responses of the webhook's ``/readyz`` during the block."""
     line = webhook.line("serving")
     assert line is not None
     url = f"http://{line['health'][0]}/readyz"
@@ -256,7 +256,7 @@ def test_rotate_and_inspect_work_on_a_secret_and_ca_bundles(site: Site, tmp_path
 
 
 def _runbook(section: str) -> tuple[str, ...]:
-    """What docs/incidents.md has people call for it, from the name of the subcommand on."""
+    """Return the command of this runbook in docs/incidents.md, from the subcommand on."""
     page = (ROOT / "docs" / "incidents.md").read_text(encoding="utf-8")
     text = page.partition(f"### {section}\n")[2]
     (command,) = re.findall(r"^kubectl exec .* -- usher certs (.*)$", text, re.MULTILINE)
@@ -292,7 +292,7 @@ def test_leaked_key_is_untrusted_after_following_the_runbook(
 
 
 def _moved(command: tuple[str, ...], port: int) -> Iterator[str]:
-    """The command as it is for a webhook at ``port``."""
+    """Adapt the command to a webhook at ``port``."""
     return (word.replace("localhost:9443", f"localhost:{port}") for word in command)
 
 

@@ -1,4 +1,4 @@
-"""Whatever happens in whatever order, servers and bundles fit, and in the end all is well."""
+"""In any order of events, served certificates match the CA bundles, and the agents converge."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -33,7 +33,7 @@ _FILES: Final = (CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY)
 
 
 def _delete(world: World) -> None:
-    # What nobody trusts any more can't be found again.
+    # A CA that is in no bundle any more cannot be recovered.
     if None not in world.bundles:
         world.delete()
 

@@ -1,4 +1,4 @@
-"""What a store holds, an instant → the next step."""
+"""The next renewal step for the stored certificates and the current time."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace

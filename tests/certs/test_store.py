@@ -44,7 +44,7 @@ def test_all_files_are_swapped_atomically_through_one_symlink(tmp_path: Path) ->
     folder = (tmp_path / "tls.crt").resolve().parent
     for generation in range(5):
         store.put(dict.fromkeys(_FIRST, str(generation).encode()))
-        # Whoever is just reading the last one may finish.
+        # A reader of the previous generation can still finish.
         assert (folder / "tls.key").exists()
         assert len({(tmp_path / name).resolve().parent for name in _FIRST}) == 1
         folder = (tmp_path / "tls.crt").resolve().parent

@@ -1,4 +1,4 @@
-"""A cluster in memory, in which agents are run one await at a time, in whatever order."""
+"""An in-memory cluster in which agents run one await at a time, in any order."""
 
 import base64
 import itertools
@@ -24,7 +24,7 @@ TARGETS: Final = (
     Target(MUTATING_CONFIGURATIONS, "usher"),
 )
 _NEARLY_OVER: Final = timedelta(hours=5)
-"""Who keeps a leaf to its last hours, and has a clock two hours off, may be too late."""
+"""With a clock that is two hours off, a certificate this close to expiry may be renewed late."""
 
 
 class _Pause:
@@ -33,7 +33,7 @@ class _Pause:
 
 
 class World:
-    """The truth: a Secret, bundles, what servers show, and the time."""
+    """The cluster's state: the Secret, the CA bundles, the served certificates and the time."""
 
     def __init__(self) -> None:
         self.now = START
@@ -54,7 +54,7 @@ class World:
         self.steady += span.total_seconds()
 
     def check(self) -> None:
-        """A client that trusts any of the bundles gets on with every server."""
+        """Assert that a client which trusts any one of the bundles accepts every server."""
         for files in self.served.values():
             leaf = x509.load_pem_x509_certificate(files[CERTIFICATE])
             if leaf.not_valid_after_utc - self.now < _NEARLY_OVER:
@@ -97,7 +97,7 @@ class World:
         self.authorities_created += len(set(after[:1]) - set(before))
         self.overwrite(files)
         self.check()
-        await _Pause()  # whoever dies here does not know that it is written
+        await _Pause()  # an agent that crashes here does not know of its write
 
 
 class Bundles:
@@ -159,7 +159,7 @@ class Replica:
         self.crash()
 
     def crash(self) -> None:
-        """Die, whatever it is doing, and start anew; what is served stays."""
+        """Crash and restart the agent. The served certificate stays."""
         if self._running is not None:
             self._running.close()
         self._running = None
@@ -174,7 +174,7 @@ class Replica:
         )
 
     def step(self) -> Decision | None:
-        """Go on to the next await; what the tick has done, if it is over."""
+        """Run to the next await. Return the tick's decision if the tick has ended."""
         if self._running is None:
             self._running = self.agent.reconcile()
         try:

@@ -25,12 +25,12 @@ CHART: Final = ROOT / "charts" / "usher"
 NAMESPACE: Final = "usher-system"
 RELEASE: Final = "usher"
 HELM_VERSIONS: Final = ("helm", "helm-3")
-"""Programs of the test bed."""
+"""Names of the Helm binaries."""
 
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What a program has said."""
+    """The result of running a program."""
 
     status: int
     output: str
@@ -72,7 +72,7 @@ class Cluster:
     # --- programs -----------------------------------------------------------------------------
 
     def start_kubelet(self) -> None:
-        """Run pods, from now on."""
+        """Start running pods."""
         command = (
             *(sys.executable, "-m", "tests.chart.kubelet"),
             *("--kubeconfig", str(self.plane.kubeconfig()), "--ca-file", str(self.plane.ca_file)),
@@ -97,7 +97,7 @@ class Cluster:
 
     @contextmanager
     def paused_kubelet(self) -> Iterator[None]:
-        """Nobody looks after the pods."""
+        """Suspend the kubelet during the block."""
         self._kubelet.ensure_alive()
         assert self._kubelet.pid is not None
         os.kill(self._kubelet.pid, signal.SIGSTOP)
@@ -145,9 +145,9 @@ class Cluster:
         return list(self.call("GET", path)["items"])
 
     def await_rollout(self) -> None:
-        """Wait until all replicas are new, and ready, and no others are left; else say why not.
+        """Wait until all replicas are updated and ready and no old one is left, or say why not.
 
-        Each step may take as long as anything may.
+        Each step gets the full timeout.
         """
         seen = self._rollout()
         while not seen.is_complete:
@@ -177,7 +177,7 @@ class Cluster:
         )
 
     def why(self) -> str:
-        """What may explain that pods don't run."""
+        """Return diagnostics for pods that do not run."""
         lines = [
             json.dumps({pod["metadata"]["name"]: pod.get("status", {}).get("containerStatuses")})
             for pod in self.pods()
@@ -193,7 +193,7 @@ class Cluster:
         return int((self.folder / f"{NAMESPACE}_{pod}" / f"{container}.pid").read_text())
 
     def programs(self, pod: str, container: str) -> list[int]:
-        """The processes of a container that do its work: not the one that starts them again."""
+        """Return a container's worker processes, without their supervisor."""
         first = self.pid(pod, container)
         if b"\0supervise\0" not in Path(f"/proc/{first}/cmdline").read_bytes():
             return [first]
@@ -201,7 +201,7 @@ class Cluster:
         return [int(each) for each in children.split()]
 
     def log(self, pod: str, container: str) -> str:
-        """What a container has said; nothing before it has begun."""
+        """Return a container's log, which is empty before it has started."""
         path = self.folder / f"{NAMESPACE}_{pod}" / f"{container}.log"
         return path.read_text() if path.exists() else ""
 
@@ -247,7 +247,7 @@ def running_cluster(
 
 
 def _free_network() -> str:
-    """A /24 out of what is meant for networks like this (RFC 6598) that nobody uses here."""
+    """Return an unused /24 of the shared address space (RFC 6598)."""
     used = subprocess.run(
         ["ip", "-4", "route", "show", "table", "all"], capture_output=True, text=True, check=True
     ).stdout

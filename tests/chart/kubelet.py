@@ -33,7 +33,7 @@ from tests.e2e.times import now
 
 _POLL_SECONDS: Final = 0.2
 _REFRESH_SECONDS: Final = 2.0
-"""How often volumes are looked at; kubelets take up to a minute and more."""
+"""How often volumes are refreshed. A real kubelet takes a minute or more."""
 _GONE: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)
 _STRATEGIC: Final = "application/strategic-merge-patch+json"
 _API_NAME: Final = "kubernetes.default.svc"
@@ -92,7 +92,7 @@ class _Source:
 
 @dataclass
 class Entry:
-    """A pod here, and who looks after it."""
+    """A pod on this node, and the task that runs it."""
 
     pod: Pod
     tasks: list[asyncio.Task[None]]
@@ -103,7 +103,7 @@ class Kubelet:
     """Runs what is bound to ``node``, and binds what is not bound yet."""
 
     def __init__(self, api: Api, node: str, folder: Path, network: str, port: int) -> None:
-        """``network`` is what pods have addresses of; its first is this machine's."""
+        """``network`` is the range of pod addresses. Its first address is this machine's."""
         self._api = api
         self._node = node
         self._folder = folder
@@ -119,7 +119,7 @@ class Kubelet:
         self._proxy = Proxy(self._host)
 
     async def run(self) -> None:
-        """Look at all pods again and again."""
+        """Sync all pods in a loop."""
         await self._api.call("POST", "nodes", {"metadata": {"name": self._node}})
         ready = {"type": "Ready", "status": "True", "reason": "KubeletReady"}
         status = {"status": {"conditions": [ready]}}

@@ -1,4 +1,4 @@
-"""Writes through an API server, about as many a second as are wanted, to see whether any fails."""
+"""Sends writes through an API server at a given rate, to see whether any fails."""
 
 import json
 import ssl
@@ -16,13 +16,13 @@ from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
 
 _SOME: Final = 100
-"""Writes after which surely every replica has been asked."""
+"""Enough writes to reach every replica."""
 _BACKGROUND_SHARE: Final = 1 / 3
 """Share of the rate while a test waits for something else, which needs the CPU too."""
 
 
 class Load:
-    """What has become of the writes so far."""
+    """The results of the writes so far."""
 
     def __init__(self) -> None:
         self.succeeded = 0
@@ -42,7 +42,7 @@ class Load:
         return self.succeeded + len(self.failures)
 
     def summary(self) -> str:
-        """Figures, for people."""
+        """Return the counts in readable form."""
         seconds = time.monotonic() - self._began
         kinds = Counter(failure[:160] for failure in self.failures)
         return f"{self.made} writes in {seconds:.0f} s ({self.made / seconds:.0f}/s), {kinds=}"
@@ -58,7 +58,7 @@ class Load:
         due, number = time.monotonic(), 0
         while not self._stopped.wait(max(0.0, due - time.monotonic())):
             share = 1 if self.made < self._target else _BACKGROUND_SHARE
-            # What could not be sent in time is not sent later: no bursts.
+            # Writes that fall behind are skipped, so that there are no bursts.
             due, number = max(due + 1 / (rate * share), time.monotonic()), number + 1
             patch = {"op": "add", "path": "/status/responders/0/message", "value": f"step {number}"}
             try:
@@ -88,7 +88,7 @@ def load(
 ) -> Iterator[Load]:
     """Write the status of the Evictions at ``paths`` until the block ends, ``rate`` times a second.
 
-    One writer for each path, so that none stands in another's way. The full rate applies during
+    Each path has its own writer, so that writes do not conflict. The full rate applies during
     ``go_on``, and a third of it otherwise.
     """
     load = Load()

@@ -1,4 +1,4 @@
-"""Values to try: by name what people set. Together they set every value there is."""
+"""Named sets of chart values to test. Together they set every value."""
 
 from datetime import UTC, datetime
 from typing import Final

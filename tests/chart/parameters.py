@@ -16,7 +16,7 @@ COMMANDS: Final[dict[tuple[str, ...], click.Command]] = {
     ("certs", "agent"): agent,
     ("certs", "inspect"): inspect,
 }
-"""By the words that arguments begin with."""
+"""The commands, by their leading arguments."""
 
 PARAMETERS: Final[list[tuple[str, click.Command, str]]] = [
     ("mode", serve, "mode"),
@@ -61,13 +61,13 @@ LISTS: Final[list[tuple[str, click.Command, str]]] = [
     ("webhook.breakGlass", serve, "break_glass"),
     ("certificates.extraNames", agent, "names"),
 ]
-"""The same for options that may be repeated. The chart may have more to name."""
+"""The same for repeatable options. The chart may add more items."""
 
 
 def parsed(arguments: list[str]) -> tuple[click.Command, dict[str, object]]:
-    """The command that ``arguments`` are for, and what it reads; raises on what it can't read.
+    """Parse ``arguments`` into their command and its parameters, or raise if they are invalid.
 
-    Of a command that is supervised: that command.
+    For ``usher supervise``, return the supervised command.
     """
     if arguments[0] == supervise.name:
         context = supervise.make_context(supervise.name, arguments[1:])

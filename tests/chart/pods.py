@@ -27,7 +27,7 @@ RESTART_SECONDS: Final = 1.0
 """Pause before a container starts again; kubelets double theirs, beginning with 10 s."""
 _POLL_SECONDS: Final = 0.1
 _ENTRYPOINT: Final = ("usher",)
-"""What images run where the pod says arguments only."""
+"""The image's entrypoint, for containers that only set arguments."""
 
 
 @dataclass
@@ -63,7 +63,7 @@ class Pod:
         cluster: Mapping[str, str],
         hosts: Mapping[str, str],
     ) -> None:
-        """``cluster`` are the environment variables of every container, ``hosts`` its names."""
+        """``cluster`` holds each container's environment variables, and ``hosts`` DNS names."""
         self.body = body
         self._folder = folder
         self.network = network
@@ -211,7 +211,7 @@ class Pod:
     async def _until_changed(
         self, prober: Prober, probe: dict[str, Any], ports: dict[str, int], *, seen: bool
     ) -> None:
-        """Return when the answer differs from ``seen`` for as long as the probe wants."""
+        """Return when the probe's result has differed from ``seen`` for its threshold."""
         await asyncio.sleep(probe.get("initialDelaySeconds", 0))
         wanted = probe.get("failureThreshold", 3) if seen else probe.get("successThreshold", 1)
         count = 0
@@ -295,7 +295,7 @@ class Pod:
         return str(variable.get("value", ""))
 
     def field(self, path: str) -> str:
-        """What the downward API says."""
+        """Return a value of the downward API."""
         own = {"status.podIP": self.network.address, "status.podIPs": self.network.address}
         if path in own:
             return own[path]
@@ -357,7 +357,7 @@ class Pod:
 
 
 def _bytes(limit: str | None) -> str:
-    """A limit of memory as cgroups have it, from one in mebibytes."""
+    """Convert a memory limit in mebibytes to the cgroup format."""
     return "max" if limit is None else str(int(limit.removesuffix("Mi")) * 2**20)
 
 

@@ -11,7 +11,7 @@ Run = Callable[[list[str]], Awaitable[int]]
 
 
 class Prober:
-    """Asks one container."""
+    """Probes one container."""
 
     def __init__(self, session: aiohttp.ClientSession, address: str, run: Run) -> None:
         self._session = session
@@ -19,7 +19,7 @@ class Prober:
         self._run = run
 
     async def passes(self, probe: dict[str, Any], ports: dict[str, int]) -> bool:
-        """Whether the answer is good, and in time."""
+        """Whether the probe succeeds within its timeout."""
         try:
             async with asyncio.timeout(probe.get("timeoutSeconds", 1)):
                 return await self._ask(probe, ports)

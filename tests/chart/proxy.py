@@ -1,4 +1,4 @@
-"""What kube-proxy and DNS are to pods: names of Services lead to the pods behind them."""
+"""A stand-in for kube-proxy and DNS: the name of a Service leads to its pods."""
 
 import asyncio
 import random

@@ -1,4 +1,4 @@
-"""What PromQL asks for, as the parser of Prometheus' language reads it."""
+"""Checks the metrics and labels in PromQL queries."""
 
 import functools
 from typing import Final
@@ -12,14 +12,14 @@ _FOREIGN: Final = {
     "apiserver_admission_webhook_fail_open_count": ("name",),
     "apiserver_admission_webhook_rejection_count": ("name", "error_type"),
 }
-"""Metrics of others → labels of theirs that we use."""
+"""Metrics of other programs → the labels that we use."""
 _OF_TARGETS: Final = ("namespace", "job", "endpoint", "instance", "pod", "container", "le")
 """Labels that come with scraping, and the bounds of histograms."""
 
 
 @functools.cache
 def exported() -> dict[str, tuple[str, ...]]:
-    """Every series that can be asked for → its own labels."""
+    """Return the labels of every exported series, by name."""
     found = dict(_FOREIGN)
     for family in (*webhook(), *controller(), *certificates()):
         found.update(dict.fromkeys(_series(family), family.labels))

@@ -1,4 +1,4 @@
-"""Random values for the chart: lawful by its schema, and as awkward as they may be."""
+"""Random chart values that are valid by the schema, and as awkward as it allows."""
 
 import json
 import random
@@ -15,7 +15,7 @@ _PLAIN: Final = (
     *("true", "null", "no", "1e5", "0755", "0x1F", "20261201", "1_000", "12.50", "2026-12-01"),
     *("y", "on", "NaN", "a", "A.b-c_d"),
 )
-"""Texts that labels may hold, and that YAML has other ideas about."""
+"""Valid label values that YAML would not read as strings."""
 _AWKWARD: Final = (
     *(
         "Platform Admins #1",
@@ -60,7 +60,7 @@ _AWKWARD: Final = (
     *_PLAIN,
 )
 _OFTEN: Final = 0.25
-"""How likely a value is set at all."""
+"""The probability that a value is set."""
 _PORTS: Final = (
     "webhook.port",
     "webhook.healthPort",
@@ -77,14 +77,14 @@ def _schema(path: tuple[str, ...]) -> dict[str, Any]:
         found = found["properties"][name]
     parts = found.get("allOf", [found])
     if len(parts) > 1:
-        return {}  # what was tried will do
+        return {}  # the matrix's values are enough
     if reference := parts[0].get("$ref"):
         return dict(_SCHEMA["definitions"][reference.rpartition("/")[2]])
     return found
 
 
 def _tried() -> dict[tuple[str, ...], list[Any]]:
-    """What the matrix has for each value: lawful, where no rule here knows what else would be."""
+    """Return the matrix's settings of each value, for values that have no generator here."""
     found: dict[tuple[str, ...], list[Any]] = {}
     for path, value in [
         *leaves(DEFAULTS),
@@ -98,7 +98,7 @@ _TRIED: Final = _tried()
 
 
 def _text(dice: random.Random, path: tuple[str, ...]) -> Any:
-    """Something for a value that takes any text; None if it does not."""
+    """Return a random string for a free-text value, or None for any other value."""
     name = path[-1].lower()
     if ".".join(path) in _FREE_TEXTS:
         return dice.choice(_AWKWARD)
@@ -144,7 +144,7 @@ def _paths() -> Iterator[tuple[str, ...]]:
 
 
 def _agreed(dice: random.Random, chosen: dict[tuple[str, ...], Any]) -> dict[str, Any]:
-    """What must be so that values do not contradict each other."""
+    """Adjust the values so that they do not contradict each other."""
 
     def value(path: str) -> Any:
         at = tuple(path.split("."))

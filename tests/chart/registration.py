@@ -25,9 +25,9 @@ _RIGHTS: Final = ("ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding")
 
 
 def grant(cluster: Cluster, values: Values) -> None:
-    """Give CONTROLLER the rights of the chart's account, in whose name both programs run.
+    """Give CONTROLLER the permissions of the chart's ServiceAccount, which both programs use.
 
-    ``values`` are those of the chart, beside its defaults.
+    ``values`` override the chart's defaults.
     """
     cluster.plane.kubectl("create", "namespace", NAMESPACE, check=True)
     objects = render(values | _ACCOUNT).objects
@@ -64,7 +64,7 @@ def registered(
 
 
 def wait_until_in_effect(users: Users) -> None:
-    """Return when each configuration refuses what it should; ONCALL may ask in nobody's name."""
+    """Wait until each configuration denies what it should. ONCALL may use no requester name."""
     eventually(lambda: _is_in_effect(users), "all configurations are in effect")
 
 

@@ -1,4 +1,4 @@
-"""A release of the chart, and what it has brought about in its cluster."""
+"""A Helm release of the chart, and its objects in the cluster."""
 
 import base64
 import json
@@ -27,10 +27,10 @@ QUICK: Final = {
     "probes.startup.failureThreshold": 60,
     "probes.readiness.periodSeconds": 1,
 }
-"""Values for tests that are not about how long anything takes.
+"""Values for tests that do not depend on timing.
 
-By default a new CA waits for two minutes where the old one is lost, and a container that does not
-listen yet is asked again after 6 s, which the containers of a pod do one after the other.
+By default, a new CA waits two minutes if the old one is lost. A container that does not listen yet
+is probed again after 6 s, and a pod's containers start one after another.
 """
 _LIAR_USER: Final = "viewer"
 _LIAR: Final = {
@@ -54,11 +54,11 @@ _LIAR: Final = {
         "subjects": [{"kind": "User", "apiGroup": "rbac.authorization.k8s.io", "name": _LIAR_USER}],
     },
 }
-"""May make requests, but under no name."""
+"""A user who may create requests, but may use no requester name."""
 
 
 def flags(values: Values) -> list[str]:
-    """Values as flags of helm, with what nobody can do without."""
+    """Return Helm's flags for these values and for the required ones."""
     whole = {"image.registry": REGISTRY, **values}
     return [f"--set-json={name}={json.dumps(value)}" for name, value in whole.items()]
 
@@ -89,7 +89,7 @@ class Release:
         self.helm("uninstall", RELEASE)
 
     def is_gone(self) -> bool:
-        """Whether nothing is left of what judges or runs."""
+        """Whether no webhook configuration or pod is left."""
         return not self.cluster.pods() and not self.configurations()
 
     def clear(self) -> None:
@@ -130,7 +130,7 @@ class Release:
         return bool(first) and all(other == first for other in others)
 
     def inject(self, bundle: bytes, manager: str) -> None:
-        """Write ``caBundle`` into every webhook, as somebody who has read the whole list."""
+        """Write ``caBundle`` into every webhook, by updating the whole list."""
         text = base64.b64encode(bundle).decode()
         for path in self.configurations():
             patch = [
@@ -154,9 +154,9 @@ class Release:
         return "" if status == 201 else str(answer.get("message", answer))
 
     def lie(self) -> Result:
-        """Ask for an eviction under a name of others; what kubectl says.
+        """Request an eviction under a foreign requester name, and return kubectl's output.
 
-        The definitions and the API itself have nothing against it.
+        Only the webhook denies this, not the CRDs or the native API.
         """
         plane = self.cluster.plane
         for kind, body in _LIAR.items():
@@ -169,9 +169,9 @@ class Release:
         return Result(run.returncode, run.stdout, run.stderr)
 
     def report_too_early(self) -> Result:
-        """Write a status of an Eviction in which a responder is done at once; what kubectl says.
+        """Write a first status with a responder that has completed. Return kubectl's output.
 
-        Nobody has asked for the Eviction, so that the controller ends it first.
+        The Eviction has no request, so the controller ends it first.
         """
         plane, path = self.cluster.plane, f"{_EVICTIONS}/pod-1-web-0"
         plane.request("POST", _EVICTIONS, eviction())
@@ -183,7 +183,7 @@ class Release:
         return Result(run.returncode, run.stdout, run.stderr)
 
     def await_verdicts(self) -> Result:
-        """Wait until the webhook judges what is written, and return how it refuses a lie."""
+        """Wait until the webhook validates writes, and return its denial of a forged request."""
         said: list[str] = []
 
         def refused() -> Result | None:
@@ -197,9 +197,9 @@ class Release:
             raise AssertionError(f"{error}: {said[-1]}\n{self.cluster.why()}") from None
 
     def is_free(self) -> bool:
-        """Whether Evictions can be written, and nobody judges them."""
+        """Whether Evictions can be written without a call to the webhook."""
         return self.write() == "" and self.lie().status == 0
 
     def definitions(self) -> set[str]:
-        """The groups of the definitions that are there."""
+        """Return the API groups of the installed CRDs."""
         return {each["spec"]["group"] for each in self.cluster.call("GET", _DEFINITIONS)["items"]}

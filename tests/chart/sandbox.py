@@ -1,8 +1,8 @@
-"""What a container runtime does for a pod, with programs of this machine instead of images.
+"""A container runtime for tests, which runs this machine's programs instead of images.
 
-A pod is a network of its own with an address that this machine reaches. A container is a process
-in it, as the user, on the file system, and without the rights that its security context says.
-Everything hangs on processes: when these are gone, so are networks and mounts.
+A pod is a network namespace with an address that this machine can reach. A container is a process
+in it, with the user, file system and capabilities of its security context. Networks and mounts
+disappear when their processes exit.
 """
 
 import os
@@ -22,7 +22,7 @@ from tests.controlplane.process import die_with_parent
 
 ROOT: Final = Path(__file__).parents[2]
 IMAGE_USER: Final = 65532
-"""Whom an image's process runs as where the pod doesn't say."""
+"""The image's user, for pods that set none."""
 IMAGE_PATH: Final = f"{ROOT}/.venv/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 """The search path of an image."""
 _PROGRAMS: Final = ("chroot", "ip", "mount", "nsenter", "setpriv", "unshare")
@@ -59,7 +59,7 @@ class Container:
     more_groups: Sequence[int]
     read_only: bool
     memory: str
-    """Bytes that it may take, or "max". It is told; nobody holds it to that."""
+    """The memory limit in bytes, or "max". The process can read it, but it is not enforced."""
     working_directory: str = "/"
     hosts: Mapping[str, str] = field(default_factory=dict)
     """Name → address, as a cluster's DNS would answer."""
@@ -96,7 +96,7 @@ class Network:
 
     @property
     def pid(self) -> int:
-        """The process that the network hangs on."""
+        """The process that keeps the network namespace alive."""
         return self._holder.pid
 
     @property
@@ -120,7 +120,7 @@ class Network:
             )
 
     def entered(self, *command: str) -> list[str]:
-        """A command in the pod's network, under the pod's name."""
+        """Return a command that runs in the pod's network namespace, with its host name."""
         uts = f"--uts=/proc/{self.pid}/ns/uts"
         return ["nsenter", f"--net={self.namespace}", uts, *command]
 
@@ -135,14 +135,14 @@ printf %s "$1" > /proc/sys/kernel/hostname
 echo ready
 exec cat
 """
-"""Named and there; ends with whoever holds its standard input."""
+"""Keeps the namespaces alive until its standard input is closed."""
 
 _SYSTEM: Final = ("/usr", "/bin", "/lib", "/lib64", "/sbin")
 _FILES: Final = ("/etc/ld.so.cache", "/etc/ssl", "/etc/localtime")
 
 
 def _script(container: Container, root: Path) -> str:
-    """Mount the file system, give up all rights, become the program."""
+    """Return a script that mounts the file system, drops privileges and runs the program."""
     lines = [
         f"mount -t tmpfs -o mode=755 tmpfs {root}",
         f"mkdir -p {root}/proc {root}/dev {root}/etc {root}/tmp",

@@ -1,4 +1,4 @@
-"""Who uses an installed Usher: an application, its responder, and somebody who drains."""
+"""The users of an installed Usher: an application, its responder and a drainer."""
 
 import json
 from typing import Any, Final
@@ -86,7 +86,7 @@ class Scene:
         }
 
         def asked() -> bool:
-            # API servers hear of RoleBindings and of caBundles by watches.
+            # API servers learn of RoleBindings and CA bundles through watches.
             status, self.answer = self.cluster.plane.request(
                 "POST", self._requests, body, identity=DRAINER
             )
@@ -172,7 +172,7 @@ class Scene:
         self._report(path, "completionTime")
 
     def _report(self, path: str, field: str) -> None:
-        """Report that something is so now; the webhook may be about to learn of rights."""
+        """Report a timestamp of now. Retry, because new permissions may not be in effect yet."""
 
         def accepted() -> bool:
             status, self.answer = self.respond(path, **{field: ago()})

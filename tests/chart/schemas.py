@@ -1,6 +1,6 @@
-"""What an object may look like: the documents of Kubernetes and of operators, strictly read.
+"""Validates objects strictly against the OpenAPI schemas of Kubernetes and of operators.
 
-They come out of Go modules, whose sums the go.mod files beside the test bed pin.
+The schemas come from Go modules, whose checksums the test bed's go.mod files pin.
 """
 
 import functools
@@ -36,7 +36,7 @@ _WANTED: Final = {
     "prometheusrules": _PROMETHEUS,
     "servicemonitors": _PROMETHEUS,
 }
-"""What the chart makes of others' kinds."""
+"""The third-party kinds that the chart renders."""
 _OPEN: Final = ("x-kubernetes-preserve-unknown-fields", "x-kubernetes-embedded-resource")
 
 
@@ -60,7 +60,7 @@ def _folder(module: str, pinned_by: Path) -> Path:
 
 @functools.cache
 def foreign_definitions() -> tuple[Object, ...]:
-    """CustomResourceDefinitions of the kinds of others that the chart makes."""
+    """Return the CRDs of the third-party kinds that the chart renders."""
     return tuple(
         yaml.load(
             Path(f"{_folder(module, _OF_THE_CHART) / start}_{resource}.yaml").read_bytes(),
@@ -71,7 +71,7 @@ def foreign_definitions() -> tuple[Object, ...]:
 
 
 def problems(document: Object, release: str) -> list[str]:
-    """What Kubernetes ``release`` would not find in its schema, or miss."""
+    """Return the unknown, invalid and missing fields by the schema of Kubernetes ``release``."""
     validator = _validator(document["apiVersion"], document["kind"], release)
     return [
         f"{'.'.join(map(str, each.instance_path))}: {each.message}"
@@ -119,7 +119,7 @@ def _components(group: str, version: str, release: str) -> dict[str, Object]:
 
 
 def _strict(schema: Any) -> Any:
-    """The same, where fields that it doesn't name are errors."""
+    """Return a copy of the schema that rejects unknown fields."""
     if isinstance(schema, list):
         return [_strict(each) for each in schema]
     if not isinstance(schema, dict):
@@ -134,7 +134,7 @@ def _strict(schema: Any) -> Any:
 def _stricter(schema: Object) -> Iterator[tuple[str, Any]]:
     for name, each in schema.items():
         if name == "properties" and isinstance(each, dict):
-            # What stands in there are names of fields, not words of a schema.
+            # These keys are field names, not schema keywords.
             yield name, {field: _strict(value) for field, value in each.items()}
         elif name != "format":  # of numbers and bytes: nothing that a JSON schema checks
             yield name, _strict(each)

@@ -16,7 +16,7 @@ SMALL: Final = {
 }
 """Values for tests that are not about several replicas."""
 FAILS: Final = 'failed calling webhook "validate.usher.dev"'
-"""What is said of every write while nobody judges."""
+"""The error of every write while the webhook is down."""
 
 
 @pytest.fixture(scope="module")

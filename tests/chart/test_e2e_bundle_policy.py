@@ -17,7 +17,7 @@ pytestmark = pytest.mark.e2e
 
 _REFUSED: Final = "may change nothing but caBundle"
 _ACCOUNTS: Final = {"sidecar": RELEASE, "separate": f"{RELEASE}-certs"}
-"""Topology → who writes caBundle."""
+"""Topology → the account that writes caBundle."""
 _NEEDED: Final = (
     *("ClusterRole", "ClusterRoleBinding", "ValidatingAdmissionPolicyBinding"),
     *("ValidatingAdmissionPolicy", "ValidatingWebhookConfiguration"),
@@ -63,9 +63,9 @@ def plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
 
 
 def _apply(plane: ControlPlane, documents: list[Object], manager: str, *more: str) -> str:
-    """What kubectl says to ``documents``, written by server-side apply."""
+    """Apply ``documents`` server-side, and return kubectl's output."""
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": documents})
-    # Bundles alone are no whole objects, which kubectl would mind before it asks.
+    # A bundle alone is not a complete object, so kubectl's own validation would reject it.
     flags = ("--server-side", "--force-conflicts", "--validate=false")
     run = plane.kubectl("apply", *flags, f"--field-manager={manager}", *more, "-f", "-", stdin=text)
     return run.stdout + run.stderr
@@ -94,7 +94,7 @@ def test_agent_may_change_only_ca_bundles(plane: ControlPlane, topology: str) ->
         {"op": "replace", "path": "/webhooks/0/rules", "value": [_EVERYTHING]},
         {"op": "replace", "path": "/webhooks/0/clientConfig", "value": {"url": url}},
     ]
-    # API servers hear of new policies by a watch.
+    # API servers learn of new policies through a watch.
     eventually(lambda: _REFUSED in patched(kind, evil), "it is in effect")
     for field, value in _WEBHOOKS.items():
         assert _REFUSED in changed(kind, f"/webhooks/0/{field}", value), field

@@ -38,7 +38,8 @@ def test_chart_works_with_an_existing_tls_secret(release: Release) -> None:
     release.await_verdicts()
     assert "Succeeded" in release.helm("test", RELEASE, "--timeout", "10m").output
     for _ in range(2):
-        # The kubelet swaps the volume's symbolic link; whoever trusts the new CA alone is served.
+        # The kubelet swaps the volume's symbolic link. A client that trusts only the new CA
+        # succeeds.
         authority = _authority()
         data = _pair(authority, f"{RELEASE}.{NAMESPACE}.svc")
         cluster.call("PATCH", f"{path}/own-tls", {"data": data}, content_type=MERGE_PATCH)
@@ -48,7 +49,7 @@ def test_chart_works_with_an_existing_tls_secret(release: Release) -> None:
 
 
 def test_chart_works_with_cert_manager_certificates(release: Release) -> None:
-    """Its part is played here: definitions that take anything, an issuer, and an injector."""
+    """The test imitates cert-manager: permissive CRDs, an issuer and a CA injector."""
     cluster = release.cluster
     for plural, kind in (("issuers", "Issuer"), ("certificates", "Certificate")):
         definition = json.dumps(_definition(plural, kind))
@@ -81,7 +82,7 @@ def test_chart_works_with_cert_manager_certificates(release: Release) -> None:
 
 @pytest.mark.exhaustive
 def test_switching_the_certificate_source_fails_no_write(release: Release) -> None:
-    """The steps of docs/migration-and-backup.md, while somebody writes."""
+    """Follows the steps of docs/migration-and-backup.md while a client writes."""
     release.install(SMALL, "--wait")
     release.await_verdicts()
     authority = _authority()

@@ -1,4 +1,4 @@
-"""The chart through its life: helm 4 and 3 on a real API server, its containers as processes."""
+"""Installs, upgrades and uninstalls the chart with Helm 3 and 4, with containers as processes."""
 
 import json
 from typing import Final
@@ -36,7 +36,7 @@ def test_chart_can_be_installed_uninstalled_and_reinstalled(release: Release) ->
     assert [text for text in _CAUSES if text not in refusal] == [], refusal
     before = _bundles(release)
 
-    # An upgrade after the injection: helm has no claim on caBundle, and new webhooks get it, too.
+    # Upgrade after the CA injection: Helm does not own caBundle, and new webhooks get it too.
     more = {"registration.validating.timeoutSeconds": 7, "registration.pods.policies": True}
     release.upgrade(more, "--wait")
     assert release.webhooks()["validate.usher.dev"]["timeoutSeconds"] == 7
@@ -57,7 +57,7 @@ def test_chart_can_be_installed_uninstalled_and_reinstalled(release: Release) ->
     assert release.definitions() == {"lifecycle.k8s.io", "usher.dev"}
     assert release.cluster.exists(SECRET), "what is not rendered is not removed"
 
-    # What was kept is taken over again: definitions with their objects, the Secret with its CA.
+    # The new release adopts what was kept: the CRDs with their objects, and the Secret with its CA.
     release.install(SMALL, "--wait")
     release.await_verdicts()
     assert _bundles(release) == before
@@ -69,7 +69,7 @@ def _bundles(release: Release) -> dict[str, str]:
 
 
 def test_audit_install_denies_nothing_until_audit_is_turned_off(release: Release) -> None:
-    """And API servers call a URL, as where they reach no Services."""
+    """The API server calls the webhook by URL, as in clusters where it cannot reach Services."""
     cluster = release.cluster
     url = f"https://{cluster.address}"
     release.install({**SMALL, "audit": True, "webhook.url": url}, "--wait")
@@ -92,7 +92,7 @@ def test_uninstall_without_running_pods_unblocks_writes(release: Release) -> Non
     release.install({**SMALL, "replicas": 2}, "--wait")
     release.await_verdicts()
     with cluster.paused_kubelet():
-        # Nobody takes note, nobody cleans up: as when nodes are lost.
+        # The kubelet neither reports nor cleans up, as when nodes are lost.
         cluster.kill_containers()
         eventually(lambda: FAILS in release.write(), "there is nobody to ask")
         release.uninstall()
@@ -112,7 +112,7 @@ def test_deleting_webhook_configurations_recovers_from_a_deleted_namespace(
     kinds = "validatingwebhookconfiguration,mutatingwebhookconfiguration"
     cluster.plane.kubectl("delete", kinds, RELEASE, check=True)
     eventually(release.is_free, "Evictions can be written")
-    # The rest in the cluster is no obstacle to a new release.
+    # The leftovers do not block a new release.
     release.install(SMALL, "--wait")
     release.await_verdicts()
 
@@ -133,7 +133,7 @@ def test_rendered_manifests_install_and_uninstall_with_kubectl(release: Release)
     cluster.await_rollout()
     release.await_verdicts()
     before = _bundles(release)
-    apply()  # no conflict with who writes caBundle
+    apply()  # no conflict with the owner of caBundle
     assert _bundles(release) == before
     run = cluster.plane.kubectl("delete", "-n", NAMESPACE, "-f", "-", "--wait=false", stdin=text)
     assert run.returncode == 0, run.stderr

@@ -1,4 +1,4 @@
-"""Least privilege: whatever the chart grants is needed, and nothing more is."""
+"""Least privilege: the chart grants every permission that is needed, and no other."""
 
 import subprocess
 import sys
@@ -39,14 +39,14 @@ _EVERYTHING: Final = {
         "nodeHealth": {"enabled": True, "evictionRate": 10, "secondaryEvictionRate": 10},
     },
 }
-"""Values that turn on all that needs a right."""
+"""Values that turn on every feature that needs a permission."""
 _NODE: Final = "node-1"
 _MERGE: Final = "application/merge-patch+json"
 _NODE_HEALTH: Final = "/apis/lifecycle.k8s.io/v1alpha1/evictionrequests"
 
 
 class Right(NamedTuple):
-    """One permission; ``name`` is "" where it holds for all."""
+    """One permission. ``name`` is "" if it applies to all objects."""
 
     account: str
     verb: str
@@ -68,7 +68,7 @@ _UNSEEN: Final = {
     # After a conflict, when the watch is late.
     Right(f"{RELEASE}-controller", "get", _LIFECYCLE, "evictions", ""),
 }
-"""What no request of this scenario shows."""
+"""Permissions that no request of this scenario uses."""
 _PROBE: Final = "usher-upstream-probe"
 """Deleted only after an upstream controller's answer; tests/upstream needs that permission."""
 _LIMITS: Final = (
@@ -96,7 +96,7 @@ def test_every_granted_permission_is_used_and_none_is_missing(
     _create_policies(cluster)
     scene = Scene(cluster, "shop")
 
-    # Policies register a responder, and somebody asks for an eviction without knowing the UID.
+    # Policies register a responder, and a user requests an eviction without the pod's UID.
     scene.create_pod("web-0")
     scene.ask("web-0")
     path = scene.await_turn("web-0")
@@ -104,7 +104,7 @@ def test_every_granted_permission_is_used_and_none_is_missing(
     eventually(lambda: not cluster.exists("/api/v1/namespaces/shop/pods/web-0"), "it is evicted")
     eventually(lambda: scene.eviction("web-0") is None, "what has ended is deleted")
 
-    # Somebody evicts another one as every drain tool does.
+    # Another pod is evicted through pods/eviction, as by a drain tool.
     scene.create_pod("db-0")
     path = "/api/v1/namespaces/shop/pods/db-0"
     eventually(lambda: "nodeName" in cluster.call("GET", path)["spec"], "it has a node")
@@ -126,7 +126,7 @@ def test_every_granted_permission_is_used_and_none_is_missing(
     _hold_a_requested_pod_to_its_limit(cluster)
     _let_a_node_fail_and_recover(cluster, scene)
     _leave_an_eviction_without_requests(cluster)
-    # Last: whoever takes over after more than 30 s removes nothing because of its age for a while.
+    # This comes last: a leader that takes over after more than 30 s suspends the TTLs for a while.
     _leave_a_policy_of_former_values(cluster)
 
     granted = {right for name in _ACCOUNTS[topology] for right in _granted(cluster, name)}
@@ -183,7 +183,7 @@ def _check_with_the_checker_role(cluster: Cluster) -> None:
 
 
 def _granted(cluster: Cluster, account: str) -> set[Right]:
-    """What the roles of a service account hold, one by one; the webhook alone has only one."""
+    """Return each permission of a ServiceAccount's roles. The webhook alone has only one role."""
     paths = [f"{_RBAC}/{scope}/{account}" for scope in ("clusterroles", _ROLES)]
     limited = f"{RELEASE}-only-bundles"
     (subject,) = cluster.call("GET", f"{_RBAC}/clusterrolebindings/{limited}")["subjects"]
@@ -201,7 +201,7 @@ def _granted(cluster: Cluster, account: str) -> set[Right]:
 
 
 def _events(cluster: Cluster) -> list[dict[str, Any]]:
-    """What the accounts have asked for."""
+    """Return the audit events of the accounts' requests."""
     events = cluster.plane.audit_events()
     return [event for event in events if event["user"]["username"].startswith(_USER)]
 
@@ -255,7 +255,7 @@ def _create_policies(cluster: Cluster) -> None:
 
 
 def _leave_a_policy_of_former_values(cluster: Cluster) -> None:
-    """Surge is off; whoever leads next removes the policy that it had."""
+    """Surge is off, so the next leader deletes the surge policy."""
     path = f"/apis/{POLICY_API_VERSION}/clusterresponderpolicies"
     name = f"{RELEASE}-controller-surge"
     responders = [{"name": "mesh.acme.io/drain", "priority": 5000}]
@@ -290,7 +290,7 @@ def _hold_a_requested_pod_to_its_limit(cluster: Cluster) -> None:
 
 
 def _let_a_node_fail_and_recover(cluster: Cluster, scene: Scene) -> None:
-    """Its pod is asked to leave, and that is taken back."""
+    """Node health requests the eviction of the node's pod, and then withdraws the request."""
     cluster.call("POST", "/api/v1/nodes", {"metadata": {"name": _NODE}})
     _set_ready(cluster, "True")
     scene.create_pod(
@@ -321,7 +321,7 @@ def _set_ready(cluster: Cluster, status: str) -> None:
 
 
 def _leave_an_eviction_without_requests(cluster: Cluster) -> None:
-    """It ends as invalid, and nobody owns it."""
+    """The Eviction fails as invalid, and has no owner."""
     uid = "9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11"
     body = {
         "apiVersion": "lifecycle.k8s.io/v1alpha1",

@@ -1,6 +1,6 @@
-"""The registration that the chart renders, on real API servers: who is asked about which write.
+"""Which writes the chart's webhook configurations send to the webhook, on real API servers.
 
-Match conditions are evaluated by API servers; what they let through is counted by the webhook.
+The API server evaluates the match conditions, and the webhook counts the calls that it gets.
 """
 
 import json
@@ -72,14 +72,14 @@ def webhook(cluster: Cluster) -> Iterator[Webhook]:
 
 @pytest.fixture
 def users(cluster: Cluster, webhook: Webhook) -> Users:
-    """A namespace that is judged."""
+    """A namespace that the webhook validates."""
     users = Users(cluster)
     wait_until_in_effect(users)
     return users
 
 
 def _calls(webhook: Webhook) -> float:
-    """How often API servers have asked so far."""
+    """Return the number of webhook calls so far."""
     return webhook.usher.metric("usher_webhook_requests_total")
 
 
@@ -94,7 +94,7 @@ def _asked(webhook: Webhook, times: int) -> Iterator[None]:
 
 
 def _controller(users: Users, folder: Path) -> AbstractContextManager[Program]:
-    """One with a Lease of its own: it waits for no other to run out."""
+    """Run a controller with its own Lease, so that it need not wait for another to expire."""
     return running(users.cluster, folder / "controller", "--lease-name", users.namespace)
 
 
@@ -119,7 +119,7 @@ def _is_gone(users: Users) -> bool:
 
 
 def test_garbage_collection_works_while_the_webhook_is_down(users: Users, webhook: Webhook) -> None:
-    """Owner references are taken away, finalizers as well, and what nobody owns is deleted."""
+    """The collector removes owner references and finalizers, and deletes objects without owners."""
     target = users.create_pod("db-0")
     requests = [users.request(target, name) for name in ("one", "two")]
     eviction = {
@@ -152,7 +152,7 @@ def _owner(document: Object) -> Object:
 def test_request_can_be_withdrawn_while_the_webhook_is_down(
     users: Users, webhook: Webhook, tmp_path: Path
 ) -> None:
-    """The budget is closed; what is under way would go on as soon as it opens."""
+    """The PDB blocks the evictions, which would otherwise continue as soon as it allows them."""
     pods = {name: users.create_pod(name, labels={"app": "db"}) for name in ("db-0", "db-1")}
     _close_budget(users)
     with _controller(users, tmp_path) as program:
@@ -162,7 +162,7 @@ def test_request_can_be_withdrawn_while_the_webhook_is_down(
             eviction = f"pod-1-{name}"
             users.wait_for("evictions", eviction, lambda e: states(e).get(EVICTOR) == "Active")
         with webhook.away():
-            # Nobody may ask meanwhile.
+            # New requests for an eviction are denied meanwhile.
             document = request_for("drain-again", "db-0", pods["db-0"]["metadata"]["uid"])
             refused = users.cluster.api("POST", users.path("evictionrequests"), document)
             assert _AWAY in refused.message
@@ -242,7 +242,7 @@ def test_unauthorized_withdrawal_is_denied(users: Users, webhook: Webhook) -> No
 def test_controller_managers_status_writes_are_validated_but_not_its_cleanup(
     users: Users, webhook: Webhook
 ) -> None:
-    """It collects garbage, and may be the controller of Evictions: that half is judged."""
+    """It collects garbage and may run the eviction controller. Only the latter is validated."""
     manager = "system:kube-controller-manager"
     rbac.grant_everywhere(users.cluster, manager, rbac.EDIT, rbac.WRITE_STATUS)
     document = {
@@ -318,7 +318,7 @@ def _workloads(template: Object) -> Iterator[tuple[str, Object]]:
 def test_pods_without_responders_never_reach_the_webhook(
     annotations: Any, users: Users, webhook: Webhook
 ) -> None:
-    """Neither their creation, nor their changes, nor what a kubelet writes of them."""
+    """This covers their creation, their updates and the kubelet's status writes."""
     path = users.path("pods", "web-0")
     with _asked(webhook, 0):
         assert _create(users, _pod("web-0", annotations, nodeName=NODE)).ok
@@ -337,7 +337,7 @@ def _runs(found: Object) -> bool:
 
 
 def _write(users: Users, resource: str, body: Object) -> Answer:
-    """Create a workload, as a trial."""
+    """Create a workload in a dry run."""
     prefix, _, plural = resource.rpartition("/")
     path = f"/{prefix}/namespaces/{users.namespace}/{plural}?dryRun=All"
     answer = users.cluster.api("POST", path, {"metadata": {"name": "web"}, **body})

@@ -1,4 +1,4 @@
-"""Three replicas of an installed Usher at work: nothing fails that need not fail."""
+"""An installed Usher with three replicas fails no write that it can avoid."""
 
 import base64
 import os
@@ -39,7 +39,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 @pytest.fixture(scope="module")
 def release(cluster: Cluster) -> Release:
-    """Installed with the chart's own numbers."""
+    """Installed with the chart's default timings."""
     release = Release(cluster)
     release.install(_VALUES)
     cluster.await_rollout()
@@ -79,7 +79,7 @@ def test_no_write_fails_during_an_upgrade(release: Release, paths: list[str]) ->
 def test_writes_to_a_killed_replica_fail_only_until_its_endpoint_is_removed(
     release: Release, paths: list[str]
 ) -> None:
-    """Calls under way are lost with it, and those that come to it while its endpoint stays."""
+    """Calls in flight fail, and so do calls that reach the replica while its endpoint remains."""
     cluster = release.cluster
     victim = cluster.pods()[0]["metadata"]["name"]
     with load(cluster.plane, "responder-a", paths) as writes:
@@ -149,7 +149,7 @@ def _is_sound(release: Release) -> bool:
 
 
 def test_two_rotations_fail_no_write(cluster: Cluster) -> None:
-    """Leaf and CA, twice in a row, by their own lives."""
+    """The serving certificate and the CA are each renewed twice, as their lifetimes require."""
     release = Release(cluster)
     release.clear()
     release.install({**_VALUES, "certificates.own": _LIVES})

@@ -1,4 +1,4 @@
-"""A controller or an agent that crashes again and again, beside the webhook and away from it."""
+"""A controller or agent crashes repeatedly, in the webhook's pod and in a pod of its own."""
 
 import os
 import signal
@@ -18,13 +18,13 @@ __all__ = ["cluster", "release"]
 pytestmark = pytest.mark.e2e
 
 _CALLS: Final = {"sidecar": 5000, "separate": 1000}
-"""Where they share a pod, a crash has more ways to the webhook."""
+"""More calls for the sidecar topology, where a crash can affect the webhook in more ways."""
 _REPLICAS: Final = 3
 _CRASHES: Final = 3
 _PARTS: Final = {"controller": "controller", "certs": "certificates.own"}
 """Containers whose programs crash → their values."""
 _NO_FLAG: Final = "--no-such-flag"
-"""A program that is given it ends at once, whenever it is started."""
+"""An unknown flag, with which a program exits at every start."""
 
 
 def _pods_with(cluster: Cluster, container: str) -> list[str]:
@@ -38,7 +38,7 @@ def _pods_with(cluster: Cluster, container: str) -> list[str]:
 
 
 def _kill_programs(cluster: Cluster) -> int:
-    """SIGKILL to all controllers and agents that run now; how many these were."""
+    """Send SIGKILL to all running controllers and agents, and return their number."""
     killed = 0
     for container in _PARTS:
         for pod in _pods_with(cluster, container):
@@ -50,7 +50,7 @@ def _kill_programs(cluster: Cluster) -> int:
 
 
 def _crashes(cluster: Cluster, container: str) -> bool:
-    """Whether the wrong flag has ended the program of such a container again and again."""
+    """Whether the unknown flag has crashed this container's program repeatedly."""
     logs = (cluster.log(pod, container) for pod in _pods_with(cluster, container))
     return any(log.count(f"No such option '{_NO_FLAG}'") >= _CRASHES for log in logs)
 
@@ -83,19 +83,19 @@ def test_webhook_keeps_serving_while_controller_and_agent_crash(
     print(f"{killed} killed; {writes.summary()}")
     assert killed > len(_PARTS) * _REPLICAS
     assert writes.failures == []
-    # No container beside a webhook has ever ended, so that no pod was unready for it.
+    # No sidecar container of a webhook has restarted, so no pod became unready.
     pods = cluster.pods()
     assert {each["restartCount"] for pod in pods for each in _statuses(pod)} == {0}
     assert sum(all(each["ready"] for each in _statuses(pod)) for pod in pods) == _REPLICAS
 
-    # All work again, and what was begun goes on.
+    # All programs work again, and the started eviction continues.
     release.upgrade({f"{values}.extraArgs": [] for values in _PARTS.values()}, "--wait")
     scene.finish(paths[0])
     eventually(lambda: scene.is_evicted("web-0"), "the controller evicts")
 
 
 def test_controller_that_runs_out_of_memory_restarts_no_container(release: Release) -> None:
-    """Its container is told that it has hardly any memory."""
+    """The container gets a very low memory limit."""
     cluster = release.cluster
     memory = {kind: {"memory": "40Mi"} for kind in ("requests", "limits")}
     release.install({"replicas": 1, "controller.resources": memory}, "--wait")

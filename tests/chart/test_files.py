@@ -1,4 +1,4 @@
-"""What can be said of the chart without helm: its files agree with the program and each other."""
+"""Checks without Helm that the chart's files agree with the code and with each other."""
 
 import json
 import re
@@ -36,7 +36,7 @@ def test_generated_files_are_up_to_date() -> None:
     wanted = files()
     old = {path for path, text in wanted.items() if path.read_text(encoding="utf-8") != text}
     assert old == set(), "run 'make chart'"
-    # No definition is left from former times.
+    # No obsolete CRD is left.
     assert set((CHART / "files" / "crds").iterdir()) <= set(wanted)
 
 
@@ -54,13 +54,13 @@ def test_defaults_fit_the_schema() -> None:
 
 
 def test_the_schema_knows_every_value_and_no_other() -> None:
-    # That one is for parent charts alone, as the condition of a dependency.
+    # This value is only for parent charts, as the condition of a dependency.
     described = {path for path in _described(SCHEMA, ()) if path != ("enabled",)}
     assert described == {each.path for each in VALUES}
 
 
 def _described(schema: dict[str, Any], above: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
-    """Values that the schema has; where values.yaml goes on below one, it lets in no other."""
+    """Yield the schema's values. Where values.yaml has nested keys, the schema allows no others."""
     for name, each in schema["properties"].items():
         if each.get("deprecated"):
             continue
@@ -77,7 +77,7 @@ def test_the_values_of_the_matrix_fit_the_schema(case: str) -> None:
 
 
 def _over(defaults: Any, found: Any) -> Any:
-    """What helm makes of both before it looks at the schema: a null takes a default away."""
+    """Merge values as Helm does before validation: a null removes a default."""
     if not isinstance(defaults, dict) or not isinstance(found, dict):
         return found
     whole = {name: _over(defaults.get(name), each) for name, each in found.items()}
@@ -170,7 +170,7 @@ _OPTIONAL: Final = {
         "webhook.resources",
     )
 }
-"""What Kubernetes does without, though the chart has a default."""
+"""Values that have a default in the chart, but are optional in Kubernetes."""
 
 
 # --- the program's own numbers --------------------------------------------------------------------
@@ -260,5 +260,5 @@ def test_templates_use_no_lookup_random_value_or_current_time(path: Path) -> Non
     text = path.read_text(encoding="utf-8")
     assert not re.search(r"\blookup\b|\brand[A-Z]\w*|\bgen[A-Z]\w*|\bnow\b|\buuidv4\b", text)
     assert "kind: Secret" not in text
-    # Only the one that somebody gives.
+    # The only caBundle is the one that the user provides.
     assert text.count("caBundle:") == text.count("with $v.certificates.existingSecret.caBundle")

@@ -1,4 +1,4 @@
-"""charts/kustomize: what the chart renders, accepted by an API server, and gone without traces."""
+"""charts/kustomize matches the chart, is accepted by an API server, and uninstalls cleanly."""
 
 import base64
 import json
@@ -82,7 +82,7 @@ def test_crds_match_those_generated_by_the_code(kubectl: str) -> None:
 
 @pytest.mark.parametrize("name", OVERLAYS)
 def test_each_overlay_matches_the_chart_rendered_with_its_values(kubectl: str, name: str) -> None:
-    """But for what Helm alone wants."""
+    """Helm-specific objects and metadata are excepted."""
     built = {_key(each): each for each in _built(kubectl, FOLDER / name)}
     wanted = {_key(each): each for each in render(OVERLAYS[name]).objects}
     assert built.keys() - wanted.keys() == {("Namespace", NAMESPACE)}
@@ -154,7 +154,7 @@ def test_renaming_fails_with_the_reason(tmp_path: Path, program, folder, field) 
 
 @pytest.fixture(scope="module")
 def plane() -> Iterator[ControlPlane]:
-    """A cluster of its own: nobody answers the webhook that is installed here."""
+    """A separate cluster, because the webhook that is installed here never answers."""
     try:
         with ControlPlane(Mode.CRD_1_34, extra_arguments=NO_DIALING) as plane:
             yield plane
@@ -172,7 +172,7 @@ def test_base_can_be_applied_twice_and_removed(plane: ControlPlane) -> None:
     apply = ("apply", "--server-side", "-k", str(FOLDER / BASE))
     _done(plane, *apply)
     _inject(plane)
-    # The field is somebody else's, and stays so.
+    # Another field manager owns caBundle, and keeps it.
     _done(plane, *apply)
     found = json.loads(_done(plane, "get", "validatingwebhookconfiguration/usher", "-o", "json"))
     assert all(webhook["clientConfig"]["caBundle"] for webhook in found["webhooks"])

@@ -1,4 +1,4 @@
-"""Values arrive as they are, whatever they hold: YAML has its own ideas about many a text."""
+"""Values are rendered unchanged, even strings that YAML would read as something else."""
 
 import json
 import os
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.e2e
 
 _SETS: Final = int(os.environ.get("USHER_VALUE_SETS", count(300, in_ci=60)))
 _BATCH: Final = 30
-"""Sets for one run of helm, each for a copy of the chart that is a part of another."""
+"""The sets of values for one run of Helm. Each goes to its own copy of the chart, as a subchart."""
 _ENVIRONMENT: Final = {"HOME": "/", "KUBERNETES_PORT": "tcp://192.0.2.1:443"}
 """Kubernetes fills these into arguments that name them."""
 
@@ -56,7 +56,7 @@ def test_random_values_are_rendered_unchanged(tmp_path: Path, batch: int) -> Non
 
 
 def _rendered(folder: Path, sets: dict[str, Values], release: str) -> dict[str, list[Object]]:
-    """What helm makes of a chart that has ours as a part, once for each of ``sets``."""
+    """Render a parent chart that has ours as a subchart once for each of ``sets``."""
     shutil.copytree(CHART, folder / "charts" / "usher")
     part = {"name": "usher", "version": "*", "repository": ""}
     parts = [{**part, "alias": name, "condition": f"{name}.enabled"} for name in (*sets, "off")]
@@ -81,7 +81,7 @@ def _rendered(folder: Path, sets: dict[str, Values], release: str) -> dict[str, 
 
 
 def _check_texts(found: Any) -> None:
-    """Names and labels are texts, whatever they look like."""
+    """Assert that names and labels are strings, whatever they look like."""
     if isinstance(found, list):
         for each in found:
             _check_texts(each)
@@ -114,7 +114,7 @@ def _check_arguments(objects: list[Object], values: Values) -> None:
 
 
 def _value(values: Values, path: str) -> Any:
-    """What ``values`` have at ``path``, or else the chart."""
+    """Return the value at ``path`` in ``values``, or else the chart's default."""
     found, default = values, DEFAULTS
     for name in path.split("."):
         found = found.get(name, {}) if isinstance(found, dict) else found

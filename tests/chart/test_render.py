@@ -1,4 +1,4 @@
-"""What helm makes of the chart, value by value; without a cluster."""
+"""What Helm renders for each value of the chart, without a cluster."""
 
 import json
 import re
@@ -39,7 +39,7 @@ from webhook.review import resource_plural
 pytestmark = pytest.mark.e2e
 
 _CLUSTER_WIDE: Final = ("ClusterRole", "CustomResource", "FlowSchema", "Mutating", "Validating")
-"""How kinds begin that have no namespace."""
+"""The name prefixes of cluster-scoped kinds."""
 _CONFIGURATIONS: Final = ("ValidatingWebhookConfiguration", "MutatingWebhookConfiguration")
 
 
@@ -70,7 +70,7 @@ def _walk(found: Any) -> Iterator[tuple[str, Any]]:
 
 @pytest.mark.parametrize("case", MATRIX)
 def test_helm_3_and_helm_4_render_the_same_objects(case: str) -> None:
-    # They put kinds that they don't know at different places.
+    # The two versions order unknown kinds differently.
     assert by_name(render(MATRIX[case], program="helm-3")) == by_name(rendered(case))
 
 
@@ -101,7 +101,7 @@ def test_every_value_in_the_test_matrix_changes_the_output(case: str) -> None:
             at = at[name]
         del at[path[-1]]
         other = render(less)
-        # Refused without it: it changes something as well.
+        # If rendering fails without the value, the value has an effect too.
         if other.code == 0 and other.objects == whole.objects:
             idle.append(".".join(path))
     assert idle == []
@@ -161,13 +161,13 @@ def test_every_container_has_resource_limits_probes_and_a_security_context(case:
     for spec in deployment:
         mine = (*spec.get("initContainers", ()), *spec["containers"])
         for each in mine:
-            # A container beside the webhook's never ends: its program is looked after in there.
+            # A sidecar container never exits, because its program is supervised inside it.
             is_beside = len(mine) > 1 and each["name"] != "webhook"
             assert (each["args"][0] == "supervise") == is_beside
             assert ("livenessProbe" in each) != is_beside
-            # What has no certificate can't serve; what has no controller can.
+            # A pod cannot serve without a certificate, but it can without a controller.
             assert ("startupProbe" in each) == (not is_beside or each["name"] == "certs")
-            # Readiness is the webhook's alone: never who leads, never certificates in the store.
+            # Only the webhook decides readiness. Leadership and the stored certificates do not.
             assert ("readinessProbe" in each) == (each["name"] == "webhook")
 
 
@@ -175,7 +175,7 @@ def test_every_container_has_resource_limits_probes_and_a_security_context(case:
 def test_cli_accepts_every_container_argument(case: str) -> None:
     for each in containers(rendered(case).objects):
         arguments = [str(argument) for argument in each["args"]]
-        parsed(arguments)  # raises on an unknown flag, or a value that it can't be
+        parsed(arguments)  # raises on an unknown flag or an invalid value
 
 
 @pytest.mark.parametrize("case", MATRIX)
@@ -267,7 +267,7 @@ def test_pdb_is_rendered_only_for_deployments_with_several_replicas(case: str) -
 def test_objects_are_labelled_and_in_the_release_s_namespace(case: str) -> None:
     for each in rendered(case).objects:
         if each["metadata"]["name"] in (f"{RELEASE}-one", "two"):
-            continue  # what a user adds is as it is
+            continue  # the user's extra objects are not changed
         assert each["metadata"]["labels"]["app.kubernetes.io/managed-by"] == "Helm"
         assert each["metadata"]["labels"]["app.kubernetes.io/part-of"] == "usher"
         is_cluster_wide = each["kind"].startswith(_CLUSTER_WIDE)
@@ -997,7 +997,7 @@ def test_schema_accepts_only_existing_alert_names() -> None:
 
 
 def _expression(alert: str, values: Values) -> str | None:
-    """What ``alert`` asks for, where all alerts are on; None where it is not there."""
+    """Return the expression of ``alert`` with all alerts enabled, or None if it is not rendered."""
     found = render({"metrics": {"prometheusRule": {"enabled": True}}} | values)
     (group,) = found.one("PrometheusRule")["spec"]["groups"]
     return next((each["expr"] for each in group["rules"] if each["alert"] == alert), None)
@@ -1038,7 +1038,7 @@ def test_memory_alert_threshold_is_85_percent_of_the_limit(limit: Any, wanted: i
     ],
 )
 def test_each_component_has_an_alert_for_absent_metrics(alert: str, metric: str) -> None:
-    """Where a program tells nothing, none of the alerts about what it tells can fire."""
+    """If a program exports no metrics, none of the alerts on those metrics can fire."""
     found = _expression(alert, {}) or ""
     assert re.search(rf"absent\({metric}{{|sum\({metric}{{.*}}\) or vector\(0\)", found)
 
@@ -1052,7 +1052,7 @@ def test_alert_for_pods_on_failed_nodes_needs_node_health() -> None:
 
 
 def test_webhook_error_alert_counts_only_5xx() -> None:
-    """Scanners and load balancers get 404 and 405, which is nobody's trouble."""
+    """Scanners and load balancers get 404 and 405, which need no alert."""
     assert 'errors_total{namespace="usher-system"' in (
         expr := _expression("UsherWebhookErrors", {}) or ""
     )

@@ -1,4 +1,4 @@
-"""The CronJob that judges what is stored."""
+"""The CronJob that audits stored objects."""
 
 import yaml
 

@@ -1,4 +1,4 @@
-"""What the chart renders is what API servers accept: by their documents, and by themselves."""
+"""Rendered objects are valid, both by Kubernetes' schemas and on real API servers."""
 
 import functools
 import json
@@ -50,10 +50,10 @@ _PATHS: Final = {
     "ValidatingWebhookConfiguration": "validatingwebhookconfigurations",
 }
 _SAMPLE: Final = 10
-"""Sets of random values: the other tests of these need no API server."""
+"""The number of random value sets. The other tests of random values need no API server."""
 _RESTRICTED: Final = {"pod-security.kubernetes.io/enforce": "restricted"}
 _PRIVILEGED: Final = {"host-network", "separate-on-host-network"}
-"""Cases that "restricted" is not for, as their values say."""
+"""Cases whose values are incompatible with Pod Security "restricted"."""
 _OTHERS: Final = "others"
 """A namespace without Pod Security."""
 
@@ -125,7 +125,7 @@ def _prepare(api: Api) -> None:
         answer = api("POST", "/api/v1/namespaces", body)
         assert answer.ok, answer.message
         account = f"/api/v1/namespaces/{name}/serviceaccounts"
-        # Pods may name no account that does not exist.
+        # A pod's ServiceAccount must exist.
         for user in ("usher", "usher-controller", "usher-certs", "evictions", "acme-usher"):
             answer = api("POST", account, {"metadata": {"name": user}})
             assert answer.ok, answer.message
@@ -247,7 +247,7 @@ def test_agent_can_update_a_ca_bundle_but_not_recreate_a_configuration(
     eventually(lambda: "serverside-applied" in said(bundle), "the agent may write a bundle")
     answer = api("DELETE", _path(configuration))
     assert answer.ok, answer.message
-    # What it sends is no configuration without the rest, and it may not create a complete one.
+    # Its patch is not a valid configuration on its own, and it may not create a complete one.
     assert "is invalid" in said(bundle)
     # 1.30 does not say which verb is missing.
     denial = "(Forbidden)" if plane.mode is Mode.CRD_1_30 else "cannot create resource"

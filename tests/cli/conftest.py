@@ -19,7 +19,7 @@ NOW = "2026-07-01T12:00:00Z"
 
 @dataclass(frozen=True)
 class Run:
-    """What a command left behind."""
+    """A command's exit code and output."""
 
     exit_code: int
     stdout: str
@@ -75,9 +75,9 @@ def with_and_without_kustomize(request):
 
 
 def measured(*arguments: str) -> list[str]:
-    """Command line of ``usher`` that ends its standard error with the most memory it took, in KiB.
+    """Return a command line of ``usher`` that prints its peak memory in KiB last on stderr.
 
-    ``getrusage`` does not tell that: there a process begins with what its parent took.
+    ``getrusage`` cannot measure this, because a child inherits its parent's peak.
     """
     program = (
         "import sys; from cli.main import main\n"

@@ -1,4 +1,4 @@
-"""Shells complete usher, and kubectl its plugin; which calls itself as kubectl's users do."""
+"""Shell completion for ``usher`` and for the kubectl plugin, and the plugin's name in its help."""
 
 import subprocess
 import sys
@@ -20,7 +20,7 @@ Complete = Callable[..., list[str]]
 
 @pytest.fixture
 def complete(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Complete:
-    """What kubectl is told about words of which the last one is being typed."""
+    """Return the completions that kubectl gets for these words, the last of which is incomplete."""
 
     def complete(*words: str) -> list[str]:
         monkeypatch.setattr(sys, "argv", ["kubectl_complete-usher", *words])

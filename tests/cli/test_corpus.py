@@ -1,4 +1,4 @@
-"""Manifests as people have them: what is said of each, and that kubectl reads the same ones."""
+"""The findings for realistic manifests, and whether kubectl can read the same ones."""
 
 import os
 import subprocess
@@ -20,7 +20,7 @@ def test_each_manifest_gets_its_expected_verdict(case: Case) -> None:
 
 
 NO_MANIFEST = ("Object 'Kind' is missing", "cannot unmarshal array")
-"""What kubectl says of values that hold no object; Usher leaves alone what is none of its own."""
+"""kubectl's errors for values that hold no object. Usher skips such documents."""
 
 
 @pytest.mark.e2e

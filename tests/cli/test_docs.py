@@ -48,7 +48,7 @@ esac
 
 @pytest.fixture
 def repository(tmp_path: Path) -> Path:
-    """A git repository with manifests, whose branch is one lawful change ahead of origin/main."""
+    """A git repository with manifests, whose branch is one valid change ahead of origin/main."""
     fake = tmp_path / "fake"
     fake.mkdir()
     (fake / "usher").write_text(f'#!/bin/sh\nexec {sys.executable} -m cli.main "$@"\n')
@@ -114,10 +114,10 @@ def test_documented_old_flag_examples_detect_a_forbidden_change(
 
 @pytest.fixture(scope="module")
 def runner(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A machine as CI starts one: with Python, pip and git, and without Usher.
+    """A fresh CI machine, with Python, pip and git but without Usher.
 
-    Usher's repository is this one, under the address that the page has for it. What Usher needs is
-    there already, so that nothing comes from the network.
+    The documented URL of Usher's repository leads to this checkout. Usher's dependencies are
+    already installed, so nothing is downloaded.
     """
     folder = tmp_path_factory.mktemp("runner")
     upstream, python = folder / "usher", folder / "python"

@@ -1,4 +1,4 @@
-"""Reading files: what kubectl reads is read alike, and nothing hostile costs much."""
+"""Files are read as kubectl reads them, and hostile input uses bounded resources."""
 
 import json
 from typing import Any
@@ -344,7 +344,7 @@ def test_hostile_yaml_produces_bounded_output(text: str) -> None:
     parts = _read(text)
     assert len(parts) <= MAX_UNREADABLE + 1
     for part in parts:
-        # Nothing that was blown up is handed on.
+        # The expanded value is not returned.
         assert isinstance(part, UnreadableDocument) or len(repr(part.value)) <= 2 * len(text)
 
 

@@ -1,4 +1,4 @@
-"""Spans of time as people type them."""
+"""Parsing of durations in flags."""
 
 from datetime import timedelta
 

@@ -1,6 +1,6 @@
-"""A cluster changes from CustomResourceDefinitions to the native API, and back.
+"""A cluster migrates from the CRDs to the native API, and back.
 
-The controller and the webhook run through both, as they would.
+The controller and the webhook keep running through both migrations.
 """
 
 import json
@@ -40,7 +40,7 @@ from tests.e2e.waiting import eventually
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
 CARRIER: Final = WEBHOOK_USER
-"""Who exports and restores: somebody whose other rights do not help."""
+"""The user who exports and restores. It has no other useful permissions."""
 FAILOVER: Final = "db.acme.io/failover"
 DRAIN: Final = "mesh.example.com/drain"
 UID: Final = "11111111-2222-3333-4444-555555555555"
@@ -59,7 +59,7 @@ def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 
 
 def usher(cluster: Cluster, command: str, *arguments: str) -> Run:
-    """Run a command with the rights that the page names."""
+    """Run a command with the documented permissions."""
     program: Any = SimpleNamespace(name="usher", main=main)
     flags = ("--kubeconfig", str(cluster.plane.kubeconfig(CARRIER)))
     result = CliRunner().invoke(program, [command, *arguments, *flags])
@@ -67,9 +67,9 @@ def usher(cluster: Cluster, command: str, *arguments: str) -> Run:
 
 
 def applied_to_nothing(users: Users) -> int:
-    """What becomes of an apply to an Eviction that is known, but gone: the controller may be late.
+    """Apply to an Eviction that is already deleted, as a controller with a stale cache might.
 
-    The status of the answer; 201 would be a new Eviction that nobody has asked for.
+    Return the status code. 201 would mean a new Eviction that has no request.
     """
     body = {
         "apiVersion": "lifecycle.k8s.io/v1alpha1",
@@ -119,8 +119,9 @@ def test_evictions_survive_the_switch_to_the_native_api_and_back(
             before = {name: users.get("evictionrequests", name) for name in pods}
             export(cluster, file, set(pods))
 
-            # The controller and both webhooks run through this, and need no restart. A controller
-            # that sees Evictions vanish before requests do may make one more; it is called off.
+            # The controller and both webhooks keep running, and need no restart. A controller that
+            # sees Evictions disappear before their requests may create one more, which is then
+            # canceled.
             switch(cluster, controller, Mode.NATIVE)
             assert users.list("evictionrequests") == []
             eventually(lambda: declares(cluster, namespace) == "field", "new pods have the field")
@@ -131,8 +132,8 @@ def test_evictions_survive_the_switch_to_the_native_api_and_back(
             assert users.get("pods", "calm") is not None
             assert set(users.evictions_called(201)) == {"done", "fresh", "half"}
 
-        # Back again: what was there before the switch is there again, and comes to its end. No
-        # controller may hold plans for the objects that disappear.
+        # Migrate back: the objects from before the switch reappear and finish. No controller may
+        # hold plans for the objects that disappear.
         cluster.plane.restart_apiserver(mode=Mode.CRD)
         cluster.api.close()
         with running(cluster, tmp_path) as controller:
@@ -185,7 +186,7 @@ def compare(users: Users, before: dict[str, Object | None]) -> None:
 
 @contextmanager
 def mutating(cluster: Cluster, folder: Path) -> Iterator[str]:
-    """A webhook that finds out for itself where responders go; a namespace with a policy."""
+    """Run a webhook that detects the API mode itself, and yield a namespace with a policy."""
     rbac.grant_everywhere(cluster, WEBHOOK_USER, *ASK)
     flags = ("--mode", "auto", "--kubeconfig", str(cluster.plane.kubeconfig(WEBHOOK_USER)))
     with running_usher(folder / "mutating", *flags) as webhook:
@@ -212,7 +213,7 @@ def declares(cluster: Cluster, namespace: str) -> str:
 
 
 def begin(users: Users) -> dict[str, Object]:
-    """Evictions that have ended, are going on, or were called off; pod by name."""
+    """Create finished, running and canceled Evictions. Return the pods by name."""
     pods = {
         "done": users.create_pod("done"),
         "calm": users.create_pod("calm", FAILOVER),
@@ -272,7 +273,7 @@ def finish(users: Users) -> None:
 
 
 def complete(users: Users, eviction: Object) -> None:
-    """Report for the responder whose turn it is; who is too late is asked again, if at all."""
+    """Complete the active responder's turn. Retry if the turn has changed meanwhile."""
     for entry in eviction.get("status", {}).get("responders", []):
         name = entry["name"]
         if name in RESPONDERS and states(eviction)[name] == "Active":

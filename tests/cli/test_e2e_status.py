@@ -52,7 +52,7 @@ def shown(usher: Usher, users: Users, *arguments: str) -> Any:
 
 
 def begin(users: Users, name: str = "db-0") -> None:
-    """The first of two responders of a pod has its turn."""
+    """Start an eviction in which the first of two responders is active."""
     users.request(users.create_pod(name, FIRST, SECOND), name)
     users.wait_for("evictions", f"pod-1-{name}", lambda e: states(e).get(FIRST) == "Active")
 
@@ -169,7 +169,7 @@ def test_status_runs_as_a_kubectl_plugin(users: Users, tmp_path: Path) -> None:
 def test_missing_permission_is_named_and_the_rest_is_shown(
     usher: Usher, users: Users, cluster: Cluster
 ) -> None:
-    """The rights of the page are enough. Each run but the last lacks one of them."""
+    """The documented permissions are enough. Each run but the last lacks one of them."""
     role = yaml.safe_load(role_example("status"))
     begin(users)
     kept: list[Any] = []

@@ -1,4 +1,4 @@
-"""Which files are read: nothing that was named is passed over without a word."""
+"""Which files are read. No named file is skipped silently."""
 
 import os
 import subprocess
@@ -13,7 +13,7 @@ from tests.cli.conftest import Usher
 from tests.cli.test_validate import REQUEST
 
 BROKEN = REQUEST.replace("intent: Eviction", "intent: x")
-# Root reads everything, unless it gives that up.
+# Root can read everything unless it drops its capabilities.
 AS_SOMEBODY = (
     "setpriv",
     "--bounding-set=-dac_override,-dac_read_search",
@@ -41,7 +41,7 @@ def _as_somebody(directory: Path, *arguments: str) -> subprocess.CompletedProces
 
 @pytest.fixture
 def closed(tmp_path: Path, usher: Usher) -> Iterator[Path]:
-    """A directory with a manifest, and one below that keeps others out."""
+    """A directory with a manifest, and an unreadable subdirectory."""
     _write("all/a.yaml")
     _write("all/closed/b.yaml", text=BROKEN)
     folder = tmp_path / "all" / "closed"

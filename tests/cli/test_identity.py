@@ -1,4 +1,4 @@
-"""``usher validate --as USER --rbac FILE``: who may do it, by manifests alone."""
+"""``usher validate --as USER --rbac FILE`` authorizes a user from manifests alone."""
 
 import json
 from pathlib import Path
@@ -54,7 +54,7 @@ def _write(content: str, name: str) -> str:
 
 
 def _heartbeat(usher: Usher, *arguments: str, new: str = HEARTBEAT, **options: Any) -> Run:
-    """A run that judges a heartbeat."""
+    """Run ``usher validate`` on a heartbeat."""
     _write(EVICTION, "old.yaml")
     _write(new, "new.yaml")
     flags = ("-o", "json", "--now", NOW, "--old", "old.yaml", "--subresource", "status")
@@ -195,7 +195,7 @@ LIVE = "4f8c2d1e-0b7a-4c39-8e55-3a6d9b1c7f02"
 
 
 def _refusal(guard: str) -> str:
-    """What the example of ``guard`` says that a client reads."""
+    """Return the denial message that the example of ``guard`` shows."""
     lines = rule_docs()[guard].example.splitlines()
     return " ".join(line.removeprefix("# ") for line in lines if line.startswith("# "))
 
@@ -239,7 +239,7 @@ def test_controller_fields_example_fixes_its_denial(usher: Usher) -> None:
 
 
 def _judged(new: str, old: str | None, **pods: LivePod) -> list[str]:
-    """What is told of a write, where the cluster has the pods ``pods``, by name."""
+    """Return the violations of a write in a cluster with these ``pods``, by name."""
     objects = [
         decode_object(KIND_SCHEMAS["lifecycle.k8s.io", "v1alpha1", text["kind"]], text)
         for text in _loaded(*(text for text in (new, old) if text))
@@ -354,7 +354,7 @@ def test_invalid_rbac_file_exits_2_with_a_line_number(
     rbac = _write(RBAC.replace(old, new, 1), "rbac.yaml")
     run = _heartbeat(usher, "--as", "jane", "--rbac", rbac)
     assert run.exit_code == 2
-    # Nobody is refused by half of the roles.
+    # Incomplete RBAC input causes no denial.
     assert [(r, f, p) for r, f, _, p in _found(run)] == [(rule, "rbac.yaml", field)]
     assert [n for _, _, n, _ in _found(run)] == [line]
     assert _left_out(run) == ["guards skipped: responder-identity (missing --rbac FILE)"]
@@ -375,7 +375,7 @@ def test_broken_file_given_as_both_rbac_and_input_is_reported_once(usher: Usher)
     _write(REQUEST, "all/request.yaml")
     run = usher("validate", "-o", "json", "--as", "jane", "--rbac", "all", "all")
     assert run.exit_code == 2
-    # Nobody is refused by half of the roles.
+    # Incomplete RBAC input causes no denial.
     assert [file for _, file, *_ in _found(run)] == ["all/broken.yaml"]
     assert "requester-identity, eviction-right (missing --rbac FILE)" in _left_out(run)[0]
 

@@ -47,7 +47,7 @@ def test_manifest_passes_krews_validation(folder: Path, unpacked: Path) -> None:
 
 
 def test_plugin_runs_from_its_cached_virtual_environment(unpacked: Path, tmp_path: Path) -> None:
-    """One that is ready is used; how pip makes it is pip's affair."""
+    """An existing environment is reused. Its creation by pip is not tested."""
     (wheel,) = unpacked.glob("*.whl")
     environment = tmp_path / "cache" / "usher" / wheel.stem
     program = environment / "bin" / "kubectl-usher"

@@ -18,7 +18,7 @@ from tests.cli.conftest import Usher
 ROOT: Final = Path(__file__).parents[2]
 COMMANDS: Final = tuple(group.list_commands(click.Context(group)))
 OVERVIEW_WIDTH: Final = 80 - len("  conformance  ")
-"""What a terminal of the usual width has for a summary."""
+"""The width that a standard terminal leaves for a summary."""
 
 
 def _command(name: str) -> click.Command:

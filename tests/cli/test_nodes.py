@@ -1,4 +1,4 @@
-"""``usher nodes``, and docs/node-health.md: what it tells its readers to type does what it says."""
+"""``usher nodes``, and the commands of docs/node-health.md."""
 
 import json
 import re

@@ -55,7 +55,7 @@ def shown(usher: Usher, tmp_path: Path) -> Any:
 
 
 def test_pdb_blocks_two_dead_replicas_of_three(shown: Any) -> None:
-    """The third one is healthy, and the budget wants two: the dead ones are kept for ever."""
+    """One pod is healthy and the PDB requires two, so the dead ones can never be evicted."""
     items = [pod("db-0", "a-05", "True"), pod("db-1"), pod("db-2"), budget()]
     wanted = "it needs 2 healthy pods and has 1"
     assert shown(*items)["refusedByBudgets"] == [

@@ -24,7 +24,7 @@ pytestmark = pytest.mark.e2e
 
 PAGE_OF_DOCS: Final = page("node-health.md")
 READER: Final = "viewer"
-"""Who has the rights of the page."""
+"""The user with the documented permissions."""
 LACKING: Final = {
     "nodes": "responder-a",
     "pods": "responder-b",
@@ -32,9 +32,9 @@ LACKING: Final = {
     "leases": "oncall",
     "poddisruptionbudgets": STRANGER,
 }
-"""What may be missing → who has everything else."""
+"""The missing permission → the user who has all the others."""
 NODES: Final = 2
-"""In each zone; a zone of which one has failed is normal."""
+"""Nodes per zone. A zone with one failed node is still in the normal state."""
 LEASE: Final = ("--lease", "kube-system/usher-controller")
 
 
@@ -48,7 +48,7 @@ def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 
 @pytest.fixture
 def bed(cluster: Cluster) -> Iterator[Bed]:
-    """A new namespace, and nodes that are all ready; afterwards again, and without pods."""
+    """A new namespace and ready nodes. Afterwards, the nodes are ready again and have no pods."""
     bed = Bed(cluster)
     yield bed
     bed.turn(Health.READY, *bed.nodes())
@@ -116,7 +116,7 @@ def test_timeline_is_simulated_on_a_live_cluster(usher: Usher, bed: Bed, tmp_pat
 def test_tokens_of_the_running_controller_are_read_from_its_lease(
     usher: Usher, bed: Bed, tmp_path: Path
 ) -> None:
-    """A rate at which nothing is ever saved up for a node, so that the pods of one only wait."""
+    """The rate is so low that no token accumulates, so the failed node's pods only wait."""
     slow = ("--node-eviction-rate", "0.000001")
     seen = (*slow, "--lease", "kube-system/nodes-budgets")
     bed.create_pod("a-00-pod-0")
@@ -135,7 +135,7 @@ def test_tokens_of_the_running_controller_are_read_from_its_lease(
         assert run.stdout.splitlines()[0].endswith("WAITING  BUDGET")
         assert run.stderr == ""
         assert "Nothing would be evicted" in run.stdout
-        # It is for the next leader, whoever reads it and whatever for: still there afterwards.
+        # The state is stored for the next leader, so it remains after the controller exits.
         program.terminate()
         eventually(program.has_ended, "the controller ends")
     assert budgets()[0] is not None
@@ -260,7 +260,7 @@ def test_unreachable_api_server_exits_3(usher: Usher, bed: Bed, tmp_path: Path) 
 
 
 def test_zones_are_shown_even_if_the_eviction_api_is_not_served(usher: Usher) -> None:
-    """Neither definitions nor the native API; and no node at first."""
+    """The cluster has neither the CRDs nor the native API, and no node at first."""
     with ControlPlane(Mode.CRD_1_34) as plane:
         empty = usher("nodes", "--kubeconfig", plane.kubeconfig())
         assert (empty.exit_code, empty.stdout) == (3, "")

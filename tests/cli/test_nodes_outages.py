@@ -1,4 +1,4 @@
-"""``usher nodes --simulate``: outages that happen, and what must come of them."""
+"""The results of ``usher nodes --simulate`` for realistic outages."""
 
 import json
 from pathlib import Path
@@ -25,7 +25,7 @@ def node(zone: str, name: str, **labels: str) -> dict[str, Any]:
 
 
 def workers(number: int) -> list[dict[str, Any]]:
-    """So many in each of three zones."""
+    """Return this number of workers in each of three zones."""
     return [node(zone, f"{position:02}") for zone in "abc" for position in range(number)]
 
 
@@ -40,7 +40,7 @@ def event(seconds: int, state: str, *names: str) -> dict[str, Any]:
 
 @pytest.fixture
 def simulated(usher: Usher, tmp_path: Path) -> Any:
-    """Nodes and events → what the command tells as JSON."""
+    """Return the command's JSON output for these nodes and events."""
 
     def run(nodes: list[dict[str, Any]], events: list[dict[str, Any]], until: int) -> Any:
         listed = {"apiVersion": "v1", "kind": "List", "items": nodes}
@@ -58,7 +58,7 @@ def simulated(usher: Usher, tmp_path: Path) -> Any:
 def test_unreachable_workers_are_a_total_outage_if_control_plane_is_excluded(
     simulated: Any, labels: dict[str, str], evicted: int
 ) -> None:
-    """The control plane's nodes are healthy; labelled, they don't stand against the rule."""
+    """The control plane's nodes are healthy, but with the label they do not count."""
     nodes = workers(40)
     names = [each["metadata"]["name"] for each in nodes]
     found = simulated([*nodes, *control_planes(**labels)], [event(0, "unreachable", *names)], 1800)

@@ -1,4 +1,4 @@
-"""``usher nodes`` on a terminal: who waits sees that it goes on; who reads a pipe sees nothing."""
+"""``usher nodes`` shows its progress on a terminal, and not in a pipe."""
 
 import os
 import pty

@@ -1,4 +1,4 @@
-"""What a program sends, judged as what an API server would make of it."""
+"""``usher validate --patch`` validates the object that an API server would store."""
 
 import json
 from pathlib import Path

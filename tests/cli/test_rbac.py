@@ -1,4 +1,4 @@
-"""RBAC offline: what is granted to whom, as Kubernetes' own authorizer has it."""
+"""Offline RBAC grants the same permissions as Kubernetes' authorizer."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -91,7 +91,7 @@ def _is_granted(
         ({"resourceNames": ["other", "db.acme.io/failover"]}, True),
         ({"resourceNames": ["db.acme.io/*"]}, True),  # the permission's own second name
         ({"resourceNames": []}, True),
-        ({"resourceNames": ["*"]}, False),  # no wildcard, for no resource
+        ({"resourceNames": ["*"]}, False),  # resourceNames has no wildcard
         ({"resourceNames": ["db.acme.io/fail*"]}, False),
         ({"resourceNames": ["acme.io/*"]}, False),
         ({"resourceNames": ["*/failover"]}, False),
@@ -394,7 +394,7 @@ def test_invalid_rbac_object_gives_the_api_servers_field_errors(
     assert [str(path) for path, _ in validation_errors(item)] == paths
 
 
-# --- laws ---------------------------------------------------------------------------------------
+# --- invariants ---------------------------------------------------------------------------------
 
 _names = st.sampled_from(["x", "y"])
 _subjects = st.sampled_from([JANE, {"kind": "Group", "name": "dba"}, OTHER_HOME])

@@ -1,4 +1,4 @@
-"""``usher replay``: every line is answered, in its place."""
+"""``usher replay`` answers every line, in order."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""``usher validate`` judges what a repository would apply, with the real Kustomize."""
+"""``usher validate`` checks what a repository would apply, with the real Kustomize."""
 
 import json
 import threading

@@ -1,4 +1,4 @@
-"""Responders that nobody would ask are told about, in whatever kind they stand."""
+"""Responders in a place that Usher does not read are reported, in any kind of object."""
 
 import json
 
@@ -101,7 +101,7 @@ def test_responders_in_the_pod_template_are_validated(
 
 
 def test_common_annotation_outside_the_pod_template_is_at_most_a_note(usher: Usher) -> None:
-    """As Kustomize's commonAnnotations make it: the pods have it, too."""
+    """Kustomize's commonAnnotations produces this. The pods have the annotation too."""
     both = {"own": f", {ANNOTATION}", "metadata": ANNOTATION}
     assert _found(usher, DEPLOYMENT % (PARTS | both)) == []
     service = f"apiVersion: v1\nkind: Service\nmetadata: {{name: db, {ANNOTATION}}}\n"

@@ -1,5 +1,7 @@
-"""``usher export`` and ``usher restore``: what is carried over, and what becomes of bad files and
-failing clusters. tests/cli/test_e2e_migration.py does it with a real cluster."""
+"""What ``usher export`` and ``usher restore`` carry over, and how they handle errors.
+
+tests/cli/test_e2e_migration.py runs them on a real cluster.
+"""
 
 import json
 import re
@@ -79,7 +81,7 @@ ENDED: Final = condition("TargetEvicted", "PodDeleted")
         (request("a", condition("TargetEvicted", "AwaitingEviction", "False")), ""),
         (request("a", ENDED), "has ended"),
         (request("a", condition("Failed", "EvictionInvalid")), "has ended"),
-        # Its spec has changed since: it is to be judged anew.
+        # Its spec has changed since, so it must be reconciled again.
         (request("a", ENDED, generation=3), ""),
         (request("a", deletionTimestamp=_TIME), "was being deleted"),
         (eviction(ENDED), "has ended"),
@@ -183,7 +185,7 @@ class _Api(BaseHTTPRequestHandler):
 
 @contextmanager
 def api(*statuses: int, listing: int = 200) -> Iterator[list[str]]:
-    """An API server for the kubeconfig ``k``; gives the names of what was made."""
+    """Run an API server for the kubeconfig ``k``. Yield the names of the created objects."""
     members = {"answers": iter(statuses), "list_status": listing, "made": []}
     handler = type("Handler", (_Api,), members)
     server = ThreadingHTTPServer(("127.0.0.1", 0), handler)

@@ -1,4 +1,4 @@
-"""``usher status -f``: who waits for whom, as a dump of kubectl tells it."""
+"""``usher status -f`` shows the evictions in a kubectl dump."""
 
 import json
 from typing import Any

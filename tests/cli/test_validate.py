@@ -1,4 +1,4 @@
-"""``usher validate``: what is judged, as what, and where the findings point."""
+"""Which documents ``usher validate`` checks, as which kind, and where its findings point."""
 
 import json
 from pathlib import Path
@@ -380,7 +380,7 @@ def test_unknown_fields_of_a_pod_are_reported_only_within_responders(usher: Ushe
 
 
 def test_reserved_priority_error_names_the_only_allowed_responder(usher: Usher) -> None:
-    """A name under ``k8s.io`` is no way to one: the sentence should not sound like it."""
+    """The message must not suggest that a name under ``k8s.io`` may have a reserved priority."""
     responders = '[{"name": "foo.k8s.io/bar", "priority": 500}]'
     pod = f"""\
 apiVersion: v1
@@ -567,7 +567,7 @@ def test_status_subresource_validates_status_and_ignores_spec(usher: Usher) -> N
     assert _found(_change(usher, EVICTION, late, *status)) == [
         ("error", 12, "status.responders[0].heartbeatTime", "heartbeat-times")
     ]
-    # In a status write spec does not count, and without one status does not.
+    # A status write ignores the spec, and any other write ignores the status.
     moved = HEARTBEAT.replace("name: db-0", "name: db-1")
     assert _found(_change(usher, EVICTION, moved, *status)) == []
     assert _found(_change(usher, EVICTION, late)) == []

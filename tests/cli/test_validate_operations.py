@@ -1,4 +1,4 @@
-"""What is judged of an object: somebody's write, its deletion, or as it stands in a cluster."""
+"""``usher validate`` checks an object as a write, as a deletion, or as stored in a cluster."""
 
 import json
 from datetime import timedelta
@@ -20,7 +20,7 @@ def _found(run: Run) -> list[tuple[str, str, str]]:
     return [(f["severity"], f["field"], f["rule"]) for f in findings]
 
 
-# --- as they stand ------------------------------------------------------------------------------
+# --- stored objects -----------------------------------------------------------------------------
 
 
 @pytest.mark.slow
@@ -110,7 +110,7 @@ def test_stored_objects_need_no_user_identity(usher: Usher) -> None:
     assert "--as USER" not in run.stderr
 
 
-# --- as they go ---------------------------------------------------------------------------------
+# --- deletions ----------------------------------------------------------------------------------
 
 ROLE = """\
 apiVersion: rbac.authorization.k8s.io/v1
@@ -136,7 +136,7 @@ def test_deletion_is_checked_against_requester_identity(usher: Usher) -> None:
     assert usher(*arguments, "--as", "john", stdin=POD).exit_code == 0
 
 
-# --- as they come -------------------------------------------------------------------------------
+# --- creations ----------------------------------------------------------------------------------
 
 WITHOUT_UID = REQUEST.replace(", uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11", "")
 
@@ -175,7 +175,7 @@ def test_renamed_object_is_new_in_a_directory_but_an_update_in_a_file_pair(usher
         Path(name).mkdir()
         Path(name, "a.yaml").write_text(text, encoding="utf-8")
     assert usher("validate", "--old", "old", "new").exit_code == 0
-    # Two files that somebody names are meant to be compared.
+    # Two explicitly named files are always compared.
     assert usher("validate", "--old", "old/a.yaml", "new/a.yaml").exit_code == 1
 
 
@@ -188,7 +188,7 @@ def test_run_with_only_skipped_documents_warns_that_nothing_was_validated(usher:
     run = usher("validate", "--fail-on-warnings", "d")
     assert (run.exit_code, "1 warning" in run.stdout) == (1, True)
     assert "nothing was validated" in run.stderr
-    # As a pre-commit hook names whatever was changed.
+    # A pre-commit hook passes every changed file.
     run = usher("validate", "--fail-on-warnings", "d/a.yaml")
     assert (run.exit_code, "nothing was validated" in run.stderr) == (0, True)
     empty = json.dumps({"apiVersion": "v1", "kind": "List", "items": []})
@@ -245,7 +245,7 @@ def test_namespace_that_differs_from_the_flag_is_an_error(usher: Usher) -> None:
         run = usher("validate", "-n", namespace, "-", stdin=EVICTION)
         assert run.exit_code == code, run.stdout
     assert "metadata.namespace: must be 'db' to match --namespace" in run.stdout
-    # Elsewhere than in the flag it is where objects belong that name none.
+    # From any source but the flag, the namespace is only the default for objects that have none.
     assert usher("validate", "-", stdin=EVICTION, env={"USHER_NAMESPACE": "db"}).exit_code == 0
 
 

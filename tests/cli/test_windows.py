@@ -1,4 +1,4 @@
-"""What works without what only Linux and macOS have: everything but servers and issuing."""
+"""Everything except the servers and certificate issuing works without Unix-only modules."""
 
 import json
 import subprocess
@@ -43,7 +43,7 @@ def _usher(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 def test_validate_works_without_unix_only_modules(tmp_path: Path) -> None:
     (tmp_path / "request.yaml").write_text(REQUEST, encoding="utf-8")
-    # A key of another command: all of them are imported to know it.
+    # This key belongs to another command, so all commands are imported to recognize it.
     (tmp_path / "usher.yaml").write_text("drain-seconds: 5\n", encoding="utf-8")
     run = _usher(tmp_path, "validate", "-f", "request.yaml", "--config", "usher.yaml", "-o", "json")
     assert run.returncode == 0, run.stderr

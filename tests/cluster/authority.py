@@ -95,7 +95,7 @@ _SIGNS: Final = x509.KeyUsage(
 
 
 def server_context(folder: Path, *chain: Signed, asks: Signed | None = None) -> ssl.SSLContext:
-    """For a server that shows ``chain``, its own first, and asks clients for one of ``asks``."""
+    """Return a TLS context that serves ``chain`` and asks for client certificates of ``asks``."""
     file = folder / "server.pem"
     file.write_bytes(chain[0].key_pem + b"".join(each.pem for each in chain))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -1,7 +1,7 @@
-"""A watch whose API server vanishes from the network. To be run in a network namespace.
+"""A watch whose API server vanishes from the network. Run it in a network namespace.
 
-It prints what the client makes of that. The server stands in another namespace, at the other end of
-a virtual cable, and loses its address: packets to it arrive, and nobody answers.
+It prints the client's error. The server is in another namespace, at the other end of a veth pair,
+and loses its address: packets reach it, but get no reply.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""Requests as an API server gets them, and what becomes of answers that are late or cut off."""
+"""The client's requests, and how it handles late or truncated responses."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -267,7 +267,7 @@ async def never(_: web.Request) -> web.StreamResponse:
 def streaming(
     *lines: bytes, then: Callable[[web.Request], Awaitable[Any]] | None = None
 ) -> Handler:
-    """A watch that sends ``lines``; ``then`` it ends, or does what is said."""
+    """Return a watch handler that sends ``lines``, and then ends or calls ``then``."""
 
     async def handler(request: web.Request) -> web.StreamResponse:
         response = web.StreamResponse()
@@ -296,7 +296,7 @@ async def watched(cluster: Cluster) -> list[str]:
 
 @pytest.fixture
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Patience of a moment."""
+    """Shorten the timeouts."""
     monkeypatch.setattr(transport, "_TIMEOUT_SECONDS", 0.2)
     monkeypatch.setattr(watch_module, "_WATCH_SILENCE_SECONDS", 0.2)
     monkeypatch.setattr(watch_module, "_WATCH_TIMEOUT_SECONDS", 1.0)
@@ -340,7 +340,7 @@ async def test_watch_that_times_out_without_an_event_raises_watch_stalled(
 async def test_watch_closed_by_the_server_without_an_event_ends_normally(
     hasty: None, server: Server, cluster: Cluster
 ) -> None:
-    # No API server has to send bookmarks: this is longer than the silence after a sign of life.
+    # Bookmarks are optional, so this timeout is longer than the one after an event.
     server.handler = streaming(then=lambda _: asyncio.sleep(0.4))
     assert await watched(cluster) == []
 

@@ -1,4 +1,4 @@
-"""Where the API server is, whom to trust and who asks: read, and read again when it has changed."""
+"""The server address, CA and credentials are loaded, and reloaded when they change."""
 
 import asyncio
 import base64
@@ -41,7 +41,7 @@ class Server:
         self.port = 0
         self.token = "secret"
         self.asked_by: list[str] = []
-        """Who has asked, by certificate or token."""
+        """The certificate or token of each request."""
         self.news = asyncio.Event()
 
     def _leaf(self) -> Signed:
@@ -92,7 +92,7 @@ async def server(tmp_path: Path) -> AsyncIterator[Server]:
 
 
 class Client:
-    """What a kubeconfig, or a pod, says."""
+    """The files of a kubeconfig or of an in-cluster configuration."""
 
     def __init__(self, server: Server, folder: Path) -> None:
         self.folder = folder
@@ -130,7 +130,7 @@ def client(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> C
 
 @pytest.fixture
 def curious(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A look at the files before each request, and not once a minute."""
+    """Check the files before each request, instead of once a minute."""
     monkeypatch.setattr(module, "_RELOAD_SECONDS", 0.0)
 
 
@@ -184,10 +184,10 @@ async def test_replaced_ca_is_reloaded_without_ending_open_watches(
             with pytest.raises(UntrustedCertificate, match="certificate verify failed"):
                 await ask(cluster)
         trusts(client, OTHER)
-        assert await ask(cluster) == "Pod"  # the first failure is enough; nobody waits a minute
+        assert await ask(cluster) == "Pod"  # the first failure triggers the reload
         assert await ask(cluster) == "Pod"
         server.news.set()
-        assert (await anext(events)).type == "ADDED"  # it stands since before all that
+        assert (await anext(events)).type == "ADDED"  # this watch predates the change
 
 
 @ways
@@ -226,7 +226,7 @@ async def test_half_written_ca_file_keeps_the_previous_ca(
         assert await ask(cluster) == "Pod"
 
 
-# --- who asks -----------------------------------------------------------------------------------
+# --- credentials --------------------------------------------------------------------------------
 
 
 def shows_token(client: Client, token: str) -> None:
@@ -267,7 +267,7 @@ every_way = pytest.mark.parametrize(
 
 
 def trusts(client: Client, authority: Signed) -> None:
-    """In whatever way."""
+    """Each way of configuring the CA."""
     trusts_by_data(client, authority)
     (client.folder / "ca.crt").write_bytes(authority.pem)
 
@@ -382,7 +382,7 @@ async def test_new_token_keeps_the_tls_context(server: Server, client: Client) -
 
 @pytest.fixture
 async def proxy(client: Client) -> AsyncIterator[list[str]]:
-    """Where a proxy has been asked to connect to."""
+    """The addresses that the proxy was asked to connect to."""
     asked: list[str] = []
     tasks: set[asyncio.Task[Any] | None] = set()
 
@@ -433,7 +433,7 @@ async def test_replaced_ca_is_reloaded_behind_a_proxy(
     assert set(proxy) == {f"{HOST}:{server.port}"}
 
 
-# --- what is there ------------------------------------------------------------------------------
+# --- settings -----------------------------------------------------------------------------------
 
 
 async def test_in_cluster_configuration_reads_server_token_and_proxy(

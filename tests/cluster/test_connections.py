@@ -1,4 +1,4 @@
-"""Whom connections to an API server trust, and when they are dead."""
+"""Which certificates the client accepts, and how it detects dead connections."""
 
 import asyncio
 import functools
@@ -142,7 +142,7 @@ async def test_invalid_certificate_is_rejected_unless_verification_is_off(
 
 
 async def asked(folder: Path, chain: Chain, trust: TlsSettings | ssl.SSLContext) -> str:
-    """What a server says that shows ``chain``."""
+    """Return the response of a server that presents ``chain``."""
     application = web.Application()
 
     async def answer(_: web.Request) -> web.Response:
@@ -189,7 +189,7 @@ async def test_connections_use_tcp_keepalive(tmp_path: Path) -> None:
         idle, interval, count, patience = (
             live.getsockopt(socket.IPPROTO_TCP, getattr(socket, name)) for name in TCP_OPTIONS
         )
-    # Dead in under a minute, whether something is on its way or not.
+    # A dead connection is detected within a minute, with or without data in flight.
     assert idle + interval * count < 60
     assert patience == 1000 * (idle + interval * count)
 

@@ -1,4 +1,4 @@
-"""Refusals of a real API server: who refuses, and for which of them a Role would help."""
+"""How refusals of a real API server are classified, and which of them a Role would fix."""
 
 import asyncio
 import json
@@ -73,7 +73,7 @@ def client_of(kubeconfig: Path) -> Client:
 
 
 async def failure_of(kubeconfig: Path, namespace: str) -> ClusterFailure:
-    """What becomes of an eviction of ``web-0``."""
+    """Evict ``web-0``, and return the failure."""
     async with client_of(kubeconfig) as client:
         with pytest.raises(ClusterFailure) as caught:
             await client.evict(Key(namespace, "web-0"), "")
@@ -171,7 +171,7 @@ async def test_priority_and_fairness_refusal_is_a_429_attributed_to_the_server(
 
 @contextmanager
 def endless_eviction(plane: ControlPlane, identity: str, namespace: str) -> Iterator[None]:
-    """A call whose body does not come meanwhile: the API server works on it, and waits."""
+    """Start a call that never sends its body, so that it keeps its seat in the API server."""
     tls = ssl.create_default_context(cafile=str(plane.ca_file))
     connection = HTTPSConnection(HOST, plane.port, context=tls, timeout=PATIENCE)
     connection.putrequest("POST", f"/api/v1/namespaces/{namespace}/pods/web-1/eviction")
@@ -241,7 +241,7 @@ async def test_admission_policy_denial_raises_rejected(cluster: Cluster, namespa
 
 
 async def first_failure(client: Client, namespace: str) -> ClusterFailure:
-    """What was registered a moment ago is in effect a moment later."""
+    """Retry until the call fails, because a new registration takes effect with a delay."""
     async with asyncio.timeout(PATIENCE):
         while True:
             try:

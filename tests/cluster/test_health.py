@@ -1,4 +1,4 @@
-"""What every program answers to the kubelet and to Prometheus."""
+"""The health and metrics endpoints that all programs share."""
 
 from collections.abc import Awaitable, Callable
 

@@ -1,4 +1,4 @@
-"""Which files, which context and which namespace count: as for kubectl."""
+"""Kubeconfig files, contexts and namespaces are chosen as kubectl chooses them."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -67,7 +67,7 @@ def test_first_file_that_defines_an_entry_wins(write: Write, tmp_path: Path) -> 
     assert found is not None
     settings = context_settings(read_files(found.files), "y")
     assert settings["clusters"][0]["cluster"]["server"] == "https://y.b/second"
-    # Files are looked for where they are named.
+    # Paths are relative to the kubeconfig that contains them.
     assert settings["users"][0]["user"]["tokenFile"] == str(second.parent / "token")
     settings = context_settings(read_files(found.files), "x")
     assert settings["clusters"][0]["cluster"]["server"] == "https://x.a/first"

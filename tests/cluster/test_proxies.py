@@ -27,7 +27,7 @@ def environment_proxy(request):
         # Ranges.
         (SERVICE, "10.0.0.0/8,.svc,.cluster.local,localhost", True),
         (SERVICE, "10.96.0.0/12", True),
-        (SERVICE, "10.96.0.1/12", True),  # bits of the host are no matter
+        (SERVICE, "10.96.0.1/12", True),  # host bits are ignored
         (SERVICE, "192.168.0.0/16", False),
         (SERVICE, "10.0.0.0/255.0.0.0", False),
         (SERVICE, "10.0.0.0/33", False),
@@ -60,14 +60,14 @@ def environment_proxy(request):
         (NAMED, "api.corp.example:443", False),
         (ZONE, "corp.example", True),
         (ZONE, "corp.example:443", True),
-        (ZONE, ".corp.example", False),  # what is in it, not itself
+        (ZONE, ".corp.example", False),  # matches subdomains only
         (ZONE, "*.corp.example", False),
         # Everything, and nothing.
         (NAMED, "*", True),
         (NAMED, "a.b, *", True),
         (NAMED, " , ,:6443,", False),
         (NAMED, " other.example , .corp.example ", True),
-        # The machine itself is never asked by a proxy.
+        # Loopback addresses never use a proxy.
         ("https://localhost:6443", "", True),
         ("https://127.0.0.1:6443", "", True),
         ("https://127.8.8.8:6443", "", True),

@@ -1,4 +1,4 @@
-"""Paths of objects, whatever they are called."""
+"""URL paths of objects, for any name."""
 
 import pytest
 from yarl import URL

@@ -1,4 +1,4 @@
-"""The API server's time is what its answers tell, whatever the machine's clock says."""
+"""The API server's time is estimated from its responses, whatever the local clock says."""
 
 from datetime import UTC, datetime, timedelta
 from email.utils import format_datetime
@@ -13,7 +13,7 @@ SECOND = timedelta(seconds=1)
 
 
 class Clocks:
-    """A steady clock, an API server's, and what is known of it."""
+    """A monotonic clock, an API server's clock, and the estimate of it."""
 
     def __init__(self) -> None:
         self.passed = 1000.0
@@ -25,7 +25,7 @@ class Clocks:
         self.server += timedelta(seconds=seconds)
 
     def ask(self, there: float = 0.0, back: float = 0.0) -> timedelta:
-        """Ask, with so many seconds on the way ``there`` and ``back``."""
+        """Make a request with these latencies in seconds, ``there`` and ``back``."""
         asked = self.passed
         self.go_on(there)
         date = format_datetime(self.server, usegmt=True)
@@ -76,7 +76,7 @@ def test_estimate_improves_with_each_response(clocks: Clocks) -> None:
 def test_gradual_drift_is_followed_and_not_treated_as_a_jump(clocks: Clocks) -> None:
     for _ in range(1000):
         clocks.go_on(60)
-        clocks.server += 0.03 * SECOND  # 500 millionths, as much as NTP corrects at a time
+        clocks.server += 0.03 * SECOND  # 500 ppm, the fastest that NTP slews
         assert clocks.ask() == timedelta()
         assert -1.1 <= clocks.error() <= 0
     assert clocks.time.is_settled
@@ -106,7 +106,7 @@ def test_few_seconds_of_skew_between_api_servers_are_not_a_jump(clocks: Clocks) 
     assert clocks.time.is_settled
 
 
-# --- what others knew ----------------------------------------------------------------------------
+# --- state from earlier processes ---------------------------------------------------------------
 
 
 def _now(clocks: Clocks) -> datetime:

@@ -1,8 +1,7 @@
-"""A cluster in virtual time: its API server, and how processes reach it.
+"""A simulated API server in virtual time, and each process's link to it.
 
-The store judges every write as the webhook would. What is added here is what an API server has
-beside it: versions, watches, Leases, a clock that may be set; and all that can come between it and
-a process: latency, answers that are lost, watches that have gone silent.
+The store validates every write as the webhook would. This module adds resource versions, watches,
+Leases and a clock that can jump. A link adds latency, lost responses and stalled watches.
 """
 
 import asyncio
@@ -41,12 +40,12 @@ from tests.controller.store import START, Store
 
 PODS: Final = "pods"
 _BOOKMARK_SECONDS: Final = 60.0
-"""Between two bookmarks of a watch; API servers tell one a minute."""
+"""The time between two bookmarks of a watch. API servers send one every minute."""
 _SILENT_SECONDS: Final = 150.0
-"""After which the client gives up a watch that tells nothing."""
+"""The client's timeout for a watch without events."""
 _WATCH_SECONDS: Final = 300.0
 CALL_SECONDS: Final = 10.0
-"""For how long a call that hangs is waited for."""
+"""The client's timeout for a call that hangs."""
 ResultT = TypeVar("ResultT")
 
 
@@ -81,11 +80,11 @@ class World:
         """How long each GET takes. None is a short, random time, as for every other call."""
         self.grace: Callable[[], timedelta] = lambda: timedelta(seconds=chance.choice([0, 1, 30]))
         self.changed: Callable[[str, Document | None, Document | None], None] = lambda *_: None
-        """Is told of every change: resource, the object before and after."""
+        """Called for every change, with the resource and the old and new object."""
         self.refused: Callable[[Write, list[str]], None] = lambda *_: None
-        """Is told of every write of a controller that admission refuses."""
+        """Called for every write of a controller that admission denies."""
         self.called: Callable[[], None] = lambda: None
-        """Is told of every write of a controller, and every eviction that it asks for."""
+        """Called for every write of a controller, and every eviction that it makes."""
         self._known: dict[str, dict[str, tuple[bytes, Document]]] = {
             PODS: {},
             EVICTIONS: {},
@@ -96,7 +95,7 @@ class World:
 
     @property
     def seconds(self) -> float:
-        """True time: what no clock that is set can change."""
+        """The monotonic time, which clock jumps do not affect."""
         return self._loop.time()
 
     @cached_property
@@ -219,7 +218,7 @@ class World:
         self.end_pod(pod.name, self.grace())
 
     def end_pod(self, name: str, grace: timedelta) -> None:
-        """Somebody deletes a pod: after its grace it is gone."""
+        """Delete a pod. It disappears after its grace period."""
         with self.change(PODS, name) as store:
             store.delete_pod(name, grace)
         uid = self.store.pods[name]["metadata"]["uid"]
@@ -243,7 +242,7 @@ class World:
                 store.delete_eviction(name)
 
     def pause(self, reason: str | None) -> bool:
-        """Somebody pauses whoever leads, or lets it go on; False: there is no Lease for that."""
+        """Pause or resume the leader. Return False if there is no Lease."""
         for key, lease in self.leases.items():
             metadata = lease["metadata"]
             annotations = {**metadata.get("annotations", {}), PAUSED: reason}
@@ -269,17 +268,17 @@ class World:
 
 
 class Link:
-    """How one process reaches the API server, with what of ``cluster.client.Cluster`` is used."""
+    """One process's link to the API server. It has the used part of ``cluster.client.Cluster``."""
 
     def __init__(self, world: World, loss: float) -> None:
-        """Of the calls the share ``loss`` gets no answer, whether they have worked or not."""
+        """``loss`` is the fraction of calls that get no response, applied or not."""
         self._world = world
         self._loss = loss
         self.time = ServerTime(lambda: world.seconds)
         self.deaf_until = dict.fromkeys((PODS, EVICTIONS, EVICTION_REQUESTS), 0.0)
-        """Resource → until when its watches tell nothing, and don't end."""
+        """Resource → the time until which its watches stay open but deliver nothing."""
         self.cut_until = 0.0
-        """Until when nothing gets through; for ever after the process has crashed."""
+        """The time until which no call gets through. It is infinite after a crash."""
 
     @property
     def clock_ahead(self) -> timedelta:

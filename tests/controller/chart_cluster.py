@@ -1,6 +1,6 @@
-"""A cluster in which the chart's registration is in effect: nobody judges what the controller says.
+"""A cluster with the chart's webhook configurations, which skip the controller's writes.
 
-Match conditions leave its writes out, so that it alone keeps what it says true.
+No webhook checks those writes, so the controller alone must keep them correct.
 """
 
 from collections.abc import Iterator
@@ -39,14 +39,14 @@ def charted(mode: Mode) -> Iterator[Cluster]:
 
 @pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
-    """Each way to have the API, in 1.37.2."""
+    """Each API mode, on Kubernetes 1.37.2."""
     with charted(request.param) as cluster:
         yield cluster
 
 
 @pytest.fixture
 def proxy(cluster: Cluster) -> Iterator[Proxy]:
-    """Between the API server and whoever uses its kubeconfig."""
+    """A proxy between the API server and the clients that use the proxy's kubeconfig."""
     with Proxy(cluster.plane) as proxy:
         yield proxy
 

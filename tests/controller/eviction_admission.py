@@ -1,4 +1,4 @@
-"""An admission webhook for ``pods/eviction``: it takes its time, or moves pods by itself."""
+"""An admission webhook for ``pods/eviction`` that is slow, or that evacuates pods itself."""
 
 import base64
 import json
@@ -25,7 +25,7 @@ class EvictionAdmission:
     """Allows evictions, but not at once."""
 
     def __init__(self, folder: Path, seconds: float, refusal: Object | None) -> None:
-        """Serve; until all are released each call takes so long, and gets ``refusal`` as status."""
+        """Serve. Until ``release``, each call is delayed and gets ``refusal`` as its status."""
         self.waiting = 0
         """How many calls wait for their answer."""
         self.answered = 0
@@ -49,7 +49,7 @@ class EvictionAdmission:
                 self.wfile.write(body)
 
             def log_message(self, *_: object) -> None:
-                """Nobody reads it."""
+                """Log nothing."""
 
         self._server = ThreadingHTTPServer((_HOST, 0), Handler)
         context = _context(folder, issue_serving(authority, ("localhost", _HOST), now()))
@@ -92,7 +92,7 @@ def _context(folder: Path, pair: PemKeyPair) -> ssl.SSLContext:
 def eviction_admission(
     users: Users, folder: Path, *, seconds: float = 0.0, refusal: Object | None = None
 ) -> Iterator[EvictionAdmission]:
-    """It is asked about evictions in the namespace of ``users``."""
+    """Register the webhook for evictions in the namespace of ``users``."""
     admission = EvictionAdmission(folder, seconds, refusal)
     name = f"evictions-{users.namespace}"
     hook = {

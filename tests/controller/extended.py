@@ -1,4 +1,4 @@
-"""The controller of the model, with what goes beyond the reference."""
+"""The model's controller, with the extensions that the upstream controller lacks."""
 
 from cluster.key import Key
 from controller.eviction.planning.extensions import PlanningOptions, apply_deadline_and_retry_delay
@@ -10,7 +10,7 @@ from tests.controller.store import Store
 
 
 class Extended(Controller):
-    """Plans as ``extras`` want it; without any, as the reference does."""
+    """Plans with the options ``extras``. Without any, it plans as the upstream controller does."""
 
     def __init__(self, store: Store, extras: PlanningOptions) -> None:
         super().__init__(store)

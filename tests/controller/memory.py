@@ -1,7 +1,7 @@
-"""What the controller remembers of a cluster, and how much memory that takes.
+"""Measures the memory of the controller's caches.
 
-Run as a program it fills the informers of a controller from a made-up cluster, lists everything
-anew, and prints what that took.
+As a program, it fills a controller's informers from a generated cluster, lists everything again,
+and prints the memory that this took.
 """
 
 import argparse
@@ -132,7 +132,7 @@ def eviction(number: int) -> Document:
 
 
 def request(number: int) -> Document:
-    """The request of :func:`eviction`, which has been told its end."""
+    """The finished request of :func:`eviction`."""
     name = _pod_name(-number)
     return {
         "metadata": _metadata(2, number, f"drain-{name}"),
@@ -149,7 +149,7 @@ _MAKE: Final = {PODS: pod, EVICTIONS: eviction, EVICTION_REQUESTS: request}
 
 
 class Cluster:
-    """A cluster that has what is asked for, and never changes."""
+    """A cluster that generates the listed objects, and never changes."""
 
     def __init__(self, pods: int, pairs: int) -> None:
         self._numbers = {PODS: pods, EVICTIONS: pairs, EVICTION_REQUESTS: pairs}

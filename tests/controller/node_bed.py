@@ -1,7 +1,7 @@
-"""A cluster whose nodes fail and recover by hand: three zones, and pods on every node.
+"""A three-zone cluster with pods on every node, in which tests fail and recover nodes.
 
-Pods run by a fake kubelet; the state of nodes is written here, as kubelets and the node
-lifecycle controller would: the Ready condition and, with it, the taint.
+A fake kubelet runs the pods. This module writes each node's Ready condition and taint, as the
+kubelet and the node lifecycle controller would.
 """
 
 import json
@@ -26,7 +26,7 @@ from tests.e2e.waiting import eventually
 REGION: Final = "eu-1"
 ZONES: Final = ("a", "b", "c")
 PATIENT: Final = "db.acme.io/failover"
-"""A responder that never says anything: pods that have it stay for 20 minutes."""
+"""A responder that never reports, so that its pods stay for 20 minutes."""
 _TOLERATIONS: Final = [
     {
         "key": health.taint,
@@ -60,18 +60,18 @@ class Bed:
     # --- setting the scene ----------------------------------------------------------------------
 
     def create_nodes(self, number: int) -> None:
-        """So many in each zone, and all are ready."""
+        """Create this number of ready nodes in each zone."""
         names = [f"{zone}-{position:02}" for zone in ZONES for position in range(number)]
         self._each(names, self._create_node)
 
     def create_pods(self, number: int, responders: Callable[[str], Iterable[str]]) -> None:
-        """So many, spread over all nodes; ``responders``: those of the pods of a node."""
+        """Create pods spread over all nodes. ``responders`` gives the responders for a node."""
         nodes = sorted(self.nodes())
         names = [f"{nodes[n % len(nodes)]}-pod-{n // len(nodes)}" for n in range(number)]
         self._each(names, lambda name: self.create_pod(name, responders(node_of(name))))
 
     def create_budget(self, app: str) -> None:
-        """A PodDisruptionBudget of the pods with the label ``app``, of which one must be there."""
+        """Create a PDB that requires one available pod with the label ``app``."""
         spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": app}}}
         path = f"/apis/policy/v1/namespaces/{self.namespace}/poddisruptionbudgets"
         self._call("POST", path, {"metadata": {"name": app}, "spec": spec})
@@ -83,7 +83,7 @@ class Bed:
         labels: Mapping[str, str] | None = None,
         **spec: Any,
     ) -> Object:
-        """A pod called ``<node>-pod-<anything>``; it tolerates failures for no moment."""
+        """Create a pod named ``<node>-pod-<anything>``, which tolerates no node failure."""
         declared = [{"name": responder, "priority": 9000} for responder in responders]
         metadata: Object = {"name": name, "labels": labels or {}}
         body = {
@@ -101,7 +101,7 @@ class Bed:
         return created
 
     def request(self, pod: Object) -> None:
-        """Let somebody else ask ``pod`` to leave."""
+        """Request the eviction of ``pod`` as another requester."""
         metadata = pod["metadata"]
         target = {"pod": {"name": metadata["name"], "uid": metadata["uid"]}}
         spec = {"target": target, "requester": "other.acme.io/drain", "intent": "Eviction"}
@@ -115,7 +115,7 @@ class Bed:
         self._call("POST", namespaced, body)
 
     def turn(self, health: Health, *nodes: str) -> None:
-        """Let nodes get into a state."""
+        """Set the health of these nodes."""
         self._each(nodes, partial(self._turn, health))
 
     def taint(self, node: str, *taints: Object) -> None:
@@ -176,7 +176,7 @@ class Bed:
         }
 
     def asked_nodes(self) -> set[str]:
-        """The nodes whose pods are asked to leave."""
+        """Return the nodes that have pods with an eviction request."""
         return {node_of(pod) for pod in self.requests("Eviction")}
 
     def asked(self) -> list[Asked]:
@@ -216,7 +216,7 @@ def node_of(pod: str) -> str:
 
 
 class Turn(NamedTuple):
-    """What arrived at the API server of one turn of a node."""
+    """The requests that reached the API server in one turn of a node."""
 
     node: str
     first: datetime
@@ -225,9 +225,9 @@ class Turn(NamedTuple):
 
 
 def turns(asked: Iterable[Asked]) -> dict[str, list[Turn]]:
-    """Zone → its turns in order.
+    """Return each zone's turns in order.
 
-    Turns of one node that follow each other count as one: nobody could tell them from outside.
+    Consecutive turns of one node count as one, because they cannot be told apart from outside.
     """
     found: defaultdict[str, list[Turn]] = defaultdict(list)
     for each in sorted(asked):

@@ -1,7 +1,7 @@
-"""A small cluster with failed nodes, and leaders that come and die at any moment, in virtual time.
+"""A small cluster with failed nodes, and leaders that can crash at any moment, in virtual time.
 
-The reconciler of nodes is the real one, and so is the writer. The API server is a model of a few
-lines that keeps what arrived when.
+The node reconciler and the writer are the real ones. The API server is a small model that records
+when each request arrived.
 """
 
 import asyncio
@@ -58,7 +58,7 @@ class Arrival(NamedTuple):
 
 
 class World:
-    """The cluster, and the one clock that is right."""
+    """The cluster and its correct clock."""
 
     def __init__(self) -> None:
         self.now = START
@@ -77,11 +77,11 @@ class World:
         self.latency: Callable[[], float] = lambda: 0.01
         """Seconds that a write takes, one half before it has its effect."""
         self.fate: Callable[[], ClusterFailure | type[Killed] | None] = lambda: None
-        """What becomes of a write, asked before and after its effect."""
+        """Returns a write's failure, if any. It is called before and after the write's effect."""
         self.clock_set = 0.0
         """Seconds by which the leader's clock is ahead."""
         self.misjudged = 0.0
-        """Seconds by which what it knows of the API server's time is behind."""
+        """Seconds by which the leader's estimate of the API server's time is behind."""
         self._versions = itertools.count(1)
 
     def turn(self, health: Health, *names: str) -> None:
@@ -102,16 +102,16 @@ class World:
         return str(next(self._versions))
 
     def settle(self) -> None:
-        """The controller of requests takes note of what they want."""
+        """Update the requests' status, as the request controller would."""
         for document in self.requests.values():
             document["status"] = {"observedGeneration": document["metadata"]["generation"]}
 
     def wanted(self) -> set[str]:
-        """The nodes of which pods are asked to leave."""
+        """Return the nodes that have pods with an active eviction request."""
         return {self.pods[uid].node for uid in self.asked()}
 
     def asked(self) -> set[str]:
-        """UIDs of the pods that are asked to leave."""
+        """Return the UIDs of the pods with an eviction request."""
         return {
             document["spec"]["target"]["pod"]["uid"]
             for document in self.requests.values()
@@ -192,7 +192,7 @@ class Leader:
     """One process that leads: the reconciler of nodes, its queue, and what it sees."""
 
     jumps = 0
-    """Of the time: none of the kind that would be noticed."""
+    """Return the number of detected clock jumps, which is always zero."""
 
     def __init__(self, world: World, settings: NodeHealthSettings) -> None:
         self.world = world
@@ -205,7 +205,7 @@ class Leader:
         self.deleted: list[str] = []
         """Names of pods."""
         self.is_watching = True
-        """Whether the API server tells it about nodes."""
+        """Whether its watch of nodes delivers events."""
         self._failures: Counter[WorkItem] = Counter()
         self._busy: set[WorkItem] = set()
         self.in_flight: Mapping[str, Any] | None = None
@@ -236,18 +236,18 @@ class Leader:
 
     @property
     def time(self) -> "Leader":
-        return self  # the API server's, as far as it is known
+        return self  # the estimated API server time
 
     def now(self) -> datetime:
         return self.world.now - timedelta(seconds=self.world.misjudged)
 
     async def _caught_up(self) -> None:
-        """The watch is as the test has it."""
+        """Do nothing: the test controls the watch."""
 
     # --- what it sees ---------------------------------------------------------------------------
 
     def watch(self) -> None:
-        """Take note of nodes, and of requests that others have changed."""
+        """Deliver the changes of nodes, and of requests that others have changed."""
         for name, node in self.world.nodes.items() if self.is_watching else ():
             if self._seen.get(name) != node:
                 self._seen[name] = node
@@ -273,7 +273,7 @@ class Leader:
         heapq.heappush(self._queue, (self.world.steady() + delay, next(self._numbers), item))
 
     async def work(self) -> None:
-        """Do what is due now; what an item is busy with nobody else does."""
+        """Process the items that are due, except those that are in progress."""
         while self._queue and self._queue[0][0] <= self.world.steady():
             item = heapq.heappop(self._queue)[2]
             if item in self._busy:
@@ -286,7 +286,7 @@ class Leader:
         end, renewal = self.world.steady() + span, self.world.steady()
         while self.world.steady() < end:
             if not self.lead.leads():
-                raise Killed  # a real one would stand by, and forget as much
+                raise Killed  # a real leader would become a standby and lose the same state
             if self.world.steady() >= renewal:
                 await self._renew()
                 renewal = self.world.steady() + renewal_span
@@ -343,7 +343,7 @@ class Leader:
             raise
         stored = self.world.apply(document)
         self.in_flight = None
-        await self.work()  # others are not idle while this one waits for its answer
+        await self.work()  # other workers run while this one waits
         await self.world.answer()
         return stored
 

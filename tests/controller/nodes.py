@@ -1,4 +1,4 @@
-"""Nodes, pods and snapshots of a cluster, short to write."""
+"""Builders for nodes, pods and cluster snapshots."""
 
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
@@ -51,7 +51,7 @@ def snapshot(
     requests: Iterable[NodeHealthRequest] = (),
     budgets: Mapping[Zone, ZoneBucket] | None = None,
 ) -> NodeHealthSnapshot:
-    """A pod on each node, and full budgets, unless told otherwise."""
+    """By default, each node has one pod and each zone's token bucket is full."""
     listed = list(nodes)
     full = ZoneBucket(START, CAPACITY, EVICTION_RATE)
     return NodeHealthSnapshot(
@@ -63,7 +63,7 @@ def snapshot(
 
 
 def writes(plan: NodeHealthPlan, requester: str = REQUESTER) -> list[Write]:
-    """All that is to be applied: withdrawals first, then what is asked for."""
+    """Return the plan's writes: withdrawals first, then new requests."""
     withdrawn = [
         request_write(
             own.key, PodReference(name=own.pod_name, uid=own.pod_uid), requester, Intent.WITHDRAWN

@@ -1,4 +1,4 @@
-"""Objects as an API server would serve them, short to write."""
+"""Builders for objects as an API server would serve them."""
 
 from typing import Any, Final
 

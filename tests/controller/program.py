@@ -1,4 +1,4 @@
-"""``usher controller`` as a process of its own on a real API server, and what users do there."""
+"""Runs ``usher controller`` as a process on a real API server, and acts as its users."""
 
 import json
 import os
@@ -61,9 +61,9 @@ class Program:
     def __init__(
         self, cluster: Cluster, folder: Path, *flags: str, identity: str = "", ahead: int = 0
     ) -> None:
-        """Start it as ``identity``; by default as the account of its own, which gets its rights.
+        """Start it as ``identity``, by default as its own account, which gets its permissions.
 
-        The clock of its machine is so many seconds ``ahead``.
+        Its local clock is ``ahead`` by that many seconds.
         """
         if not identity:
             grant_controller(cluster)
@@ -149,13 +149,13 @@ class Program:
             self.kill()
 
     def errors(self) -> list[Object]:
-        """What a controller must never have to say."""
+        """Return the error lines of its log, of which there should be none."""
         return [line for line in self.log() if line["level"] in ("error", "critical")]
 
 
 @contextmanager
 def running(cluster: Cluster, folder: Path, *flags: str, **more: Any) -> Iterator[Program]:
-    """A controller that is killed at the end, and has had nothing terrible to say."""
+    """Run a controller, kill it at the end, and check that it logged no error."""
     program = Program(cluster, folder, *flags, **more)
     try:
         yield program
@@ -165,9 +165,9 @@ def running(cluster: Cluster, folder: Path, *flags: str, **more: Any) -> Iterato
 
 
 class Users:
-    """Everybody but the controller, in a namespace of their own, which the webhook judges.
+    """The controller's users, in a namespace of their own that the webhook validates.
 
-    Requests are made as their requester, reports as their responder, all the rest as admin.
+    Requests are made as their requester, reports as their responder, and all else as admin.
     """
 
     def __init__(self, cluster: Cluster) -> None:
@@ -190,9 +190,9 @@ class Users:
     def create_pod(
         self, name: str, *responders: str, node: str | None = NODE, **metadata: Any
     ) -> Object:
-        """A pod; ``responders`` are declared in the way of the cluster, the first one first.
+        """Create a pod, with ``responders`` in priority order where the API mode expects them.
 
-        Its kubelet runs it, and ends it when it is deleted. Without a node nobody does.
+        The fake kubelet runs the pod and terminates it on deletion, unless it has no node.
         """
         declared = [
             {"name": responder, "priority": 9000 - place}
@@ -212,7 +212,7 @@ class Users:
         return pod
 
     def create_budget(self, name: str, labels: Object, healthy: int = 1) -> None:
-        """One that needs one of the pods with these labels, as soon as it counts ``healthy``."""
+        """Create a PDB that needs one pod with these labels. Wait until it counts ``healthy``."""
         budget = {
             "apiVersion": "policy/v1",
             "kind": "PodDisruptionBudget",
@@ -268,7 +268,7 @@ class Users:
         return answer.body if answer.ok else None
 
     def evictions_called(self, *codes: int) -> Counter[str]:
-        """Pod → how often its eviction was called (and answered so), by the audit log."""
+        """Count each pod's eviction calls in the audit log, optionally only for one status code."""
         references = [
             event.get("objectRef", {})
             for event in self.cluster.plane.audit_events()
@@ -314,7 +314,7 @@ class Users:
         return pod is not None and pod["metadata"]["uid"] == target["uid"]
 
     def report(self, eviction: str, responder: str, **changes: Any) -> None:
-        """A responder reports; a conflict with others is tried again."""
+        """Write a responder's report, and retry on a conflict."""
 
         def attempt() -> bool:
             document = self.get("evictions", eviction)
@@ -331,7 +331,7 @@ class Users:
 
 
 def reasons(document: Object) -> set[str]:
-    """Why which conditions are True."""
+    """Return the reasons of the conditions that are True."""
     conditions = document.get("status", {}).get("conditions", [])
     return {condition["reason"] for condition in conditions if condition["status"] == "True"}
 
@@ -356,9 +356,9 @@ def present() -> str:
 
 @contextmanager
 def prepared(mode: Mode, *, workloads: bool = False) -> Iterator[Cluster]:
-    """A cluster with an audit log, a node, Kubernetes' own controllers, and guards that all deny.
+    """A cluster with an audit log, a node, Kubernetes' controllers, and all guards on deny.
 
-    The tests are skipped where there can be none.
+    The tests are skipped if no such cluster can be started.
     """
     try:
         with running_cluster(mode, audit=True, workloads=workloads) as cluster:
@@ -372,7 +372,7 @@ def prepared(mode: Mode, *, workloads: bool = False) -> Iterator[Cluster]:
 
 @pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
-    """Each way to have the API, in 1.37.2."""
+    """Each API mode, on Kubernetes 1.37.2."""
     with prepared(request.param) as cluster:
         yield cluster
 
@@ -387,5 +387,5 @@ def controller(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> It
 
 @pytest.fixture
 def users(cluster: Cluster, controller: Program) -> Users:
-    """A new namespace, and a controller that cares for it."""
+    """A new namespace, with a running controller."""
     return Users(cluster)

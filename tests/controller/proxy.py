@@ -1,4 +1,4 @@
-"""A reverse proxy before a real API server: slow, loses answers, spoils watches, has wrong time."""
+"""A reverse proxy for a real API server. It injects delays, losses, watch faults and clock skew."""
 
 import asyncio
 import ssl
@@ -33,7 +33,7 @@ class Seen(NamedTuple):
 
     @property
     def is_write(self) -> bool:
-        """Whether it changes anything that matters: neither the lease nor an Event."""
+        """Whether it is a write, other than of the Lease or an Event."""
         return self.method != "GET" and not {"leases", "events"} & set(self.path.split("/"))
 
 
@@ -47,19 +47,19 @@ class Proxy:
         self.delay = 0.0
         """Seconds that each answer, and each piece of a watch, is held back."""
         self.loses: Judge = lambda _: False
-        """Which requests work, but never get an answer: the connection is cut."""
+        """Selects requests that take effect, but whose connection is cut before the response."""
         self.holds: Judge = lambda _: False
-        """Which requests are not passed on, as long as that is so."""
+        """Selects requests that are not forwarded for as long as it returns True."""
         self.hangs: Judge = lambda _: False
-        """Which requests work, but are never answered: the connection stays open."""
+        """Selects requests that take effect, but whose response never comes."""
         self.mutes: Judge = lambda _: False
-        """Which watches stay open, and say nothing."""
+        """Selects watches that stay open but deliver no event."""
         self.ahead = timedelta()
-        """By how much the API server's clock is ahead in what answers say."""
+        """The offset that is added to the API server's time in responses."""
         self.ends_watches = False
-        """Watches end at once, in good order."""
+        """Whether watches end cleanly at once."""
         self.forgets = 0
-        """So many watches are told that their version is too old."""
+        """The number of watches that get 410 Gone."""
         self.seen: list[Seen] = []
         self._plane = plane
         self._transports: set[asyncio.Transport] = set()
@@ -100,7 +100,7 @@ class Proxy:
         self._loop.call_soon_threadsafe(cut)
 
     def end_muted(self) -> None:
-        """End the watches that have swallowed something, in good order."""
+        """Cleanly end the watches that have dropped events."""
 
         def end() -> None:
             for answer in self._muted:

@@ -1,7 +1,7 @@
-"""Who writes in the controller's end-to-end tests, and what each of them may do.
+"""The users of the controller's end-to-end tests, and their permissions.
 
-Nobody but the admin, who sets the scene, has more rights than the work takes: the webhook of these
-tests has every guard set to deny.
+Only the admin, who sets up each test, has more permissions than its work needs. The webhook of
+these tests has every guard set to deny.
 """
 
 from typing import Final
@@ -15,9 +15,9 @@ from tests.e2e.waiting import eventually
 CONTROLLER: Final = "system:serviceaccount:usher-system:usher-controller"
 """The controller under test."""
 STRANGER: Final = "controller"
-"""Another one, to whom each test gives rights of its own."""
+"""A second controller account, to which each test grants its own permissions."""
 DRAINER: Final = "drainer"
-"""Whoever asks for evictions."""
+"""The user who requests evictions."""
 RESPONDERS: Final = {"db.acme.io/failover": "responder-a", "mesh.example.com/drain": "responder-b"}
 """Responder → who may respond under that name."""
 
@@ -116,7 +116,7 @@ _REQUEST: Final[Object] = {
     "resources": ["evictionrequesters"],
     "verbs": ["request"],
 }
-"""In every name: each request of these tests has a requester of its own."""
+"""For every requester name, because each request of these tests has its own."""
 _REQUESTS: Final[Object] = {
     "apiGroups": ["lifecycle.k8s.io"],
     "resources": ["evictionrequests"],
@@ -125,16 +125,16 @@ _REQUESTS: Final[Object] = {
 
 
 def grant_controller(cluster: Cluster) -> None:
-    """Give the controller under test its rights, as examples/rbac/controller.yaml has them."""
+    """Grant the controller under test the permissions of examples/rbac/controller.yaml."""
     rbac.grant_everywhere(cluster, CONTROLLER, *PERMISSIONS)
 
 
 def grant_users(cluster: Cluster) -> None:
-    """Give everybody else theirs; returns when they are in effect."""
+    """Grant the other users their permissions, and wait until those are in effect."""
     for name, user in RESPONDERS.items():
         rbac.grant_everywhere(cluster, user, rbac.WRITE_STATUS, rbac.respond(name))
     rbac.grant_everywhere(cluster, ONCALL, _REQUESTS)
     rbac.grant_everywhere(cluster, DRAINER, _REQUESTS, _REQUEST, rbac.EVICT)
-    # What is granted last is known last.
+    # Permissions take effect in order, so it is enough to wait for the last one.
     path = "/apis/lifecycle.k8s.io/v1alpha1/evictionrequests?limit=1"
     eventually(lambda: cluster.api("GET", path, identity=DRAINER).ok, "the rights are in effect")

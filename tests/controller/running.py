@@ -1,4 +1,4 @@
-"""A controller of a few lines on the model of a store: what the I/O loop will do, without I/O."""
+"""A minimal controller on the model store. It does what the real loop does, without I/O."""
 
 from datetime import datetime
 from typing import Final, NamedTuple
@@ -15,7 +15,7 @@ from tests.controller.objects import NAMESPACE
 from tests.controller.store import Store
 
 MAX_ROUNDS: Final = 12
-"""Far more than the few that any change takes to be worked off."""
+"""Far more rounds than any change needs to settle."""
 
 
 class Item(NamedTuple):
@@ -26,14 +26,14 @@ class Item(NamedTuple):
 
 
 class WakeUp(NamedTuple):
-    """When to look at an item again."""
+    """When to requeue an item."""
 
     time: datetime
     item: Item
 
 
 class Controller:
-    """Plans and applies, and holds the laws that every planned write obeys."""
+    """Plans and applies writes, and asserts the invariants of every planned write."""
 
     def __init__(self, store: Store) -> None:
         self.store = store

@@ -1,8 +1,8 @@
-"""Hours in the life of two controllers in virtual time, at random, and what may never happen then.
+"""Runs two controllers through hours of random events in virtual time, and checks invariants.
 
-Watches are late, leaders take over, clocks jump, processes crash and come back, answers are lost;
-users, responders and everybody else go on meanwhile. The whole program runs as it is, but for its
-health port: informers, election, queue, planning and writing.
+Watches lag, leaders change, clocks jump, processes crash and restart, and responses are lost. Users
+and responders keep working meanwhile. The whole program runs unchanged, except for its health port:
+informers, election, queue, planning and writing.
 """
 
 import asyncio
@@ -41,7 +41,7 @@ JUMPS: Final = tuple(timedelta(minutes=minutes) for minutes in (-25, -5, 5, 25))
 STEPS: Final = 45
 _LEASE: Final = Key("usher-system", "usher-controller")
 _TERMS: Final = ElectionTimings(duration=18.0, renew=15.0, retry=8.0)
-"""Long spans keep long schedules short; one who takes over does so within 30 s all the same."""
+"""Long periods make schedules cheap to run. A takeover still happens within 30 s."""
 _SETTLING_MINUTES: Final = 240
 _ABOUT_TIME: Final = (
     "completion-times",
@@ -52,9 +52,9 @@ _ABOUT_TIME: Final = (
 )
 """The rules that compare with the present."""
 _PAUSING_SECONDS: Final = _TERMS.renew + CALL_SECONDS
-"""After which whoever leads has heard of a pause, or leads no more, and no call is on its way."""
+"""After this time, the leader has seen a pause or lost the Lease, and no call is in flight."""
 _FRESH_SECONDS: Final = 60.0
-"""A wish that is younger may cross with what is said at the same time."""
+"""A request that is younger than this may race with a final status."""
 
 
 class Process:
@@ -92,7 +92,7 @@ class Process:
         )
 
     async def stop(self, *, crashes: bool) -> None:
-        """End; who ``crashes`` does not give the lead back."""
+        """Stop the process. With ``crashes``, it does not release the Lease."""
         if self._task is None:
             return
         if crashes:
@@ -103,7 +103,7 @@ class Process:
             await task
 
     def bugs(self) -> Iterator[str]:
-        """What the program itself calls one."""
+        """Return the errors that the program itself logs as bugs."""
         for metrics in self.metrics:
             for family in metrics.registry.collect():
                 for sample in family.samples:
@@ -113,7 +113,7 @@ class Process:
 
 
 class Schedule:
-    """One random course of events, and what it shows."""
+    """One random sequence of events, and the violations that it finds."""
 
     def __init__(self, seed: int) -> None:
         self._chance = chance = random.Random(seed)
@@ -127,25 +127,25 @@ class Schedule:
         )
         self._processes = [Process(world, name, loss, extras) for name in ("one", "two")]
         self._life: dict[tuple[str, str], float] = {}
-        """Eviction's UID and responder → when the responder last showed life."""
+        """Eviction UID and responder → the time of the responder's last heartbeat."""
         self._asked: dict[str, float] = {}
-        """Name of a request → since when it wants its pod gone."""
+        """Request name → the time since which its intent is Eviction."""
         self._deadlines: dict[str, datetime] = {}
-        """UID of a pod → the earliest deadline that anybody has ever set."""
+        """Pod UID → the earliest deadline that was ever set."""
         self._calls: dict[str, float] = {}
-        """Name of a request of the gate → when somebody called last."""
+        """Name of a request of the gate → the time of the last eviction call."""
         self._moods: dict[tuple[str, str], str] = {}
         self._paused = float("inf")
-        """Since when whoever leads is to do nothing."""
+        """The time at which the controller was paused."""
         self._is_settling = False
         self._jumps = chance.choice([0, 0, 1, 2, 4])
         self._last_jump = float("-inf")
         self.found: list[str] = []
-        """What should never happen, and did."""
+        """The violated invariants."""
         self.log: list[str] = []
 
     async def run(self) -> None:
-        """Live through everything, and then let all end."""
+        """Run all steps, and then let every eviction finish."""
         for process in self._processes:
             process.start()
         responders = asyncio.create_task(self._respond())
@@ -180,7 +180,7 @@ class Schedule:
                 store.create_request(target_of(store.pods[pod]), requester, "Eviction")
 
     async def _call_for_eviction(self) -> None:
-        """A drain that goes through the gate: it calls, and may never do so again."""
+        """Call through the gate as a drain does, which may never call again."""
         if pod := self._pick(self._world.store.pods):
             with self._world.change() as store:
                 self._calls[store.note_call(store.pods[pod])] = self._world.seconds
@@ -275,7 +275,7 @@ class Schedule:
         self._note(f"{resource} until {until:.0f}")
 
     async def _act_unheard(self) -> None:
-        """Much happens while nobody's watch tells of it."""
+        """Make many changes while no watch delivers events."""
         resource = self._chance.choice((PODS, EVICTIONS, EVICTION_REQUESTS))
         until = self._world.seconds + self._chance.choice([5, 60, 140, 600])
         for process in self._processes:
@@ -288,7 +288,7 @@ class Schedule:
             await step(self)
 
     async def _take_over(self) -> None:
-        """Whoever leads is gone, and somebody else has to go on."""
+        """Stop the leader, so that another replica must take over."""
         lease = self._world.leases.get(_LEASE, {"spec": {}})
         for process in self._processes:
             if process.name == lease["spec"].get("holderIdentity"):
@@ -335,7 +335,7 @@ class Schedule:
             if mood == "done" and self._chance.random() < 0.3:
                 changes["completionTime"] = now
             store.report(name, responder, changes)
-        # Whoever tried has shown life, as far as a clock that was set lets anybody.
+        # An attempt counts as a heartbeat, as far as a clock jump allows any.
         self._life[key] = self._world.seconds
         if self._chance.random() < 0.1:
             self._moods[key] = "silent"
@@ -347,7 +347,7 @@ class Schedule:
     # --- the end --------------------------------------------------------------------------------
 
     async def _settle(self) -> None:
-        """Nothing is in the way any more, responders are silent: what is asked for comes true."""
+        """Remove all faults and stop the responders. Every requested eviction must then finish."""
         self._note("settles")
         await self._start()
         await self._resume()
@@ -376,7 +376,7 @@ class Schedule:
             if not _final(eviction):
                 yield name
 
-    # --- what may never happen ------------------------------------------------------------------
+    # --- invariants -----------------------------------------------------------------------------
 
     def _see(self, resource: str, before: Document | None, after: Document | None) -> None:
         if resource == EVICTION_REQUESTS:
@@ -400,7 +400,7 @@ class Schedule:
             self._asked.setdefault(name, self._world.seconds)
 
     def _see_end(self, document: Document, end: tuple[str, str]) -> None:
-        """An Eviction or a request says something for good."""
+        """Check the final condition of an Eviction or a request."""
         type_, reason = end
         store, uid = self._world.store, _target_uid(document)
         pod = next((p for p in store.pods.values() if p["metadata"]["uid"] == uid), None)
@@ -409,7 +409,7 @@ class Schedule:
         if says_gone and pod and not _has_ended(pod):
             self._complain(f"{name}: {type_} ({reason}), but the pod lives")
         if document["kind"] != "Eviction":
-            return  # a request repeats what the Eviction before has said, until there is a new one
+            return  # a request mirrors the previous Eviction until there is a new one
         if reason == "DeadlineExceeded":
             self._see_deadline(name, uid)
         if reason == "CanceledDueToNoRequesters":
@@ -457,9 +457,9 @@ class Schedule:
         self._complain(f"admission refused a write of {write.key.name}: {why}")
 
     def _may_be_refused(self, write: Write, why: list[str]) -> bool:
-        """The clock has been set a moment ago, or a name was taken a moment ago.
+        """Whether the clock has just jumped, or the name has just been taken.
 
-        What is on its way while the clock is set bears times of before, and is planned again.
+        A write that is in flight during a jump carries old timestamps, and is planned again.
         """
         has_jumped = self._world.seconds - self._last_jump < _FRESH_SECONDS
         if has_jumped and all(each.partition(":")[0] in _ABOUT_TIME for each in why):
@@ -536,7 +536,7 @@ _UNHEARD: Final = (
 
 
 def live_through(seed: int) -> Schedule:
-    """The schedule of that ``seed``, which is always the same."""
+    """Run the schedule of this ``seed``, which is deterministic."""
 
     async def live() -> Schedule:
         schedule = Schedule(seed)

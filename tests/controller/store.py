@@ -132,7 +132,7 @@ class Store:
         return name
 
     def set_deadline(self, name: str, deadline: datetime | None) -> None:
-        """Until when the eviction may take; None: as long as it likes."""
+        """Set the request's deadline, or remove it with None."""
         annotations = self.requests[name]["metadata"].setdefault("annotations", {})
         annotations.pop(DEADLINE_ANNOTATION, None)
         if deadline is not None:
@@ -211,7 +211,7 @@ class Store:
         subresource: str,
         user: User | None = None,
     ) -> Verdict:
-        """Judge a write; where no ``user`` is given, the guards about callers are left out."""
+        """Validate a write. Without a ``user``, the identity guards are skipped."""
         shape = _SHAPES[resource]
         request = Request(
             operation=Operation.UPDATE if old else Operation.CREATE,
@@ -226,7 +226,7 @@ class Store:
         return inquiry.verdict(Facts(known))
 
     def _answer(self, question: Lookup) -> LookupResult:
-        """The pod; nobody has a permission but for withdrawing the gate's requests."""
+        """Answer the guards' lookups. The only permission is to withdraw the gate's requests."""
         if isinstance(question, Permission):
             return question == requester_permission(GATE_REQUESTER, question.namespace)
         if not isinstance(question, TargetLookup):
@@ -277,5 +277,5 @@ def _merged_items(
         elif item[key] not in before:
             yield item
         elif rest := {n: v for n, v in item.items() if n not in before[item[key]]}:
-            yield {key: item[key]} | rest  # somebody else has a share in it
+            yield {key: item[key]} | rest  # another field manager also owns it
     yield from wanted.values()

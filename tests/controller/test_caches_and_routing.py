@@ -1,4 +1,4 @@
-"""What is kept of the cluster, what a plan sees of it, and who is woken by which change."""
+"""What the controller caches, what a plan's snapshot holds, and which items a change enqueues."""
 
 import tracemalloc
 from datetime import timedelta
@@ -103,7 +103,7 @@ def items(*works: str, key: Key = EVICTION) -> list[WorkItem]:
     return [WorkItem(work, key, UID) for work in works]
 
 
-# --- what is kept -------------------------------------------------------------------------------
+# --- cached fields ------------------------------------------------------------------------------
 
 
 def test_trimmed_pod_decodes_like_the_full_pod() -> None:
@@ -162,7 +162,7 @@ def test_irrelevant_pod_change_leaves_the_cached_pod_equal() -> None:
     assert read_pod(waiting).kept == read_pod(pod()).kept
 
 
-# --- what a plan sees ---------------------------------------------------------------------------
+# --- snapshots ----------------------------------------------------------------------------------
 
 
 def test_snapshot_contains_only_the_objects_that_the_plan_needs() -> None:
@@ -193,7 +193,7 @@ def test_eviction_with_a_truncated_name_is_found() -> None:
     assert len(seen.snapshot(NAMESPACE, about.value, {}).evictions) == 1
 
 
-# --- who is woken -------------------------------------------------------------------------------
+# --- routing ------------------------------------------------------------------------------------
 
 
 def change(old: Document | None, new: Document | None, read: Any) -> Change[Any]:
@@ -317,7 +317,7 @@ def test_startup_enqueues_every_eviction_and_request() -> None:
     }
 
 
-# --- what can wait ------------------------------------------------------------------------------
+# --- deferred writes ----------------------------------------------------------------------------
 
 
 def deferred(

@@ -1,4 +1,4 @@
-"""What a final write rests on is read, and all requests where one may have been missed."""
+"""Before a cancellation, the controller lists the requests if its cache may have missed one."""
 
 from collections.abc import AsyncIterator, Mapping
 from typing import Any, Final
@@ -53,7 +53,7 @@ def void(document: Object) -> RequestIsInactive:
 
 
 class Scene:
-    """A view that has been told all up to version 5, and learns what is read."""
+    """A cache whose watch has reached version 5, and which stores what is read."""
 
     def __init__(self, server: Server) -> None:
         self.view = InformerCaches()
@@ -83,7 +83,7 @@ class Scene:
 async def test_withdrawal_ahead_of_the_watch_is_verified_with_a_list(
     version: int, *, is_gone: bool
 ) -> None:
-    """By an own write's answer (6) it is known too early; told by the watch (5) it is enough."""
+    """Version 6 comes from a write's response, ahead of the watch. Version 5 is from the watch."""
     mine, other = one("mine", 2, version, "Withdrawn"), one("other", 3, 4)
     server = Server(other) if is_gone else Server(mine, other)
     scene = Scene(server)

@@ -1,4 +1,4 @@
-"""The machine's clock is set while the controller runs: spans of its own go on, nothing is lost."""
+"""The local clock jumps while the controller runs. Its timers continue, and no work is lost."""
 
 import asyncio
 from collections.abc import Mapping
@@ -34,7 +34,7 @@ JUMPS = [HOURS, -HOURS]
 
 
 class Judge(Model):
-    """An API server that goes by its own clock, and refuses what does not fit it."""
+    """An API server with its own clock, which rejects timestamps that do not match it."""
 
     async def apply(
         self,
@@ -70,7 +70,7 @@ async def test_evictions_complete_when_the_clock_jumps_and_jumps_back(
     store.create_request(target_of(store.pods["web-0"]), "ops.acme.io/drain", "Eviction")
     soon = store.now + timedelta(minutes=2)
     await run_until(controller, model, lambda: store.now > soon)
-    # Whose turn it is the API server knows better.
+    # The API server's clock decides whether a turn has timed out.
     assert states(store.evictions[name]) == {RESPONDER: "Active", EVICTOR: "Inactive"}
     offset = timedelta()
     store.report(name, RESPONDER, {"completionTime": format_time(store.now)})
@@ -99,7 +99,7 @@ async def test_leadership_expires_by_the_monotonic_clock(
 
 
 class _Leases:
-    """A cluster in which there is nobody else."""
+    """A Lease API without competing replicas."""
 
     time = ServerTime()
 

@@ -1,4 +1,4 @@
-"""An overall deadline ends an eviction lawfully, once, and nobody starts the next one unasked."""
+"""A deadline fails an eviction once, and no new eviction starts without a new request."""
 
 from datetime import timedelta
 from typing import Final
@@ -23,7 +23,7 @@ EVICTION: Final = "pod-1-web"
 
 
 class Scene:
-    """A pod with two responders, and a request that has been told that its eviction goes on."""
+    """A pod with two responders, and a request whose eviction is in progress."""
 
     def __init__(self, extras: PlanningOptions, *, begin: bool = True) -> None:
         self.store = Store()
@@ -119,7 +119,7 @@ def test_deadline_does_not_overwrite_a_cancellation(scene: Scene) -> None:
 
 @pytest.fixture
 def limited() -> Scene:
-    """A pod that is to be gone in five minutes, in a cluster without a limit of its own."""
+    """A request with a five-minute deadline, under a controller without a global deadline."""
     scene = Scene(PlanningOptions())
     scene.store.set_deadline(scene.request, scene.store.now + DEADLINE)
     return scene

@@ -17,11 +17,11 @@ pytestmark = pytest.mark.e2e
 
 _PODS: Final = 30
 _SHARE: Final = Settings.workers
-"""Calls that one namespace may have under way: half of those that all may have."""
+"""The concurrent calls that one namespace may have: half of the total."""
 
 
 def test_slow_evictions_do_not_block_other_namespaces(users: Users, tmp_path: Path) -> None:
-    """Whoever asks later is served while not one of the slow calls has been answered."""
+    """A later request is served before any of the slow calls has been answered."""
     slow = Users(users.cluster)
     with eviction_admission(slow, tmp_path, seconds=25) as admission:
         names = [f"slow-{number}" for number in range(_PODS)]

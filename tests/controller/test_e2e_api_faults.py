@@ -1,4 +1,4 @@
-"""An API server that is slow, loses answers, or whose watches are not to be relied on."""
+"""The controller with an API server that is slow, loses responses or has unreliable watches."""
 
 import asyncio
 import time
@@ -47,7 +47,7 @@ def proxy(cluster: Cluster) -> Iterator[Proxy]:
 
 @pytest.fixture
 def flags(proxy: Proxy, tmp_path: Path, request: pytest.FixtureRequest) -> tuple[str, ...]:
-    """By the proxy, with a lease of its own."""
+    """Flags for a controller that uses the proxy and has its own Lease."""
     name = request.node.name.replace("_", "-")
     return "--kubeconfig", str(proxy.kubeconfig(tmp_path, CONTROLLER)), "--lease-name", name
 
@@ -68,7 +68,7 @@ def wait_for_ends(users: Users, *names: str) -> None:
 
 
 def everything_was_done_once(users: Users, *names: str) -> None:
-    """No eviction was made twice, and none for anybody else."""
+    """Assert that each of these pods has exactly one Eviction, and no other pod has one."""
     listed = sorted(eviction["metadata"]["name"] for eviction in users.list("evictions"))
     assert listed == sorted(f"pod-1-{name}" for name in names)
     assert set(users.evictions_called(201)) == set(names)
@@ -89,7 +89,7 @@ def test_deadline_fails_an_eviction_and_records_events(
         users.wait_for_reason("evictionrequests", "drain", "DeadlineExceeded")
         ended = users.wait_for_reason("evictions", "pod-1-db-0", "DeadlineExceeded")
         assert states(ended) == {RESPONDER: "Interrupted", EVICTOR: "Inactive"}
-        # The request flips: it asks anew, and is answered once more.
+        # Withdrawing and requesting again starts one more eviction.
         users.withdraw("drain")
         users.patch(users.path("evictionrequests", "drain"), {"spec": {"intent": "Eviction"}})
         users.wait_for_reason("evictions", "pod-2-db-0", "DeadlineExceeded")
@@ -183,11 +183,11 @@ def test_lost_responses_cause_no_duplicate_work(
 def test_retry_after_a_lost_response_with_stale_watches_is_only_a_conflict(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
-    """It is tried again as if nothing had happened: a conflict, which is no reason for alarm."""
+    """The retry gets a conflict, which is not reported as a refusal."""
     lost: list[Seen] = []
 
     def loses(seen: Seen) -> bool:
-        """Three, until another second has come: startTime counts in seconds."""
+        """Lose three, so that a new second begins: startTime has whole seconds."""
         if len(lost) == 3 or not seen.path.endswith("/pod-1-web-0/status"):
             return False
         lost.append(seen)
@@ -268,7 +268,7 @@ def failures(program: Program, kind: str, of: str = "reading_failures") -> float
 async def test_informer_recovers_from_a_stalled_watch(
     users: Users, proxy: Proxy, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # An API server ends a watch after five minutes; nobody waits for that here.
+    # An API server ends a watch after five minutes, which is too long for a test.
     monkeypatch.setattr(watch_module, "_WATCH_TIMEOUT_SECONDS", 2.0)
     failed = prometheus_client.Counter(
         "failures", "", ("resource", "kind"), registry=prometheus_client.CollectorRegistry()

@@ -17,8 +17,10 @@ pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.exhaustive]
 PODS, BYSTANDERS = 500, 20
 KILLS = 10
 WRITES = 150
-"""After how many of its writes a controller is killed: in every phase, however busy the machine is.
-Its log has four of each eviction, so that a part is left for the last controller."""
+"""The numbers of writes after which a controller is killed, to hit every phase on any machine.
+
+Its log has four writes per eviction, so that some work is left for the last controller.
+"""
 RESTARTS_AFTER = (3, 7)
 """After which of the kills the API server restarts."""
 FLAGS = ("--no-leader-elect", "--concurrency", "4")
@@ -57,7 +59,7 @@ def test_only_requested_pods_are_evicted_despite_kills_and_restarts(
 
 
 def _ended(users: Users) -> int:
-    """How many requests know that their pod is gone; 0 while the API server is not there."""
+    """Return the number of succeeded requests, or 0 while the API server is down."""
     try:
         answer = users.cluster.api("GET", users.path("evictionrequests"))
     except (OSError, HTTPException):

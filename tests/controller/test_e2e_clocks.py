@@ -1,4 +1,4 @@
-"""The controller counts by the API server's time, and by none that cannot be relied on."""
+"""The controller uses the API server's time, and suspends timeouts while that is unreliable."""
 
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -24,15 +24,15 @@ pytestmark = pytest.mark.e2e
 RESPONDER: Final = "db.acme.io/failover"
 NEXT: Final = "mesh.example.com/drain"
 JUMP: Final = timedelta(minutes=25)
-"""More than anybody may be silent, and more than anything below may last."""
+"""Longer than the heartbeat timeout, and than every limit below."""
 SPAN: Final = str(round(HEARTBEAT_DEADLINE.total_seconds()))
-"""Seconds, for each flag by which something ends or is removed because of its age."""
+"""The value in seconds of each deadline and TTL flag."""
 BEHIND: Final = timedelta(seconds=2)
-"""By so much the controller is behind the API server at most."""
+"""The most by which the controller's time may lag behind the API server's."""
 
 
 def begin(users: Users, pod: Object) -> None:
-    """An eviction whose responder works, and has said so."""
+    """Start an eviction whose responder is active and has sent a heartbeat."""
     name = pod["metadata"]["name"]
     users.request(pod, f"drain-{name}")
     eviction = f"pod-1-{name}"
@@ -41,7 +41,7 @@ def begin(users: Users, pod: Object) -> None:
 
 
 def ask_again(users: Users, pod: Object, name: str) -> Object:
-    """One more asks, and the Eviction names it: it was looked at after all that went before."""
+    """Add a requester and wait until the Eviction lists it, which proves a new reconcile."""
     users.request(pod, name)
     return users.wait_for(
         "evictions", f"pod-1-{pod['metadata']['name']}", lambda e: reasons(e) or name in str(e)
@@ -60,7 +60,7 @@ def times(eviction: Object) -> set[datetime]:
 def test_eviction_uses_api_server_time_when_the_local_clock_is_wrong(
     cluster: Cluster, users: Users, tmp_path: Path, minutes: int
 ) -> None:
-    """Whoever reports is not interrupted, and may report; its completion is what goes on."""
+    """A responder that sends heartbeats is not interrupted, and the eviction continues after it."""
     flags = ("--lease-name", f"machine-{minutes}", "--eviction-deadline", SPAN)
     with running(cluster, tmp_path, *flags, ahead=minutes * 60) as program:
         program.wait_for_lead()
@@ -86,7 +86,7 @@ def test_eviction_uses_api_server_time_when_the_local_clock_is_wrong(
 def test_api_server_clock_jump_causes_no_timeout(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path, jump: timedelta
 ) -> None:
-    """And set right again. Meanwhile, and afterwards, age is no reason for anything."""
+    """The clock is then set back. No timeout or TTL applies during the jump or after it."""
     rbac.grant_everywhere(cluster, CONTROLLER, DELETE)
     flags = ["--kubeconfig", str(proxy.kubeconfig(tmp_path, CONTROLLER))]
     flags += ["--lease-name", f"jump-{jump > timedelta()}".lower(), "--eviction-deadline", SPAN]
@@ -115,9 +115,9 @@ Ended = list[tuple[str, str]]
 
 
 def end(users: Users, pod: Object) -> Ended:
-    """Somebody deletes ``pod``: its request has come to its end, and so has an Eviction of nobody.
+    """Delete ``pod``, which finishes its request and an Eviction that has no owner.
 
-    Nobody's turn begins by that, whose start the API server would judge by its real time.
+    This starts no turn, whose start time the API server would validate by its real clock.
     """
     name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
     users.delete("pods", name)
@@ -142,7 +142,7 @@ def wait_for_jumps(program: Program, number: int) -> None:
 
 
 def goes_on(users: Users, program: Program, pod: Object, ended: Ended) -> None:
-    """Nobody is interrupted, nothing ends or is removed, although all of it is looked at."""
+    """Assert that a reconcile interrupts no responder, and ends or deletes nothing."""
     found = ask_again(users, pod, f"again-{len(users.list('evictionrequests'))}")
     assert reasons(found) == set()
     assert states(found) == {RESPONDER: "Active", EVICTOR: "Inactive"}
@@ -162,7 +162,7 @@ def goes_on(users: Users, program: Program, pod: Object, ended: Ended) -> None:
 def test_new_leader_learns_of_a_clock_jump_from_the_lease(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
 ) -> None:
-    """From the Lease: to a program that has seen no other time nothing is strange."""
+    """A new process has seen no earlier time, so it cannot detect the jump by itself."""
     flags = ("--kubeconfig", str(proxy.kubeconfig(tmp_path, CONTROLLER)), "--lease-name", "heir")
     pod = users.create_pod("db-0", RESPONDER)
     with running(cluster, tmp_path, *flags) as program:

@@ -21,7 +21,7 @@ PAGE: Final = page("deviations.md")
 
 
 def shown(users: Users, resource: str) -> dict[str, str]:
-    """Column → what it says of the one object."""
+    """Return the cells of the only object's row, by column."""
     run = users.cluster.kubectl(users.namespace, "get", resource, "-o", "wide")
     header, row = run.stdout.splitlines()
     names = re.findall(r"\S+(?: \S+)*", header)
@@ -85,7 +85,7 @@ def test_columns_follow_an_eviction_from_first_responder_to_cancellation(users: 
         {"STATUS": "AwaitingEviction", "INTENT": "Eviction"},
     )
 
-    # The second one has said nothing yet, and the first one's words are not its own.
+    # The second responder has not reported yet, and must not show the first one's message.
     users.report("pod-1-db-0", FIRST, completionTime=present())
     users.wait_for("evictions", "pod-1-db-0", lambda e: states(e)[SECOND] == "Active")
     expect(

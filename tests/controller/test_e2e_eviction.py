@@ -79,7 +79,7 @@ def test_responder_without_a_heartbeat_is_skipped(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST)
     users.request(pod, "drain")
     found = users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
-    # No write could make it so old: into the storage, past the API server.
+    # Admission rejects such an old timestamp, so write it directly to etcd.
     for report in found["status"]["responders"]:
         if report["name"] == FIRST:
             report["startTime"] = ago(minutes=21)
@@ -165,7 +165,7 @@ def test_request_for_a_missing_pod_is_invalid(users: Users) -> None:
     pod = users.create_pod("web-0")
     users.delete("pods", "web-0")
     users.wait_until_gone("pods", "web-0")
-    # The guard `target-exists`, set to deny, keeps others from asking for it.
+    # With the guard `target-exists` set to deny, only a break-glass user can request it.
     users.request(pod, "drain", identity=ONCALL)
     users.wait_for_reason("evictionrequests", "drain", "EvictionInvalid")
     users.create_pod("web-0")
@@ -249,7 +249,7 @@ def test_eviction_is_garbage_collected_with_its_last_request(users: Users) -> No
     users.wait_for("evictions", "pod-1-web-0", lambda e: _owners(e) == {"upgrade"})
     users.delete("evictionrequests", "upgrade")
     users.wait_until_gone("evictions", "pod-1-web-0")
-    # All that the controller had to say about it was said before this is over.
+    # Once this eviction has finished, the controller has also processed the earlier change.
     users.request(users.create_pod("web-1"), "other")
     users.wait_for_reason("evictionrequests", "other", "PodDeleted")
     assert [eviction["metadata"]["name"] for eviction in users.list("evictions")] == ["pod-1-web-1"]
@@ -261,7 +261,7 @@ def _owners(eviction: Object) -> set[str]:
 
 
 def _message(eviction: Object) -> str:
-    """What the evictor has to say."""
+    """Return the evictor's status message."""
     reports = eviction.get("status", {}).get("responders", [])
     return next((str(r.get("message", "")) for r in reports if r["name"] == EVICTOR), "")
 

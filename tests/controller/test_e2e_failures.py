@@ -1,4 +1,4 @@
-"""Controllers that are killed, API servers that come back, missing rights and resources."""
+"""Killed controllers, restarted API servers, and missing permissions and resources."""
 
 import json
 from collections.abc import Iterator
@@ -119,7 +119,7 @@ def test_missing_permissions_are_named(cluster: Cluster, tmp_path: Path) -> None
 
 
 def _grant(cluster: Cluster, rules: list[Object]) -> None:
-    """Give the stranger these rights and no others."""
+    """Grant STRANGER exactly these permissions."""
     group = "rbac.authorization.k8s.io"
     version = f"{group}/v1"
     role = {

@@ -1,4 +1,4 @@
-"""Evictions that drains have called for are taken back when nobody calls any more."""
+"""The gate's requests are withdrawn when the drain stops calling."""
 
 from typing import Final
 
@@ -33,7 +33,7 @@ def ask(users: Users, pod: Object, node: str = "") -> str:
 
 
 def fall_silent(users: Users, name: str, **span: float) -> None:
-    """Have it be so long ago that anybody has called."""
+    """Backdate the request's last call time."""
     annotations = {CALL_TIME_ANNOTATION: ago(**span)}
     users.patch(users.path("evictionrequests", name), {"metadata": {"annotations": annotations}})
 
@@ -59,7 +59,7 @@ def test_request_is_withdrawn_when_the_drain_stops_retrying(
     assert states(ended)[RESPONDER] == "Canceled"
     assert controller.metric(METRIC) == before + 1
     eventually(lambda: "EvictionWithdrawn" in events(users, "given-up"), "an Event on the pod")
-    # Who asks for a pod once has not given it up.
+    # A single call does not mean that the drain has given up.
     assert intent(users, requests[0]) == "Eviction"
     # The next call begins anew.
     fall_silent(users, requests[1], minutes=0)
@@ -87,7 +87,7 @@ def test_request_is_withdrawn_when_the_node_is_uncordoned(
 
 
 def has_read(users: Users, resource: str, name: str) -> bool:
-    """Whether the controller has looked at that very object, by the audit log."""
+    """Whether the audit log shows that the controller has read this object."""
     for event in users.cluster.plane.audit_events():
         about = event.get("objectRef", {})
         if (event["verb"], event["user"]["username"]) == ("get", CONTROLLER) and (

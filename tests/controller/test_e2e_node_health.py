@@ -1,4 +1,4 @@
-"""Failed nodes in a real cluster whose webhook denies whatever any guard objects to."""
+"""Failed nodes in a real cluster, with every guard set to deny."""
 
 import json
 from collections.abc import Iterator
@@ -38,7 +38,7 @@ EVICTION_WRITES = 'usher_controller_writes_total{resource="evictions"'
 
 FLAGS: Final = ("--node-health", "--node-eviction-rate", "2")
 NODES: Final = 2
-"""In each zone; a zone of which one has failed is normal."""
+"""Nodes per zone. A zone with one failed node is still in the normal state."""
 METRICS: Final = "usher_controller_node_health_"
 NODES_PATH: Final = "/api/v1/nodes"
 
@@ -70,7 +70,7 @@ def program(bed: Bed, tmp_path: Path) -> Iterator[Program]:
 
 
 def end(program: Program) -> None:
-    """In good order, or the next one would wait until the Lease runs out."""
+    """Stop the controller cleanly, so that the next one need not wait for the Lease to expire."""
     program.terminate()
     eventually(program.has_ended, "the controller ends")
 
@@ -113,7 +113,7 @@ def test_pods_leave_a_healthy_node_for_a_taint_that_they_do_not_tolerate(
 
 
 def test_pod_blocked_by_its_pdb_is_deleted_at_the_deadline(bed: Bed, tmp_path: Path) -> None:
-    """One replica on a dead node, whose budget wants one: nobody else would ever replace it."""
+    """The only replica is on a dead node and its PDB requires one, so nothing else replaces it."""
     rbac.grant_everywhere(bed.cluster, CONTROLLER, DELETE_PODS)
     bed.create_budget("db")
     bed.create_pod("c-00-pod-0", labels={"app": "db"})
@@ -127,7 +127,7 @@ def test_pod_blocked_by_its_pdb_is_deleted_at_the_deadline(bed: Bed, tmp_path: P
         eventually(lambda: not bed.pods("c-00"), "the pod is deleted")
 
         def told() -> list[Object]:
-            """Of this pod; those of other tests are on the node, too."""
+            """Return this pod's Events. The node also has Events of other tests."""
             objects = [event["involvedObject"] for event in bed.events("DeletedOverdue")]
             return [each for each in objects if each["namespace"] == bed.namespace]
 
@@ -278,7 +278,7 @@ def test_other_work_continues_while_nodes_cannot_be_read(bed: Bed, tmp_path: Pat
 
 
 def test_recovered_node_is_not_evicted_when_the_watch_is_stale(bed: Bed, tmp_path: Path) -> None:
-    """The watch of nodes falls silent between its failure and its turn."""
+    """The node watch stalls between the node's failure and its turn."""
     pod = bed.create_pod("a-00-pod-0", [PATIENT])
     with Proxy(bed.cluster.plane) as proxy:
         kubeconfig = str(proxy.kubeconfig(tmp_path, CONTROLLER))

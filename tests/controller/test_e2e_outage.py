@@ -57,7 +57,7 @@ def program(bed: Bed, tmp_path: Path) -> Iterator[Program]:
 
 
 def started(folder: Path, bed: Bed, *flags: str) -> AbstractContextManager[Program]:
-    """A controller; the Lease, with what zones may spend, goes from test to test."""
+    """Start a controller. The Lease, with the zones' tokens, carries over between tests."""
     return running(bed.cluster, folder, *FLAGS, *flags, identity=CONTROLLER)
 
 
@@ -111,7 +111,7 @@ def test_failure_of_all_nodes_stops_evictions_until_some_recover(
     bed.turn(Health.UNREACHABLE, *bed.nodes())
     down = "usher_controller_node_health_cluster_down"
     eventually(lambda: program.metric(down) == 1, "the cluster is down")
-    bed.wait_until_gone()  # what was asked before is taken back
+    bed.wait_until_gone()  # the earlier requests are withdrawn
     gone = len(bed.asked())
     enough = datetime.now(UTC) + timedelta(seconds=5 / RATE)
     eventually(lambda: renewed(bed) > enough, "the leader goes on")
@@ -127,7 +127,7 @@ def test_failure_of_all_nodes_stops_evictions_until_some_recover(
 
 def test_rate_limit_holds_when_leaders_are_killed(bed: Bed, tmp_path: Path) -> None:
     before, pods = len(bed.asked()), bed.pods()
-    # Another one leads seconds after a death; on a busy machine it takes some to renew a Lease.
+    # A takeover takes seconds. On a busy machine, so does the renewal of a Lease.
     swift = ("--lease-duration", "6", "--renew-deadline", "5", "--retry-period", "0.5")
     bed.turn(Health.UNREACHABLE, *bed.nodes("a"))
     with ExitStack() as stack:
@@ -155,16 +155,16 @@ def leading(programs: Iterable[Program]) -> Program | None:
 
 
 def nodes_asked(bed: Bed, number: int) -> set[str] | None:
-    """The nodes whose pods are asked to leave, as soon as there are so many."""
+    """Wait until this many nodes have pods with eviction requests, and return those nodes."""
     nodes = bed.asked_nodes()
     return nodes if len(nodes) >= number else None
 
 
 def check_rate(what: str, asked: Sequence[Asked], rate: float) -> None:
-    """In no zone do two nodes follow each other faster than the rate allows.
+    """Assert that no two nodes of a zone follow each other faster than the rate allows.
 
-    From the last request of one to the first of the next: that is more than the rate promises for
-    any window.
+    It measures from one node's last request to the next node's first. That is stricter than the
+    rate's promise for any window.
     """
     for zone, found in turns(asked).items():
         spans = [second.first - first.last for first, second in pairwise(found)]

@@ -1,4 +1,4 @@
-"""The red button: while the Lease says so, no leader does anything, and nothing is lost by that."""
+"""While the Lease has the pause annotation, no leader acts, and no work is lost."""
 
 from pathlib import Path
 from typing import Final
@@ -51,7 +51,7 @@ def test_pause_survives_a_leader_change(cluster: Cluster, tmp_path: Path) -> Non
             users.wait_for("evictions", "pod-1-led", lambda e: states(e)[NEXT] == "Active")
             users.wait_for_reason("evictionrequests", "new", "PodDeleted")
             assert standby.metric("usher_controller_paused") == 0
-            # Nobody could have heard from the evictor, which is the controller itself.
+            # The evictor is part of the paused controller, so it could send no heartbeat.
             users.wait_for("evictions", "pod-1-needed", lambda e: heard not in str(e["status"]))
             users.delete("poddisruptionbudgets", "needed")
             ended = users.wait_for_reason("evictions", "pod-1-needed", "PodDeleted")
@@ -59,7 +59,7 @@ def test_pause_survives_a_leader_change(cluster: Cluster, tmp_path: Path) -> Non
 
 
 def pause(cluster: Cluster, reason: str | None) -> None:
-    """Pause whoever leads; None: let it go on."""
+    """Pause the leader, or resume it with None."""
     change = {"metadata": {"annotations": {PAUSED: reason}}}
     answer = cluster.api("PATCH", LEASE, change, content_type=MERGE_PATCH)
     assert answer.ok, answer.message
@@ -82,7 +82,7 @@ def wait_for_renewal(cluster: Cluster) -> None:
 
 
 def be_silent(users: Users, name: str, responder: str) -> str:
-    """Have it that ``responder`` was heard last longer ago than is waited for; returns when."""
+    """Backdate the heartbeat of ``responder`` beyond its timeout, and return that time."""
     heard = ago(minutes=21)
     eviction = users.eviction(name)
     for report in eviction["status"]["responders"]:

@@ -1,4 +1,4 @@
-"""Policies tell in their status how many pods they fit, on real API servers in both modes."""
+"""A policy's status counts its matching pods, on real API servers in both modes."""
 
 from pathlib import Path
 from typing import Final

@@ -1,6 +1,6 @@
-"""What is said for good is true, however late watches are and whoever tries to be rid of a request.
+"""Final statuses are correct despite stale watches and attempts to remove a request.
 
-Watches are made silent between the API server and the controller: nothing arrives, and no error.
+The proxy stalls watches between the API server and the controller: no events, and no error.
 """
 
 from contextlib import ExitStack
@@ -27,12 +27,12 @@ pytestmark = pytest.mark.e2e
 
 RESPONDER: Final = "db.acme.io/failover"
 INTRUDER: Final = "responder-b"
-"""Who may edit everything, and speak in no requester's name."""
+"""A user who may edit everything, but may use no requester name."""
 _LEASES: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 
 
 def silent(*resources: str) -> Judge:
-    """The watches of these; without any all are."""
+    """Select the watches of these resources, or all watches if none is given."""
     return lambda seen: not resources or seen.path.rpartition("/")[2] in resources
 
 
@@ -46,13 +46,13 @@ def proxied(proxy: Proxy, folder: Path, lease: str) -> tuple[str, ...]:
 
 
 def speak_again(proxy: Proxy) -> None:
-    """Watches end, as when their silence is noticed; new ones tell what the last ones swallowed."""
+    """End the stalled watches, as their timeout would. The new ones deliver the missed events."""
     proxy.mutes = lambda _: False
     proxy.end_muted()
 
 
 def begin(users: Users, name: str) -> str:
-    """An eviction whose responder works, and has said so; returns its name."""
+    """Start an eviction whose responder has sent a heartbeat, and return its name."""
     users.request(users.create_pod(name, RESPONDER), f"drain-{name}")
     eviction = f"pod-1-{name}"
     users.wait_for("evictions", eviction, lambda e: states(e).get(RESPONDER) == "Active")
@@ -61,7 +61,7 @@ def begin(users: Users, name: str) -> str:
 
 
 def complete(users: Users, name: str) -> None:
-    """Its responder is done; the eviction that :func:`begin` began ends by that, and rightly."""
+    """Complete the responder's turn, and check that the eviction of :func:`begin` succeeds."""
     users.report(f"pod-1-{name}", RESPONDER, completionTime=present())
     ended = users.wait_for_reason("evictions", f"pod-1-{name}", "PodDeleted")
     assert states(ended) == {RESPONDER: "Completed", EVICTOR: "Completed"}
@@ -77,7 +77,7 @@ def nothing_has_ended(users: Users, *names: str) -> None:
 
 
 def askers(eviction: Object) -> set[str]:
-    """Who wants its pod gone, as far as it says."""
+    """Return the Eviction's requesters whose intent is Eviction."""
     listed = eviction.get("status", {}).get("requesters", [])
     return {each["name"] for each in listed if each["intent"] == "Eviction"}
 
@@ -108,7 +108,8 @@ def test_new_leader_with_a_stale_cache_does_not_report_a_live_pod_as_deleted(
         users.request(users.create_pod("web-0"), "drain-web-0")
         proxy.holds = lambda _: False
         standby.wait_for_lead()
-        # The one has its turn, as it would have had by the leader before; nobody else has lost it.
+        # The new pod's responder becomes active as under the old leader, and no other loses its
+        # turn.
         users.wait_until_gone("pods", "web-0")
         nothing_has_ended(users, "db-0")
         assert states(users.eviction("pod-1-db-0"))[RESPONDER] == "Active"
@@ -128,7 +129,7 @@ def test_request_for_a_pod_missing_from_the_cache_does_not_fail(
         program.wait_for_lead()
         begin(users, "old-0")
         proxy.mutes = silent("pods")
-        begin(users, "late-0")  # served before the watch speaks again
+        begin(users, "late-0")  # handled before the watch resumes
         nothing_has_ended(users, "old-0", "late-0")
         assert program.line("informer cache is stale")
 
@@ -144,9 +145,9 @@ def test_request_for_a_pod_missing_from_the_cache_does_not_fail(
 def test_withdrawal_does_not_cancel_eviction_with_an_uncached_request(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
 ) -> None:
-    """The answer to an own write tells that the one is withdrawn, before the watch tells of both.
+    """A write's response reveals the withdrawal before the watch delivers it or the new request.
 
-    The write is held until both have happened.
+    The proxy holds the write until both have happened.
     """
     with running(cluster, tmp_path, *proxied(proxy, tmp_path, "another")) as program:
         program.wait_for_lead()
@@ -173,10 +174,10 @@ def test_withdrawal_does_not_cancel_eviction_with_an_uncached_request(
 def test_eviction_with_only_uncached_requests_is_not_canceled(
     cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
 ) -> None:
-    """Another controller, which has not noticed yet that it leads no more, has begun it."""
+    """A former leader, which has not yet noticed that it lost the Lease, created the Eviction."""
     with running(cluster, tmp_path, *proxied(proxy, tmp_path, "unheard-of")) as program:
         program.wait_for_lead()
-        begin(users, "other-0")  # whoever has just begun to lead lists anew, whatever is silent
+        begin(users, "other-0")  # a new leader relists even if its watches are stalled
         proxy.mutes = silent("evictionrequests")
         request = users.request(users.create_pod("db-0", RESPONDER), "drain-db-0")
         eviction: Object = {
@@ -198,7 +199,7 @@ def test_eviction_with_only_uncached_requests_is_not_canceled(
 
 
 def test_other_users_cannot_get_a_request_garbage_collected(cluster: Cluster, users: Users) -> None:
-    """What it would do is shown by a request whose own requester gives it an owner that is gone."""
+    """As a control, a request whose own requester gives it a deleted owner is collected."""
     rbac.grant_everywhere(cluster, INTRUDER, rbac.EDIT)
     pod = users.create_pod("db-0", RESPONDER)
     for name in ("drain", "bait"):
@@ -231,7 +232,7 @@ def test_other_users_cannot_get_a_request_garbage_collected(cluster: Cluster, us
 def test_leftover_upstream_role_does_not_stop_the_controller(
     cluster: Cluster, users: Users, tmp_path: Path
 ) -> None:
-    """API servers make it with their own API, and never remove it."""
+    """API servers create the role when they serve the native API, and never delete it."""
     path = "/apis/rbac.authorization.k8s.io/v1/clusterroles"
     marks = {"labels": {"kubernetes.io/bootstrapping": "rbac-defaults"}}
     assert cluster.api("POST", path, {"metadata": {"name": ROLE, **marks}}).ok
@@ -246,7 +247,7 @@ def test_leftover_upstream_role_does_not_stop_the_controller(
         assert cluster.api("DELETE", f"{path}/{ROLE}").ok
 
 
-# --- the lead ------------------------------------------------------------------------------------
+# --- leadership ----------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("arrives", [False, True], ids=["never arrives", "is never answered"])

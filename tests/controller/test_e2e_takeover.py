@@ -20,7 +20,7 @@ NEXT: Final = "mesh.example.com/drain"
 SWIFT: Final = 20
 LEASE: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/usher-controller"
 LONGEST_SECONDS: Final = 20
-"""What a takeover may take."""
+"""The longest allowed takeover."""
 
 
 def test_default_election_timings_allow_a_timely_takeover() -> None:
@@ -60,7 +60,7 @@ def test_standby_finishes_the_evictions_of_a_killed_leader(
         assert standby.metric("usher_controller_evictions_ended_total") >= 1
         assert standby.metric("usher_controller_api_request_seconds_count") > SWIFT
     assert set(users.evictions_called()) == {"patient", *names}
-    # A call that was on its way when the leader died may be made again if it came to nothing.
+    # A call that was in flight when the leader died may be repeated if it had no effect.
     assert max(users.evictions_called(201).values()) == 1
     assert len(users.list("evictions")) == SWIFT + 1
 
@@ -68,9 +68,9 @@ def test_standby_finishes_the_evictions_of_a_killed_leader(
 def test_new_leader_starts_no_responder_for_a_pod_that_was_already_evicted(
     cluster: Cluster, tmp_path: Path
 ) -> None:
-    """It says so itself. The next leader sees report and deletion at once: nobody else has a turn.
+    """The responder evicts the pod and reports that. The next leader sees both changes at once.
 
-    One that leads meanwhile may hear of either first, and then begin the next responder's turn.
+    A leader that ran meanwhile could see either first, and then start the next responder.
     """
     users = Users(cluster)
     with Program(cluster, tmp_path, "--no-leader-elect").killed_afterwards():

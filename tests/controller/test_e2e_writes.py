@@ -18,7 +18,7 @@ MOST_WRITES: Final = 6
 """API writes for one eviction of a pod without responders of its own: create the Eviction, its
 first status, the call, the evictor's report, the last status, and that of the request."""
 SWIFT: Final = INTERIM_DELAY - timedelta(seconds=1)
-"""What lasts longer, on a busy machine, is told in between; stored times have no fractions."""
+"""An eviction that takes longer gets interim status writes. Stored times have whole seconds."""
 
 
 def test_fast_eviction_needs_a_bounded_number_of_writes(users: Users, controller: Program) -> None:

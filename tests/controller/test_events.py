@@ -1,4 +1,4 @@
-"""The Events of an eviction: each step once, and from which level on."""
+"""Each step of an eviction is recorded as an Event once, at its level."""
 
 from datetime import timedelta
 from typing import Final

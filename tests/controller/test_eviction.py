@@ -1,4 +1,4 @@
-"""What the vectors do not show of the sync ``eviction``: memory, bad declarations, odd lists."""
+"""Eviction planning beyond the vectors: terminal times, invalid responders and odd lists."""
 
 import json
 from datetime import datetime, timedelta
@@ -135,7 +135,7 @@ def test_terminal_time_is_remembered_after_the_pod_is_deleted() -> None:
     pod["metadata"]["deletionTimestamp"] = _ago(-30)
     deleted = START + timedelta(seconds=30)
     assert _plan(_eviction("Active", "Inactive"), pod).terminal_time == deleted
-    # It went before its time: what counts is when that was seen.
+    # The pod disappeared before its deletionTimestamp, so the time of that observation counts.
     gone = _plan(_eviction("Active", "Inactive"), remembered=deleted)
     assert (gone.terminal_time, gone.requeue_after) == (START, timedelta(seconds=5))
     known = _plan(_eviction("Active", "Inactive"), remembered=START - timedelta(seconds=4))
@@ -147,7 +147,7 @@ def test_terminal_time_is_remembered_after_the_pod_is_deleted() -> None:
 
 
 def test_future_deletion_timestamp_does_not_restart_the_grace_period() -> None:
-    # The reference starts anew with every look until deletionTimestamp has passed.
+    # The upstream controller restarts the grace period at every sync until deletionTimestamp.
     pod = _pod(BACKUP, **_finished(_ago(30)))
     pod["metadata"]["deletionTimestamp"] = _ago(-60)
     first = _plan(_eviction("Active", "Inactive"), pod)
@@ -191,7 +191,7 @@ def test_invalid_responder_annotation_fails_the_eviction(text: str) -> None:
         "Target pod declares eviction responders that are not valid: "
         "metadata.annotations[usher.dev/eviction-responders]"
     )
-    # Once the list has been copied the pod's own does not count any more.
+    # Once the list has been copied to the Eviction, the pod's own list is ignored.
     assert _plan(_eviction("Active", "Inactive"), pod).requeue_after == timedelta(minutes=19)
 
 
@@ -209,7 +209,7 @@ def test_missing_responder_status_entry_is_restored() -> None:
     del eviction["status"]["responders"][0]
     reports = _status(_plan(eviction, _pod(BACKUP)))["responders"]
     assert reports == [{"name": BACKUP[0], "startTime": format_time(START)}, {"name": EVICTOR}]
-    # Whoever has no report can't be waited for.
+    # A responder without a status entry cannot be waited for.
     assert _states(_plan(eviction))[BACKUP[0]] == "Interrupted"
 
 
@@ -261,7 +261,7 @@ def test_newer_of_two_evictions_for_one_pod_fails() -> None:
     }
 
 
-# --- a time that may not be relied on ------------------------------------------------------------
+# --- an untrusted clock --------------------------------------------------------------------------
 
 
 def test_suspended_heartbeat_timeout_keeps_responder_active_and_updates_status() -> None:

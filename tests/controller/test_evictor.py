@@ -122,7 +122,7 @@ def test_a_refusal_is_reported_and_tried_again_with_backoff() -> None:
     scene.store(plan.report)
     assert scene.plan(FIRST_BACKOFF, attempts).calls is not None
     attempts = attempts.with_attempt(START + FIRST_BACKOFF, AttemptResult.REFUSED, REFUSAL)
-    # News, but the last report was a moment ago.
+    # The message has changed, but the last report is too recent.
     plan = scene.plan(FIRST_BACKOFF, attempts)
     assert (plan.report, plan.requeue_after) == (None, 2 * FIRST_BACKOFF)
 
@@ -177,7 +177,7 @@ def test_slow_deletion_reports_its_expected_completion_time() -> None:
     assert plan.report is not None
     assert plan.report.expected_completion_time == end
     scene.store(plan.report)
-    # The end has passed, the pod has not: a finalizer, or a node that does not answer.
+    # The pod has outlived its deletionTimestamp, because of a finalizer or an unreachable node.
     plan = scene.plan(FIRST_REPORT_DELAY + HEARTBEAT_INTERVAL)
     assert plan.report is not None
     assert plan.report.expected_completion_time == end

@@ -1,4 +1,4 @@
-"""What the evictor makes of the API server's answers to its calls."""
+"""How the evictor handles the API server's responses to its eviction calls."""
 
 from collections.abc import Iterable
 from datetime import datetime, timedelta
@@ -57,7 +57,7 @@ KINDS: Final = "imperative_eviction_responder_controller_failed_evictions_total"
 
 
 class Hands:
-    """Writes nothing, and answers calls as it was told."""
+    """A fake writer that records reports, and answers eviction calls from a script."""
 
     def __init__(self, *answers: ClusterFailure | None) -> None:
         self.answers = list(answers)
@@ -76,7 +76,7 @@ class Hands:
 
 
 class Trial:
-    """An evictor whose turn it is."""
+    """An active evictor."""
 
     def __init__(self, *answers: ClusterFailure | None, **entry: str) -> None:
         """``entry``: what the evictor has reported so far."""
@@ -101,7 +101,7 @@ class Trial:
         )
 
     def watch(self) -> None:
-        """See what was reported last."""
+        """Deliver the last report to the cache."""
         store = self.view.evictions
         entry = store.get(KEY)
         if entry is None or not self.hands.reports:
@@ -138,7 +138,7 @@ async def test_refused_eviction_is_recorded_reported_and_counted_once(
     for _ in range(2):
         await trial.evictor.run(ITEM)
         (uid, attempts), *_ = trial.evictor._attempts.items()
-        # Its time comes at once.
+        # Skip the backoff.
         trial.evictor._attempts[uid] = type(attempts)(
             attempts.count, None, attempts.answer, attempts.words
         )
@@ -175,7 +175,7 @@ async def test_unreachable_api_server_or_401_is_raised_and_not_reported(
 
 
 async def test_refused_eviction_is_retried_after_a_restart() -> None:
-    """However often it is reported meanwhile that there was one before."""
+    """Repeated reports of the earlier attempt must not postpone the next one."""
     message = "Attempt 7 to evict the pod was refused: budget"
     trial = Trial(None, message=message, heartbeatTime=format_time(START))
     for _ in range(6):

@@ -1,4 +1,4 @@
-"""What answers of an API server mean, and how the informer and the loop take them."""
+"""How API errors are classified, and how the informer and the worker loop handle them."""
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable
@@ -250,7 +250,7 @@ def kinds(informer: Informer[str]) -> dict[str, float]:
 async def told(
     script: Script, monkeypatch: pytest.MonkeyPatch, first_pause: float = 0.0
 ) -> tuple[list[str], Informer[str]]:
-    """What the informer has told when the script is over."""
+    """Run the script, and return the changes that the informer delivered."""
     monkeypatch.setattr(informer_module, "_FIRST_BACKOFF", first_pause)
     changes: list[str] = []
 
@@ -266,7 +266,7 @@ async def told(
     task = asyncio.create_task(informer.run())
     finished = asyncio.create_task(script.finished.wait())
     async with asyncio.timeout(PATIENCE):
-        # The informer never returns; if it fails, nobody need be waited for.
+        # The informer never returns, so stop waiting if it fails.
         await asyncio.wait([task, finished], return_when=asyncio.FIRST_COMPLETED)
     assert not task.done(), task.exception()
     task.cancel()
@@ -314,7 +314,7 @@ async def test_watch_resumes_after_a_broken_connection(monkeypatch: pytest.Monke
     script = Script([Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), Unreachable("gone")])
     _, informer = await told(script, monkeypatch)
     assert script.asked == ["list", "watch 5", "watch 6"]
-    # All is well as soon as it is told again, whether anything happens or not.
+    # The informer is healthy again once the watch reopens, even without an event.
     assert (informer.not_ready_reason, informer.stale_reason) == (None, None)
 
 

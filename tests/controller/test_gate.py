@@ -46,7 +46,7 @@ POD: Final = objects.pod("web", 1)
 
 
 def called_document(silent: timedelta, *, cordoned: bool = False) -> Document:
-    """A request for which somebody called last so long ago."""
+    """Return a request whose last eviction call was this long ago."""
     pod = PodReference(**objects.target_of(POD)["pod"])
     document = request_document(NAMESPACE, pod, "jane", START - silent, NODE if cordoned else "")
     document["metadata"]["generation"] = 1
@@ -112,7 +112,7 @@ def test_foreign_withdrawn_and_finished_requests_are_ignored(request_: EvictionR
 
 
 class Surroundings:
-    """The cluster as it is; what the watch has told may be older."""
+    """The cluster's current state, and a cache that may be older."""
 
     def __init__(self) -> None:
         self.time = Namespace(is_settled=True, now=lambda: START)
@@ -123,7 +123,7 @@ class Surroundings:
         self.delays: dict[WorkItem, float] = {}
 
     def add(self, name: str, silent: timedelta, *, cordoned: bool = False) -> WorkItem:
-        """A request that the watch has told of."""
+        """Add a request to the cache."""
         document = called_document(silent, cordoned=cordoned)
         document["metadata"] |= {"name": name, "uid": objects.uid(2), "resourceVersion": "5"}
         self.view.requests.put(build_cache_entry(document, request_cache_entry(document)))

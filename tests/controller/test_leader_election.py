@@ -1,4 +1,4 @@
-"""Who may lead, and for how long; time is a value."""
+"""Leader election, with a fake clock."""
 
 import asyncio
 from collections.abc import Callable
@@ -72,7 +72,7 @@ def test_takeover_increments_lease_transitions_and_renewal_does_not() -> None:
 
 
 class Clock:
-    """A steady clock that sleeping moves."""
+    """A monotonic clock that advances only by sleeping."""
 
     def __init__(self) -> None:
         self.now = 1000.0
@@ -93,7 +93,7 @@ class Leases:
         self.time = ServerTime()
         self.replaced = 0
         self.last_replaced = -1
-        """With which replacement the API server falls silent."""
+        """The number of the update after which the API server stops answering."""
         self._version = 0
 
     def put(self, document: dict[str, Any]) -> dict[str, Any]:
@@ -235,7 +235,7 @@ async def test_zone_state_is_saved_in_the_lease_for_the_next_leader(clock: Clock
     await first.acquire()
     assert first.inherited == ""
     await first.keep()
-    second = elector(leases, "second", told)  # one that has nothing to tell leaves it alone
+    second = elector(leases, "second", told)  # a leader without state keeps the stored one
     await second.acquire()
     assert second.inherited == "spent"
     await second.keep()
@@ -279,7 +279,7 @@ async def test_lease_reference_is_available_once_acquired(clock: Clock) -> None:
 
 
 class Listener:
-    """A process that hears the API server's time, which is ``ahead`` of an hour ago."""
+    """A process that observes the API server's time, which is an hour ago plus ``ahead``."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock

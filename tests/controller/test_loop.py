@@ -155,7 +155,7 @@ class FastQueue(WorkQueue[WorkItem]):
 
 
 class Controller:
-    """The parts that the program puts together, with a watch that tells everything at once."""
+    """The controller's real components, with a watch that delivers every change at once."""
 
     def __init__(self, model: Model) -> None:
         self._model = model
@@ -207,7 +207,7 @@ class Controller:
                 self._queue.add(item)
 
     def watch(self) -> None:
-        """Tell all that is stored now."""
+        """Deliver everything that is stored now."""
         store, version = self._model.store, self._model.store.version
         self._notify(
             self._router.route_pod,
@@ -227,7 +227,7 @@ class Controller:
 
 @pytest.fixture
 def store(monkeypatch: pytest.MonkeyPatch) -> Store:
-    """A store whose clock is everybody's."""
+    """A store whose clock all components use."""
     store = Store()
     monkeypatch.setattr(clock, "now", lambda: store.now)
     return store

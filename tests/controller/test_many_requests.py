@@ -1,4 +1,4 @@
-"""Thousands of requests for one pod cost nobody else anything, and themselves no more than each."""
+"""Thousands of requests for one pod cost linear time, and do not delay other pods."""
 
 import asyncio
 from collections.abc import Iterable
@@ -40,7 +40,7 @@ UID: Final = POD["metadata"]["uid"]
 
 
 def request(number: int, intent: str = "Eviction") -> Document:
-    """The request with that number, the older the lower it is."""
+    """Return the request with this number. Lower numbers are older."""
     created = format_time(START + timedelta(seconds=number))
     name, requester = f"{number:05}-{'long' * 55}", f"r{number}.acme.io/drain"
     document = objects.request(name, TARGET, number + 10, created, requester, intent)
@@ -139,7 +139,7 @@ def test_no_write_is_planned_if_the_capped_owners_are_unchanged() -> None:
     snapshot = snapshot_of(view, request(60)["metadata"]["name"])
     key = Key(NAMESPACE, "pod-1-db-0")
     planned = plan(ReconcileKind.METADATA, key, snapshot, START)
-    assert planned.writes  # the reference makes everybody an owner
+    assert planned.writes  # upstream makes every request an owner
     assert cap_owner_references_in_plan(planned, key, snapshot).writes == ()
 
 

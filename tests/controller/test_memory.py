@@ -1,4 +1,4 @@
-"""What has ended stays small, and everything together fits."""
+"""Finished objects use little memory, and a large cluster fits the memory limit."""
 
 import gc
 import json
@@ -29,7 +29,7 @@ PAIRS: Final = 2000
 
 
 def _on_the_wire(document: Document) -> Document:
-    """As it comes: no two objects share a text."""
+    """Return the object as decoded from the network, so that it shares no string with another."""
     read: Document = msgspec.json.decode(msgspec.json.encode(document))
     return read
 

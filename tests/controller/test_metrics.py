@@ -340,7 +340,7 @@ def test_cached_objects_are_counted_by_resource() -> None:
 async def test_error_in_a_terminating_namespace_is_not_counted_as_a_failure(
     *, is_terminating: bool, counted: float | None
 ) -> None:
-    """Namespaces come and go; an alert tells of work that keeps failing."""
+    """Namespaces are deleted routinely, and the alert is for work that keeps failing."""
     metrics, queue, done = Metrics(), WorkQueue[RoutedItem](), asyncio.Event()
 
     async def fail(_: RoutedItem) -> None:

@@ -1,4 +1,4 @@
-"""What holds whatever happens, in whatever order: random users, responders, crashes, old caches."""
+"""Invariants under random users, responders, crashes and stale caches, in any order."""
 
 import copy
 import json
@@ -34,7 +34,7 @@ STEPS: Final = 80
 
 
 class Lifecycle:
-    """Everybody acts at random; the controller's writes must always be lawful."""
+    """Users and responders act at random. The controller's writes must always be valid."""
 
     def __init__(self, chance: random.Random) -> None:
         self.chance = chance
@@ -162,7 +162,7 @@ class Lifecycle:
                 if write.key.name in self.store.stored[write.resource] or not write.subresource:
                     self.store.apply(write)  # which may be refused
 
-    # --- the laws -------------------------------------------------------------------------------
+    # --- invariants -----------------------------------------------------------------------------
 
     def never_two_active(self) -> None:
         for eviction in self.store.evictions.values():
@@ -176,7 +176,7 @@ class Lifecycle:
             pod, created = eviction.spec.target.pod, eviction.metadata.creation_timestamp
             assert pod is not None
             assert created is not None
-            # The last report of an eviction that has reached its aim is awaited for a moment more.
+            # A succeeded eviction waits briefly for its last report.
             if has_ended(eviction) or ResolvedTarget.find(seen, NAMESPACE, pod).is_evicted:
                 continue
             assert not self.deadline or self.store.now - created < self.deadline

@@ -1,4 +1,4 @@
-"""Which pods of failed nodes are asked to leave, when, and when no longer."""
+"""When node health requests the eviction of pods on failed nodes, and when it withdraws."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -289,7 +289,7 @@ def test_requester_defaults_to_the_node_health_controller() -> None:
 
 
 def test_node_with_refused_requests_does_not_block_other_nodes() -> None:
-    """What is asked for the first node never comes to be; the second has its turn all the same."""
+    """The first node's requests are never created. The second node still gets its turn."""
     seen, now, turns = snapshot(nodes(A, 9, 2)), START, []
     for _ in range(4):
         plan = plan_node_health(seen, now)

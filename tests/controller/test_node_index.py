@@ -1,4 +1,4 @@
-"""What plans about failed nodes see, change by change, and what of it is shown in metrics."""
+"""Node health's index of nodes, pods and requests, and its metrics."""
 
 from dataclasses import replace
 from typing import Any, Final
@@ -178,7 +178,7 @@ def test_total_outage_sets_the_cluster_down_metric(zones: list[Zone]) -> None:
 
 
 def turned(view: NodeHealthIndex, health: Health, seconds: int, identity: str = uid(50)) -> Node:
-    """A node as the view knows it after it got into a state."""
+    """Set a node's health, and return the node as the index then has it."""
     node = Node("flips", A, health, START + seconds * SECOND)
     entry = Entry(Key("", node.name), identity, 100 + seconds, node)
     for change in view.store.put(entry):
@@ -196,7 +196,7 @@ def test_failure_time_is_kept_between_not_ready_and_unreachable() -> None:
 
 
 def test_later_transition_to_the_same_state_resets_the_failure_time() -> None:
-    """The same state, entered later: something was missed in between."""
+    """A later transition to the same state means that a change in between was missed."""
     view = NodeHealthIndex(REQUESTER)
     turned(view, Health.UNREACHABLE, 0)
     assert turned(view, Health.UNREACHABLE, 240).since == START + 240 * SECOND
@@ -219,7 +219,7 @@ def test_node_without_a_failure_time_uses_the_first_known_one() -> None:
 
 
 def tainted(view: NodeHealthIndex, seconds: int, *taints: CustomTaint) -> tuple[CustomTaint, ...]:
-    """What the view knows of the taints of a healthy node that has them after so long."""
+    """Give a healthy node these taints at this time, and return the taints in the index."""
     now = START + seconds * SECOND
     node = Node("tainted", A, taints=taints)
     for change in view.store.put(Entry(Key("", node.name), uid(50), 100 + seconds, node)):

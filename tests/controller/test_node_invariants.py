@@ -1,4 +1,4 @@
-"""What holds of node-health evictions whatever happens to nodes, to leaders and to clocks."""
+"""Invariants of node-health evictions under random failures, leader changes and clock jumps."""
 
 import math
 from collections.abc import Callable, Iterable
@@ -38,7 +38,7 @@ NAMES: Final = [f"n{number}" for number in range(8)]
 ZONES: Final = (A, B)
 NO_TIME: Final = timedelta()
 _ROUNDING: Final = 1e-6
-"""Nodes: sums of thousands of binary fractions differ by less."""
+"""A tolerance, in nodes, for the rounding errors of thousands of float additions."""
 
 LIMITS: Final = st.sampled_from(
     [
@@ -51,7 +51,7 @@ LIMITS: Final = st.sampled_from(
 
 
 class Step(NamedTuple):
-    """Some time goes by, nodes change, and something may befall the leader."""
+    """Time passes, nodes change, and the leader may crash or have its clock set."""
 
     span: float
     """Seconds."""
@@ -61,7 +61,7 @@ class Step(NamedTuple):
     """None: where they are."""
     leader: str
     seconds: float
-    """Of how much the clock is set, or from 0 to 1: how wrong the next leader's is."""
+    """The size of the clock jump, or from 0 to 1, the next leader's clock error."""
 
 
 LEADERS: Final = ["stays"] * 6 + ["dies", "dies writing", "dies storing", "forgets", "sets clock"]
@@ -87,7 +87,7 @@ class World:
     now: datetime = START
     """The API server's time."""
     error: timedelta = NO_TIME
-    """How far the leader's idea of it is behind."""
+    """How far the leader's estimate of it is behind."""
     document: Any = field(default_factory=lambda: lease_state_json(StoredBuckets()))
     """What is stored for the next leader."""
     plans: list[tuple[datetime, NodeHealthPlan]] = field(default_factory=list)
@@ -115,7 +115,7 @@ class World:
             self.nodes[name] = Node(name, zone or old.zone, health, since)
 
     def lead(self, document: Any, error: float = 0) -> None:
-        """Somebody else leads from now on, who knows what is stored."""
+        """Start a new leader from the stored state."""
         state = decode_model(StoredBuckets, document)
         self.budgets, self.outage = from_lease_state(state), state.outage
         self.last, self.error = None, error * CLOCK_ERROR
@@ -152,7 +152,7 @@ class World:
         return plan
 
     def follow(self, step: Step) -> NodeHealthPlan:
-        """Whatever befalls the leader, there is one that does its work in the end."""
+        """Apply a step. Whatever happens to the leader, some leader completes a tick."""
         self.now += timedelta(seconds=step.span)
         self.change(step.nodes, step.health, step.zone)
         match step.leader:
@@ -193,10 +193,10 @@ def _rates(document: Any) -> list[tuple[str, float]]:
 def test_evictions_never_exceed_the_rate_in_any_window(
     steps: list[Step], limits: ZoneRateLimits
 ) -> None:
-    """One node, and as many as the rates in force have added up to between the first and the last.
+    """A window has at most one node, plus the tokens that the rates earn within it.
 
-    Leaders die before, between and after storing and writing; some know nothing, and the clocks of
-    all of them are wrong, and are set.
+    Leaders crash before, between and after storing and writing. Some have no stored state, and all
+    have clocks that are wrong and that jump.
     """
     world = World(limits)
     for step in steps:
@@ -222,7 +222,7 @@ def _check_windows(world: World, zone: Zone) -> None:
 def test_rate_limit_holds_when_the_new_leaders_clock_is_ahead(
     first: float, second: float, taken_over: float, looks: float, limits: ZoneRateLimits
 ) -> None:
-    """Whenever it takes over after a turn, and however often it looks; as far ahead as can be."""
+    """This holds for any takeover time and planning interval, with the largest clock error."""
     world = World(limits)
     world.change(["n1", "n3"], Health.UNREACHABLE, A)
     world.change(["n0"], Health.READY, B)
@@ -245,7 +245,7 @@ def test_rate_limit_holds_when_the_new_leaders_clock_is_ahead(
 def test_long_idle_time_allows_no_burst(
     idle: float, failing: int, ticks: float, limits: ZoneRateLimits
 ) -> None:
-    """However long nothing had to be done, and however often it is looked."""
+    """This holds for any idle time and planning interval."""
     calm = [*nodes(A, 60), *nodes(C, 9)]
     failed = [
         replace(node, health=Health.NOT_READY) if number < failing else node
@@ -335,7 +335,7 @@ def test_requests_of_a_recovered_node_are_withdrawn(
     for step in steps:
         before = set(world.requests)
         plan = world.follow(step)
-        # What is new is of this plan; what was there is withdrawn at once.
+        # New requests come from this plan, and existing ones are withdrawn at once.
         for uid in before & set(world.requests):
             own = world.requests[uid]
             assert not (own.wants_eviction and world.is_healthy(own))
@@ -362,9 +362,9 @@ def test_no_request_remains_after_all_nodes_recover(steps: list[Step]) -> None:
 def test_no_node_is_served_twice_while_another_waits(
     steps: list[Step], refused: set[str], limits: ZoneRateLimits
 ) -> None:
-    """Not even nodes for which no request ever comes to be, because the API server refuses it.
+    """This includes nodes whose requests the API server always refuses.
 
-    A node that moves to another zone and back may, and so may all when another leads.
+    Exceptions are a node that moves to another zone and back, and a change of leader.
     """
     world = World(limits)
     overtaken: dict[tuple[Zone, WaitingNode], list[str]] = {}
@@ -374,8 +374,8 @@ def test_no_node_is_served_twice_while_another_waits(
             if turn.node.name in refused:
                 for each in turn.pods:
                     del world.requests[each.uid]
-        # Who fails in another way has another place; and when all zones are down every turn is
-        # taken back, so that the order begins anew.
+        # A node that fails in another way gets a new position. A total outage withdraws every
+        # request, so the order starts again.
         overtaken = {
             (zone, item): [] if world.is_down else overtaken.get((zone, item), [])
             for zone, queue in plan.queues.items()

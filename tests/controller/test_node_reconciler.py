@@ -1,4 +1,4 @@
-"""The reconciler of nodes among failures, crashes and clocks: what arrives at the API server."""
+"""The requests that the node reconciler sends despite failures, crashes and clock errors."""
 
 import asyncio
 from dataclasses import replace
@@ -56,14 +56,14 @@ FAILURES: Final[tuple[ClusterFailure, ...]] = (
     Unreachable("no answer"),
 )
 RATES: Final = (EVICTION_RATE, 0.02)
-"""Of the second one a takeover is shorter than the wait between two nodes."""
+"""At the second rate, a takeover is shorter than the wait between two nodes."""
 GRACE: Final = timedelta(seconds=300)
 TOLERANCE: Final = 1e-6
 """Seconds; instants have microseconds."""
 
 
 def lead(world: World, *spans: float) -> Leader:
-    """A leader that works for so long, without a crash."""
+    """Run a leader for this long, without a crash."""
     with virtual(world):
         leader = Leader(world, SETTINGS)
         for span in spans:
@@ -147,7 +147,7 @@ def test_a_dry_run_only_logs() -> None:
 
 @pytest.mark.parametrize("leaders", [1, 2, 3])
 def test_toleration_periods_restart_after_a_total_outage(leaders: int) -> None:
-    """Whoever leads then: one that saw it end, one that did not, one that saw nothing of it."""
+    """The leader may have seen the outage's end, only its start, or none of it."""
     world = World()
     world.pods = {uid: replace(each, unreachable=GRACE) for uid, each in world.pods.items()}
     world.turn(Health.UNREACHABLE, *NODES)
@@ -183,7 +183,7 @@ def test_no_node_is_evicted_while_the_informer_is_not_ready() -> None:
 
 
 def test_recovered_node_is_not_evicted_when_the_watch_is_stale() -> None:
-    """The watch is silent, and nobody has noticed."""
+    """The watch has stalled, and the informer has not noticed yet."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
     with virtual(world):
@@ -339,7 +339,7 @@ def test_request_with_a_lost_response_counts_toward_the_rate(failure: ClusterFai
 
 
 def test_foreign_request_with_the_same_name_is_kept_and_blocks_nothing() -> None:
-    """Somebody else's request stands where ours should: it is left alone, and so is the pod."""
+    """Another requester's request has our request's name. It and its pod are left alone."""
     world = World()
     taken = f"node-health-{uid(0)}"
     target = {"pod": {"name": "n0-pod-0", "uid": uid(0)}}
@@ -405,7 +405,7 @@ def test_unreadable_stored_buckets_start_empty() -> None:
 
 
 def test_new_leader_continues_with_the_stored_tokens() -> None:
-    """It does not wait anew, which matters where leaders change often."""
+    """It does not restart the wait, which matters if leaders change often."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     lead(world, 8)
@@ -414,7 +414,7 @@ def test_new_leader_continues_with_the_stored_tokens() -> None:
 
 
 def test_token_spent_by_a_killed_leader_stays_spent() -> None:
-    """It dies with the first answer; the next one does not begin with another node."""
+    """The leader dies at the first response. The next one must not start another node at once."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
     slow = NodeHealthSettings(ZoneRateLimits(RATES[1]))
@@ -431,7 +431,7 @@ def test_token_spent_by_a_killed_leader_stays_spent() -> None:
     assert {each.node for each in world.arrivals if each.time > arrival.time} == {"n0", "n2"}
 
 
-# --- laws ---------------------------------------------------------------------------------------
+# --- invariants ---------------------------------------------------------------------------------
 
 OUTAGES: Final = st.lists(st.sampled_from(list(NODES)), min_size=2, unique=True)
 STEPS: Final = st.lists(
@@ -456,7 +456,7 @@ LATENCIES: Final = st.lists(st.floats(0, 3), min_size=1, max_size=5)
 
 
 class Course:
-    """Leaders one after the other, as the steps have it."""
+    """A sequence of leaders that the steps control."""
 
     def __init__(
         self, world: World, how: NodeHealthSettings, fates: list[Any], latencies: list[float]
@@ -486,7 +486,7 @@ class Course:
         world.settle()
 
     def calm_down(self) -> None:
-        """From now on all goes well, and long enough for everything that waits."""
+        """Stop injecting failures, and run long enough for all waiting work."""
         self.world.fate, self.world.latency = (lambda: None), (lambda: 0.01)
         if not self.leader.lead.leads():
             self._replace(0)
@@ -495,7 +495,7 @@ class Course:
             self.world.settle()
 
     def _replace(self, late: float) -> None:
-        """The leader is gone; what it has sent may arrive as long as it was allowed to send."""
+        """Replace the leader. Its requests may still arrive until its renew deadline."""
         world, last = self.world, self.leader
         if last.in_flight is not None:
             world.pass_by(max(last.lead.until - world.now, AT_ONCE).total_seconds() * late)

@@ -40,7 +40,7 @@ def plan(node: Node, only: NodePod, now: datetime = START, **more: Any) -> NodeH
 
 
 def due(node: Node, only: NodePod) -> timedelta | None:
-    """How long after the start ``only`` is asked to leave; None: never."""
+    """Return the delay until the eviction of ``only`` is requested, or None for never."""
     first = plan(node, only)
     if first.tainted:
         return AT_ONCE
@@ -119,7 +119,7 @@ def test_terminating_mirror_and_daemon_pods_are_not_evicted(metadata: dict[str, 
 
 
 def test_taint_evictions_are_not_rate_limited() -> None:
-    """Whoever has set the taints has chosen the pace; budgets of zones are for judging health."""
+    """The user who sets the taints chooses the pace. Zone rates apply only to unhealthy nodes."""
     listed = [tainted(TAINT, of=node) for node in nodes(A, 20, 5)]
     seen = snapshot(listed, budgets={})
     found = plan_node_health(seen, START)
@@ -141,7 +141,7 @@ def test_taint_evictions_are_withdrawn_in_a_total_outage() -> None:
     assert (found.tainted, found.withdrawals) == ((), (asked,))
 
 
-# --- taking back --------------------------------------------------------------------------------
+# --- withdrawal ---------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -178,7 +178,7 @@ def test_simulation_includes_tainted_nodes() -> None:
     assert [each.node for each in found.departures] == ["a-003", "a-001"]
 
 
-# --- carried out --------------------------------------------------------------------------------
+# --- the reconciler -----------------------------------------------------------------------------
 
 
 def test_tainted_nodes_are_evicted_at_once_without_spending_tokens() -> None:
@@ -252,7 +252,7 @@ def test_dry_run_counts_tainted_pods_once() -> None:
 
 
 def test_default_tolerations_are_not_stored_per_pod() -> None:
-    """Default tolerations cost nothing: they are about the two taints that are treated apart."""
+    """They concern the not-ready and unreachable taints, which are handled separately."""
     one = served({"key": "node.kubernetes.io/unreachable", "operator": "Exists"})
     assert (one.tolerances, one.key) == ((), Key("default", "p"))
 

@@ -1,4 +1,4 @@
-"""Pods with responders are asked before others, and pods that stay are deleted in the end."""
+"""Pods with responders are requested early, and pods that stay are deleted at the deadline."""
 
 import asyncio
 from dataclasses import replace
@@ -32,7 +32,7 @@ def plan(
     return plan_node_health(snapshot(listed, pods, **more), START + after, timing=timing)
 
 
-# --- the lead -----------------------------------------------------------------------------------
+# --- the lead time ------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("has_responders", [False, True])
@@ -159,7 +159,7 @@ def test_oldest_request_ignores_requests_of_deleted_pods() -> None:
     assert plan([POD, *others], HOUR, EvictionTiming(), requests=requests).oldest == START
 
 
-# --- carried out --------------------------------------------------------------------------------
+# --- the reconciler -----------------------------------------------------------------------------
 
 SETTINGS: Final = NodeHealthSettings(timing=EvictionTiming(deadline=60 * SECOND))
 

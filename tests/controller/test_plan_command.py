@@ -1,4 +1,4 @@
-"""``usher plan``: every line is answered, in its place."""
+"""``usher plan`` answers every line, in order."""
 
 import gzip
 import json

@@ -1,4 +1,4 @@
-"""Events are sent beside the work, each once; what can't be sent is lost without noise."""
+"""Events are sent once, in the background. One that cannot be sent is dropped quietly."""
 
 import asyncio
 from typing import Any
@@ -44,7 +44,7 @@ class Cluster:
 
 
 class Bench:
-    """A recorder, its cluster, and a steady clock that stands still."""
+    """A recorder, its cluster, and a frozen monotonic clock."""
 
     def __init__(self, level: EventLevel, failure: ClusterFailure | None = None) -> None:
         self.cluster = Cluster(failure)

@@ -1,4 +1,4 @@
-"""What the vectors do not show of the syncs ``request`` and ``metadata``."""
+"""Planning of requests and of Eviction metadata, beyond the vectors."""
 
 from datetime import timedelta
 from typing import Any

@@ -1,4 +1,4 @@
-"""Damping and removal: off by default, and never too early."""
+"""The retry delay and the TTLs are off by default, and never act too early."""
 
 from datetime import timedelta
 from typing import Any, Final
@@ -38,7 +38,7 @@ def condition(type_: str, reason: str) -> Document:
 def snapshot(
     reason: str, *, type_: str = "Failed", requests: bool = True, **metadata: Any
 ) -> Snapshot:
-    """A pod, its Eviction that has ended for ``reason``, and the request that was told."""
+    """A pod, its Eviction that has ended for ``reason``, and its request with the same status."""
     status = {"observedGeneration": 1, "conditions": [condition(type_, reason)]}
     target = objects.target_of(POD)
     eviction = objects.eviction(EVICTION.name, target, 3, format_time(START)) | {"status": status}

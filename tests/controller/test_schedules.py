@@ -1,6 +1,6 @@
 """Random schedules of everything that can go wrong, in virtual time; see ``schedules.py``.
 
-``USHER_SCHEDULES`` says how many; ``make soak`` lives through ten thousand.
+``USHER_SCHEDULES`` sets their number. ``make soak`` runs ten thousand.
 """
 
 import os
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize("chunk", range(max(COUNT // CHUNK, 1)))
 @pytest.mark.scaled
 def test_final_statuses_are_correct_under_random_failures(chunk: int) -> None:
-    """No live pod is called gone, no wish is lost, nobody who shows life is passed over."""
+    """No live pod is reported gone, no request is lost, and no live responder is interrupted."""
     dice = random.Random(f"{os.environ['USHER_TEST_SEED']}/{chunk}")
     for _ in range(min(CHUNK, COUNT)):
         schedule = live_through(seed := dice.randrange(2**32))

@@ -1,4 +1,4 @@
-"""The store: lists, watches and own writes tell the same story, whatever comes first."""
+"""The store stays consistent for any order of lists, watch events and write responses."""
 
 from typing import Any
 
@@ -36,7 +36,7 @@ def test_same_name_with_a_new_uid_is_a_deletion_and_an_addition() -> None:
     known = store(entry(1))
     other = entry(12, uid="2")
     assert known.replace([other], 12) == [Change(entry(1), None), Change(None, other)]
-    assert known.delete(KEY, "1", 13) == []  # word of the first one's end comes late
+    assert known.delete(KEY, "1", 13) == []  # the old object's deletion arrives late
     assert known.get(KEY) == other
 
 
@@ -54,7 +54,7 @@ def test_stale_list_does_not_undo_an_own_write() -> None:
     known.cache_response(entry(15, name="c"))
     assert known.replace([entry(1)], 13) == [Change(entry(2, name="b"), None)]
     assert known.get(KEY) == entry(14)
-    known.advance_version(20)  # the watch has told of both
+    known.advance_version(20)  # the watch has delivered both
     assert known.replace([], 21) == [Change(entry(14), None), Change(entry(15, name="c"), None)]
 
 
@@ -104,7 +104,7 @@ def test_recently_deleted_uids_are_remembered(monkeypatch: pytest.MonkeyPatch) -
     known.delete(Key("n", "x"), "never-known", 5)
     assert known.was_deleted("1")
     assert known.was_deleted("never-known")
-    known.put(entry(6, uid="22", name="b"))  # by a namesake
+    known.put(entry(6, uid="22", name="b"))  # by a new object of that name
     assert known.was_deleted("2")
     assert not known.was_deleted("1")
     known.replace([entry(6, uid="22", name="b")], 7)  # by a list without it

@@ -29,7 +29,7 @@ KINDS: Final = ("good", "silent", "crashing", "lying")
 
 @dataclass(frozen=True)
 class Actor:
-    """A responder that shows life for a while after its start."""
+    """A responder that sends heartbeats for a while after its start."""
 
     name: str
     kind: str

@@ -1,4 +1,4 @@
-"""Budgets and queues: never more than the rate, whoever leads, and nobody waits for ever."""
+"""Token buckets and node queues never exceed the rate under any leader, and starve no node."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -50,7 +50,7 @@ def test_bucket_holds_only_one_token_after_a_long_idle_time() -> None:
 def test_bucket_never_exceeds_the_rate_in_any_window(
     steps: list[tuple[timedelta, float, bool]],
 ) -> None:
-    """One node at once, and beyond that what the rates in force add up to; leaders come and go."""
+    """A window has one node plus the tokens that the rates earn, even if leaders change."""
     budget, now = ZoneBucket(START), START
     earned, turns = 0.0, []
     rate_before = 0.0

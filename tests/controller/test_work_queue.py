@@ -1,4 +1,4 @@
-"""The work queue: once each, in its own time, never two of a flow at once."""
+"""The work queue deduplicates and delays items, and never runs two of one lane at once."""
 
 import asyncio
 from typing import NamedTuple
@@ -127,7 +127,7 @@ async def test_canceled_worker_loses_no_item() -> None:
 
 
 async def test_worker_that_finds_a_due_item_of_another_pool_wakes_that_pool() -> None:
-    """The timer may be late: a worker for other items looks before it has rung."""
+    """The timer may be late, so that a worker of another pool finds the due item first."""
     now = 0.0
     queue: WorkQueue[Thing] = WorkQueue(lambda: now)
     waits = asyncio.create_task(queue.get("slow"))

@@ -31,7 +31,7 @@ _NEWER: Final = {**_EVICTION, "metadata": {"name": _KEY.name, "resourceVersion":
 
 class _Cluster:
     def __init__(self, *failures: ClusterFailure, is_there: bool = True) -> None:
-        """``failures``: the answers to the first writes; ``is_there``: whether anything is."""
+        """``failures`` answer the first writes. ``is_there`` says whether the object exists."""
         self.sent: list[Mapping[str, Any]] = []
         self.time = ServerTime()
         self._is_there = is_there
@@ -114,7 +114,7 @@ async def test_rejection_after_a_clock_jump_is_treated_as_a_conflict() -> None:
 
 
 async def test_a_creation_under_a_name_that_was_taken_meanwhile_is_a_conflict() -> None:
-    """Which is looked at again at once, with what has been learned."""
+    """The item is then reconciled again at once, with the refreshed object."""
     cluster, learned = _Cluster(Rejected("field is immutable")), []
     with pytest.raises(Conflict):
         await _apply(cluster, "", exists=False, learn=learned.append)

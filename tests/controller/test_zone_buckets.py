@@ -1,4 +1,4 @@
-"""What zones may spend, while time passes and requests are on their way."""
+"""The zones' token buckets, while time passes and requests are in flight."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -16,7 +16,7 @@ RATE: Final = 0.1
 
 
 class Clocks:
-    """The API server's time, and a steady clock."""
+    """The API server's time, and a monotonic clock."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.time = START
@@ -44,7 +44,7 @@ def budgets(clocks: Clocks) -> ZoneRateLimiter:
 
 
 def inherited(budgets: ZoneRateLimiter, clocks: Clocks) -> ZoneRateLimiter:
-    """Those of the next leader."""
+    """Return the buckets that the next leader restores."""
     made = ZoneRateLimiter(clocks.now, MARGIN)
     made.restore(budgets.serialize())
     return made
@@ -116,7 +116,7 @@ def test_next_leader_waits_for_requests_that_may_be_in_flight(
 def test_next_leader_inherits_the_last_outage(
     budgets: ZoneRateLimiter, clocks: Clocks, *, is_over: bool
 ) -> None:
-    """In whole seconds, of which the later one is the careful one."""
+    """The time is rounded up to whole seconds, which is the safe direction."""
     seen = START + timedelta(milliseconds=1)
     budgets.update(budgets.current_buckets(), Outage(seen=seen, is_over=is_over))
     assert inherited(budgets, clocks).outage == Outage(seen=START + SECOND, is_over=is_over)

@@ -16,10 +16,10 @@ UNLABELLED: Final = Zone()
 
 
 def turns(*stages: tuple[int, Iterable[Node]]) -> list[tuple[int, str]]:
-    """Whose turn it is in which second, with a plan each second.
+    """Return the second and the node of each turn, with one plan per second.
 
-    A stage is the second from which on, and how the nodes are then; the last one only says when
-    the others are over. Each node has one pod, and nothing has been saved up.
+    A stage is a start second and the nodes from then on. The last stage only marks the end. Each
+    node has one pod, and the buckets start empty.
     """
     seen = NodeHealthSnapshot({}, PodIndex.from_pods(()))
     found = []
@@ -49,7 +49,7 @@ def names(count: int, zone: str = "a") -> list[str]:
 
 @pytest.mark.parametrize("zone", [A, UNLABELLED], ids=["labels", "no-labels"])
 def test_rate_of_a_single_zone_cluster_follows_its_unhealthy_fraction(zone: Zone) -> None:
-    """Some failed: the normal rate; then most of 60; then all; then one is back."""
+    """A few nodes fail, then most of the 60, then all, and then one recovers."""
     found = turns(
         (0, failed(zone, 60, 3)),
         (100, failed(zone, 60, 40)),
@@ -57,8 +57,8 @@ def test_rate_of_a_single_zone_cluster_follows_its_unhealthy_fraction(zone: Zone
         (900, failed(zone, 60, 59)),
         (1150, ()),
     )
-    # What has been saved up before is good for one node at 100. Requests are withdrawn when all
-    # nodes are down, so that everybody's turn comes again.
+    # The tokens from before allow one node at 100. A total outage withdraws the requests, so every
+    # node gets a turn again.
     expected = [10, 20, 30, 100, 200, 300, 1000, 1100]
     order = [*names(6, zone.name or "node"), *names(2, zone.name or "node")]
     assert found == list(zip(expected, order, strict=True))
@@ -82,7 +82,7 @@ def test_evictions_resume_when_one_zone_recovers_from_a_total_outage() -> None:
 
 
 def test_flapping_total_outage_evicts_nothing() -> None:
-    """Up for less than ten seconds each time: nobody saves anything up for nobody knows what."""
+    """The cluster is up for less than ten seconds each time, and tokens do not carry over."""
     down, up = [*failed(A, 3, 3), *failed(B, 3, 3)], [*failed(A, 3, 3), *failed(B, 3, 0)]
     stages = [(second, down if second % 20 else up) for second in range(0, 200, 10)]
     assert turns(*stages) == []
@@ -95,14 +95,14 @@ def test_cluster_that_grows_beyond_50_nodes_resumes_at_the_secondary_rate() -> N
 
 
 def test_cluster_that_shrinks_to_50_nodes_stops_and_loses_its_tokens() -> None:
-    """After 99 seconds of saving, a second with 50 nodes means to begin anew."""
+    """After 99 seconds of earning tokens, one second with 50 nodes empties the bucket."""
     small, large = [*failed(A, 20, 12), *nodes(B, 30)], [*failed(A, 20, 12), *nodes(B, 31)]
     found = turns((0, large), (99, small), (100, large), (199, small), (200, large), (301, ()))
     assert found == [(300, "a-000")]
 
 
 def test_a_threshold_that_is_crossed_again_and_again_keeps_the_lower_rate() -> None:
-    """54 and 55 failed nodes of 100 in turn, each second: between two looks the lower rate."""
+    """54 and 55 of 100 nodes fail in alternate seconds. The lower rate applies between plans."""
     more, less = failed(A, 100, 55), failed(A, 100, 54)
     stages = [(second, more if second % 2 else less) for second in range(300)]
     assert [second for second, _ in turns(*stages)] == [100, 200]

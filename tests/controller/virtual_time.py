@@ -1,7 +1,7 @@
-"""An event loop whose time passes only while everybody waits, and then at once.
+"""An event loop with virtual time, which jumps ahead whenever all tasks wait.
 
-Hours of timeouts and pauses take as long as the work in between, and whatever happens is in an
-order that can be repeated.
+Hours of timeouts and pauses take only as long as the work in between, and the order of events is
+deterministic.
 """
 
 import asyncio
@@ -16,11 +16,11 @@ import pytest
 ResultT = TypeVar("ResultT")
 
 _START = 1000.0
-"""Seconds: nobody may take the beginning for something special."""
+"""The start time in seconds. It is not zero, so that no code can treat it as special."""
 
 
 class _Selector(selectors.SelectSelector):
-    """Nothing ever comes from outside: what is waited for is a time."""
+    """A selector without I/O: every wait is for a timer."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -34,14 +34,14 @@ class _Selector(selectors.SelectSelector):
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """Runs in its own time."""
+    """An event loop that runs in virtual time."""
 
     def __init__(self) -> None:
         self._virtual = _Selector()
         super().__init__(self._virtual)
 
     def time(self) -> float:
-        """Seconds of the loop's own time, which is also the steady clock of all that runs in it."""
+        """Return the virtual time, which is also the monotonic clock of all code in the loop."""
         return self._virtual.now
 
 
@@ -51,7 +51,7 @@ def patch_sleep(monkeypatch, module, sleep):
 
 
 def run(work: Coroutine[Any, Any, ResultT], *packages: str) -> ResultT:
-    """What ``work`` returns; the steady clock of all modules in ``packages`` is the loop's."""
+    """Return the result of ``work``. Modules in ``packages`` use the loop's monotonic clock."""
     loop = VirtualLoop()
     with pytest.MonkeyPatch.context() as patch, asyncio.Runner(loop_factory=lambda: loop) as runner:
         for name, module in list(sys.modules.items()):

@@ -1,8 +1,8 @@
-"""Random writes for the oracle: mostly lawful ones with a few things changed.
+"""Random writes for the oracle: mostly valid ones with a few things changed.
 
-Every case starts from an object that could be stored, takes a lawful step, and then breaks zero to
-three things chosen from all that the rules speak about. Sometimes the stored object is broken too,
-as an object that predates a rule would be.
+Every case starts from an object that could be stored, takes a valid step, and then breaks up to
+three of the things that the rules check. Sometimes the stored object is broken too, as an object
+that predates a rule would be.
 """
 
 import copy
@@ -56,7 +56,7 @@ UIDS: Final = (
 
 
 class Generator:
-    """An endless source of cases; the same source of chance gives the same cases."""
+    """An endless source of cases. The same random seed gives the same cases."""
 
     def __init__(self, chance: random.Random) -> None:
         self._random = chance
@@ -71,7 +71,7 @@ class Generator:
         return [self._choose(kinds)() for _ in range(count)]
 
     def lawful_update(self) -> Case:
-        """A write to ``/status`` of an Eviction that an honest party makes."""
+        """A valid write to ``/status`` of an Eviction."""
         stored = self._eviction()
         stored["status"] = self._lawful_status()
         changed = copy.deepcopy(stored)
@@ -238,7 +238,7 @@ class Generator:
             responder["state"] = "Inactive"
             return report
         responder["state"] = self._choose(PROCESSED) if position < active else "Active"
-        # Whoever was passed over without having completed had been silent.
+        # A responder that was skipped without completing had timed out.
         recent = () if responder["state"] in ("Interrupted", "Canceled") else (-5, -25, -40, -600)
         start = NOW + timedelta(seconds=self._choose((*recent, -1200, -7200)))
         report["startTime"] = format_time(start)
@@ -254,7 +254,7 @@ class Generator:
         return report
 
     def _step(self, status: Object) -> None:
-        """What an honest party might write next."""
+        """Make a valid next change to the status."""
         targets = status.get("targetResponders")
         if not targets:
             self._initialise(status)

@@ -28,7 +28,7 @@ _warnings = re.compile(r'299 \S+ "((?:[^"\\]|\\.)*)"').findall
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What an API server said to one request."""
+    """An API server's response to one request."""
 
     code: int
     body: Any

@@ -1,7 +1,7 @@
-"""The third level of ``tests/cases``: each case as a write to a real API server.
+"""Sends each case of ``tests/cases`` as a write to a real API server.
 
-The stored object of a case is put past the API server into its storage, because most of them could
-not be written now; the change is an ordinary write. What must come of it depends on the mode, see
+A case's stored object is written directly to etcd, because most could not be written through the
+API now. The change is an ordinary write. The expected result depends on the mode: see
 :func:`check`.
 """
 
@@ -22,11 +22,11 @@ _UID: Final = "5d0b8a3e-0c57-4d3c-9a51-7a3f8f6f2c01"
 _POLICIES: Final = ("ResponderPolicy", "ClusterResponderPolicy")
 _KINDS: Final = ("Eviction", "EvictionRequest", "Pod", *_POLICIES)
 _CRASH: Final = "(the reference crashes)"
-"""In the names of cases that Kubernetes itself does not survive."""
+"""Marks the names of cases on which Kubernetes' own validation panics."""
 _POD_FIELDS: Final = ("evictionResponders", "schedulingGroup")
-"""What pods have natively only."""
+"""Pod fields that exist only in native mode."""
 _OWN: Final = {*GUARDS, "well-formed-deadlines"}
-"""The rules that no API server has: for it annotations are free text."""
+"""The rules that no API server has, because it treats annotations as free text."""
 
 
 def impossible(mode: Mode, case: Case) -> str | None:
@@ -66,12 +66,12 @@ def store(cluster: Cluster, namespace: str, new: Object, stored: Object | None) 
 
 
 def _unique(document: Object, namespace: str) -> str:
-    """A name that no other case has: what is in no namespace outlasts the test."""
+    """Give the object a unique name, because cluster-scoped objects outlast the test."""
     return f"{document['metadata']['name']}-{namespace}"
 
 
 def write(cluster: Cluster, namespace: str, case: Case) -> Answer:
-    """Make the write of a case; what is in no namespace does not stay, as others would see it."""
+    """Make the case's write. Delete a cluster-scoped object again, as other tests would see it."""
     new, stored = documents(case)
     store(cluster, namespace, new, stored)
     if stored is None:
@@ -85,12 +85,11 @@ def write(cluster: Cluster, namespace: str, case: Case) -> Answer:
 
 
 def check(cluster: Cluster, case: Case, answer: Answer) -> None:
-    """Assert that a case was answered as wanted.
+    """Assert that a case got its expected response.
 
-    Refusals come from three places, and whoever is asked first hides the others: natively the API
-    server for all built-in rules; with CustomResourceDefinitions, which policies have always, the
-    API server for what schema and CEL can say, each of it at a wanted field or next to it; the
-    webhook, exactly as wanted.
+    A denial has one of three sources, and the first one hides the others. In native mode, the API
+    server enforces all built-in rules. With CRDs, which policies always use, it enforces the schema
+    and CEL rules, at or near an expected field. The webhook reports exactly the expected fields.
     """
     refused = {wanted for wanted in case.wanted if wanted.enforcement == "deny"}
     if not refused:

@@ -35,7 +35,7 @@ _SERVED: Final = (
 
 
 _numbers = itertools.count(1)
-"""Of namespaces: one webhook may judge for several clusters of a mode, one after the other."""
+"""Numbers namespaces uniquely, because one webhook may serve several clusters in turn."""
 
 
 def resource_of(document: Object) -> str:
@@ -58,11 +58,11 @@ class Cluster:
 
     @property
     def is_native(self) -> bool:
-        """Whether the API server itself judges the built-in rules."""
+        """Whether the API server itself enforces the built-in rules."""
         return self.plane.mode.is_native
 
     def install_definitions(self) -> None:
-        """Create those that the API server lacks, and wait until objects can be written."""
+        """Create the CRDs that the API server lacks, and wait until objects can be written."""
         for definition in policy_definitions() if self.is_native else definitions():
             answer = self.api("POST", _CRDS, definition)
             assert answer.ok, answer.message

@@ -38,5 +38,5 @@ def registration(cluster: Cluster, usher: Usher) -> Iterator[Registration]:
 
 @pytest.fixture
 def namespace(registration: Registration) -> str:
-    """A new namespace whose writes the webhook judges."""
+    """A new namespace whose writes the webhook validates."""
     return registration.new_namespace()

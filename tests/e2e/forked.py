@@ -1,4 +1,4 @@
-"""``usher`` as a process that needs no second for its imports; see :mod:`tests.e2e.forkserver`."""
+"""Runs ``usher`` as a forked process, to save its import time; see :mod:`tests.e2e.forkserver`."""
 
 import atexit
 import functools
@@ -17,12 +17,12 @@ from typing import Any, Final
 from tests.controlplane.process import ChildProcess, Process, ending_with_parent
 
 _PROGRAM: Final = (sys.executable, "-m", "cli.main")
-"""How the command lines begin whose processes can be forked."""
+"""The prefix of the command lines that can be forked."""
 _LOOK_SECONDS: Final = 0.02
 
 
 class UsherProcess(ChildProcess):
-    """``python -m cli.main …``, forked; what its command line begins with otherwise is started."""
+    """Forks ``python -m cli.main …``. Any other command line is spawned normally."""
 
     def _spawn(self, command: Sequence[str], environment: Mapping[str, str]) -> Process:
         if tuple(command[: len(_PROGRAM)]) != _PROGRAM:
@@ -45,7 +45,7 @@ class _Forked:
         self._status: int | None = None
 
     def poll(self) -> int | None:
-        """How it has ended; None while it runs."""
+        """Return the exit status, or None while it runs."""
         if self._status is None:
             self._status = _server().ask({"pid": self.pid})
         return self._status
@@ -68,13 +68,13 @@ class _Forked:
         self._send(signal.SIGKILL)
 
     def _send(self, number: int) -> None:
-        # As long as nobody has asked how it ended no other process gets its number.
+        # Until its exit status is collected, no other process can get its PID.
         if self.poll() is None:
             os.kill(self.pid, number)
 
 
 class _Server:
-    """The one that forks, for this process."""
+    """The client of this process's fork server."""
 
     def __init__(self) -> None:
         ours, its = socket.socketpair()
@@ -92,7 +92,7 @@ class _Server:
         self._lock = threading.Lock()
 
     def ask(self, told: Mapping[str, Any]) -> Any:
-        """Say something, and return the answer."""
+        """Send a message, and return the reply."""
         with self._lock:
             self._connection.sendall(json.dumps(told).encode() + b"\n")
             return json.loads(self._lines.readline())

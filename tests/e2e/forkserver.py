@@ -1,8 +1,8 @@
-"""A process that has imported ``usher`` and forks a program for each line that it is told.
+"""A process that has imported ``usher``, and forks a program for each line that it receives.
 
-``python -m tests.e2e.forkserver FD``, where FD is a socket; :mod:`tests.e2e.forked` talks to it.
-A program that starts by itself needs a second of processor time for its imports, and the tests
-start hundreds.
+Run it as ``python -m tests.e2e.forkserver FD``, where FD is a socket that :mod:`tests.e2e.forked`
+talks to. A newly spawned program needs a second of CPU time for its imports, and the tests start
+hundreds.
 """
 
 import gc
@@ -18,11 +18,11 @@ from cli.main import main
 from tests.controlplane.process import die_with_parent
 
 _COMMANDS: Final = ("serve", "controller", "certs")
-"""Those that run on. What only they import is imported before the first fork."""
+"""The long-running commands. Their modules are imported before the first fork."""
 
 
 def _serve(lines: TextIO, answers: TextIO) -> dict[str, Any] | None:
-    """Answer one line after the other; None at the end, and in a fork what to run there."""
+    """Answer each line. Return None at the end, or in a forked child, what it must run."""
     for line in lines:
         told = json.loads(line)
         if "pid" in told:
@@ -38,13 +38,13 @@ def _serve(lines: TextIO, answers: TextIO) -> dict[str, Any] | None:
 
 
 def _status(pid: int) -> int | None:
-    """How a fork has ended, as ``Popen.returncode`` says it; None while it runs."""
+    """Return a child's exit status as ``Popen.returncode`` has it, or None while it runs."""
     found, status = os.waitpid(pid, os.WNOHANG)
     return os.waitstatus_to_exitcode(status) if found else None
 
 
 def _become(job: dict[str, Any]) -> None:
-    """Make of a fork what a program of its own would be."""
+    """Set up a forked child as if it had been spawned."""
     os.setsid()
     die_with_parent()
     if os.getppid() != job["server"]:

@@ -1,4 +1,4 @@
-"""A webhook that asks the cluster and denies whatever any guard objects to."""
+"""A webhook with cluster access and every guard set to deny."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,14 +13,14 @@ from tests.e2e.usher import Registration, registered, running_usher
 WEBHOOK_USER: Final = "viewer"
 NAME: Final = "guarded"
 ONCALL: Final = "oncall"
-"""A user whose group no guard stops, for what cannot come about while all of them deny."""
+"""A break-glass user, for setting up states that the guards would deny."""
 
 
 @contextmanager
 def guarded(cluster: Cluster, folder: Path, *controllers: str) -> Iterator[Registration]:
-    """Register it with failurePolicy Fail; ``controllers`` are those that it knows by name.
+    """Register it with failurePolicy Fail. ``controllers`` are the users of ``--controllers``.
 
-    These must not have tried anything that was denied: tried again later, it would go unnoticed.
+    None of their writes may be denied, because a successful retry would hide that denial.
     """
     rbac.grant_everywhere(cluster, WEBHOOK_USER, *rbac.ASK)
     flags = ["--kubeconfig", str(cluster.plane.kubeconfig(WEBHOOK_USER)), "--break-glass", ONCALL]

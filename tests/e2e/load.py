@@ -1,4 +1,4 @@
-"""Writes that go on and on, to see whether any fails."""
+"""Sends writes continuously, to see whether any fails."""
 
 import threading
 from collections.abc import Iterator
@@ -12,11 +12,11 @@ from tests.e2e.waiting import eventually
 
 _WRITERS: Final = 4
 _SOME: Final = 40
-"""Writes after which surely every connection has been used."""
+"""Enough writes to use every connection."""
 
 
 class Load:
-    """What has become of the writes so far."""
+    """The results of the writes so far."""
 
     def __init__(self) -> None:
         self.succeeded = 0

@@ -13,7 +13,7 @@ REQUESTER: Final = "nodes.acme.io/drain"
 
 
 def eviction(name: str = "pod-1-web-0", **metadata: Any) -> Object:
-    """An Eviction that nobody has looked at."""
+    """An Eviction without a status."""
     return {
         "apiVersion": API_VERSION,
         "kind": "Eviction",

@@ -35,7 +35,7 @@ class Pool:
             return response.status, response.headers, response.read()
 
     def close(self) -> None:
-        """Close all connections; nobody may be sending."""
+        """Close all connections. No request may be in progress."""
         with contextlib.suppress(queue.Empty):
             while True:
                 self._idle.get_nowait()[1].close()

@@ -17,7 +17,7 @@ WRITE_STATUS: Final[Object] = {
     "resources": ["evictions/status", "evictionrequests/status"],
     "verbs": ["get", "update", "patch"],
 }
-"""What Kubernetes itself asks of whoever reports on an eviction."""
+"""The permissions that Kubernetes itself requires to report on an eviction."""
 EDIT: Final[Object] = {
     "apiGroups": ["lifecycle.k8s.io"],
     "resources": ["evictions", "evictionrequests"],
@@ -111,7 +111,7 @@ def grant_everywhere(cluster: Cluster, user: str, *rules: Object) -> None:
 
 
 def _wait_for(cluster: Cluster, namespace: str, user: str, rules: Sequence[Object]) -> None:
-    """Wait until the authorizer, which follows a watch, knows of it."""
+    """Wait until the authorizer's watch has delivered the grant."""
     for rule in rules:
         what = f"{user} has {rule}"
         eventually(lambda rule=rule: _has(cluster, namespace, user, rule), what)

@@ -1,4 +1,4 @@
-"""What a Service is to a webhook: one address, and connections to whoever is behind it now."""
+"""A stand-in for a webhook's Service: one address that forwards to the current backends."""
 
 import itertools
 import selectors
@@ -54,7 +54,7 @@ def running_service() -> Iterator[Service]:
 
 
 def _pump(client: socket.socket, backend: socket.socket) -> None:
-    """Copy both ways until both sides have said all they had to say."""
+    """Copy both ways until both sides have closed."""
     other = {client: backend, backend: client}
     with selectors.DefaultSelector() as selector:
         for each in other:

@@ -8,7 +8,7 @@ from cluster import clock
 if __name__ == "__main__":
     ahead, right = timedelta(seconds=float(sys.argv.pop(1))), clock.now
     clock.now = lambda: right() + ahead
-    # After that: others take the function by its name when they are imported.
+    # Import it afterwards, because other modules bind the clock function on import.
     from cli.main import main
 
     main()

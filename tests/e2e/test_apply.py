@@ -150,7 +150,7 @@ def test_offline_apply_gives_the_same_status_as_the_api_server(
     statements: list[tuple[str, Object]] = [
         (RESPONDER, {"responders": [later | {"message": "nearly"}]}),
         (RESPONDER, {"responders": [later]}),  # the message goes
-        ("another", {"responders": [later]}),  # and stays, for it is not another's
+        ("another", {"responders": [later]}),  # it stays, because this manager does not own it
         (RESPONDER, {"responders": [later | {"expectedCompletionTime": ago(minutes=-5)}]}),
         (CONTROLLER, initialised),
         (CONTROLLER, initialised | {"observedGeneration": 2}),

@@ -58,7 +58,7 @@ def test_with_failure_policy_ignore_the_crd_rules_still_apply(
 
 
 def hold_basic_rules(cluster: Cluster, namespace: str) -> None:
-    """Refusals by the definitions' CEL rules, natively by the API server itself."""
+    """Assert the denials of the CRDs' CEL rules, or in native mode, of the API server itself."""
     path = path_of(eviction(), namespace, "pod-1-web-0")
 
     def patch(body: Object, subresource: str = "") -> set[str]:
@@ -126,12 +126,13 @@ def test_a_new_instance_takes_over_without_a_failed_write(cluster: Cluster, tmp_
         ):
             writes.go_on()
             old.terminate()
-            # The order of a cluster: the process is told to go, then its endpoint goes.
+            # As in a cluster, the process gets SIGTERM first, and its endpoint is removed
+            # afterwards.
             eventually(lambda: not old.is_ready(), "the old one asks for no more calls")
             service.backends = [new.port]
             eventually(old.has_ended, "the old one has ended")
             writes.go_on()
-            # Whoever refuses the probe now is the new one.
+            # Only the new instance can deny the probe now.
             assert registration.judges(namespace)
             eventually(lambda: any_line(new, namespace), "the new one has judged")
         assert writes.failures == []

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.e2e
 CASES: Final = [case for case in load_cases() if not case.has_facts]
 """What depends on the caller or the cluster is in ``test_identity``, with real ones."""
 _SLOWEST: Final = timedelta(seconds=15)
-"""How late a write may be judged on a loaded machine."""
+"""The longest delay of a write on a loaded machine."""
 
 
 def first_refusals() -> list[Case]:

@@ -1,4 +1,4 @@
-"""A webhook whose machine has the wrong time judges by the API server's."""
+"""A webhook with a wrong local clock validates by the API server's time."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ from tests.e2e.usher import registered, running_usher
 pytestmark = pytest.mark.e2e
 
 _OFF = int(CLOCK_SKEW.total_seconds()) + 15
-"""Seconds by which a report is wrong whose writer's clock is; more than a slow machine takes."""
+"""The clock error of a report's writer, in seconds. It exceeds a slow machine's delay."""
 
 
 def late(seconds: int) -> Change:

@@ -1,7 +1,7 @@
-"""The law of the CustomResourceDefinitions: they never refuse what the native API admits.
+"""The CRDs never reject what the native API admits.
 
-No webhook is registered here. Stored objects of the vectors are put past the API server, so that
-ratcheting is put to the test as well; every write is a dry run.
+No webhook is registered here. The vectors' stored objects are written directly to etcd, which also
+tests ratcheting. Every write is a dry run.
 """
 
 import copy
@@ -30,7 +30,7 @@ _NAMESPACE: Final = "default"
 _DRY_RUN: Final = "?dryRun=All"
 _THREADS: Final = 8
 _CREATED: Final = "2026-07-01T08:00:00Z"
-# What an API server sets itself; in an object that is created it must not stand.
+# The fields that an API server sets itself. A new object must not have them.
 _SERVERS: Final = ("uid", "resourceVersion", "creationTimestamp", "generation", "deletionTimestamp")
 RANDOM_CASES: Final = count(2000, in_ci=500)
 
@@ -39,7 +39,7 @@ Case = dict[str, Any]
 
 @pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_30], ids=str)
 def bare(request: pytest.FixtureRequest) -> Iterator[Cluster]:
-    """A cluster with the definitions and without a webhook."""
+    """A cluster with the CRDs and without a webhook."""
     try:
         with running_cluster(request.param) as cluster:
             yield cluster

@@ -1,4 +1,4 @@
-"""Forked programs end and are ended as started ones are."""
+"""Forked programs exit and can be stopped just as spawned ones."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Who may write: each attack, first on a cluster without Usher, then with it; honest writers."""
+"""Authorization: each forged write without Usher and with it, and the legitimate writes."""
 
 import copy
 import json
@@ -55,7 +55,7 @@ def guards(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 
 class Scene:
-    """A namespace with a pod that is being evicted, and people in it."""
+    """A namespace with a pod that is being evicted, and its users."""
 
     def __init__(self, cluster: Cluster, namespace: str) -> None:
         self.cluster = cluster
@@ -70,7 +70,7 @@ class Scene:
         self._must(cluster.replace(namespace, stored, "status"))
 
     def _grant(self) -> None:
-        """Everybody may do here what Kubernetes itself asks for; names are given to the honest."""
+        """Grant all users what Kubernetes requires, and names only to the legitimate ones."""
         for user, own in (
             (RESPONDER, [rbac.respond(FIRST)]),
             (DRAINER, [rbac.EVICT, rbac.request(REQUESTER)]),
@@ -316,7 +316,7 @@ def test_pod_may_be_reported_as_evicted_only_after_it_is_gone(scene: Scene) -> N
 
 
 def test_target_with_name_and_uid_of_different_pods_is_denied(scene: Scene) -> None:
-    """A right to one pod, the UID of another: to have it evicted, or to have it declared gone."""
+    """A permission for one pod must not let a user evict another pod, or report it as gone."""
     scene.must_create(pod(OTHER))
     crossed = scene.aimed(request("crossed"))
     crossed["spec"]["requester"] = "jane.acme.io/laptop"
@@ -329,7 +329,7 @@ def test_target_with_name_and_uid_of_different_pods_is_denied(scene: Scene) -> N
             ("FieldValueForbidden", "spec.target.pod"),
             ("FieldValueInvalid", "spec.target.pod.uid"),
         }
-        # Whoever may evict both is told which UID the name has.
+        # A user who may evict both pods is told the UID that belongs to the name.
         answer = scene.create(crossed, "admin")
         assert answer.causes == {("FieldValueInvalid", "spec.target.pod.uid")}
         assert "the UID of the pod that has this name now" in answer.message
@@ -427,7 +427,7 @@ def test_garbage_collector_may_delete_and_anyone_may_remove_finalizers(scene: Sc
     assert scene.create(document, DRAINER).ok
     answer = scene.delete(document, collector)
     assert answer.ok, answer.message
-    # Whoever holds it lets it go, whatever the name on it.
+    # The finalizer's owner may remove it, whatever the requester name is.
     free = {"metadata": {"finalizers": None}}
     answer = scene.send("merge", document, free, INTRUDER)
     assert answer.ok, answer.message
@@ -498,7 +498,8 @@ def test_failure_policy_decides_when_the_webhooks_lookups_fail(
         document["clusters"][0]["cluster"]["server"] = f"https://127.0.0.1:{port}"
         kubeconfig = tmp_path / "kubeconfig"
         kubeconfig.write_text(json.dumps(document))
-        # Without the time it is not ready. Without that guard the objects can be made at all.
+        # The webhook is not ready without the API server's time. That guard is off, so that the
+        # objects can be created.
         flags = ("--kubeconfig", str(kubeconfig), "--enforce", "target-pair=off")
         with (
             running_usher(tmp_path / "usher", *flags, readiness=False) as usher,
@@ -511,7 +512,7 @@ def test_failure_policy_decides_when_the_webhooks_lookups_fail(
                 assert answer.code == 500
             events = [line["event"] for line in usher.log()]
             assert "API server lookup failed" in events
-            # What needs no answer goes on.
+            # Writes that need no lookup still succeed.
             annotated = pod("other", annotation="[]")
             assert RESPONDERS_ANNOTATION in annotated["metadata"]["annotations"]
             assert cluster.create(scene.namespace, annotated).ok

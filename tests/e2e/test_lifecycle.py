@@ -73,7 +73,7 @@ def guards(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 
 class Stage:
-    """A namespace with a pod, and whoever writes there."""
+    """A namespace with a pod, and the users who write there."""
 
     def __init__(self, cluster: Cluster, namespace: str, cast: Cast) -> None:
         self.cluster = cluster
@@ -93,7 +93,7 @@ class Stage:
         return self._create(self.aimed(request()), self.cast.drainer)
 
     def eviction(self) -> "Status":
-        """An Eviction that nobody has looked at."""
+        """Create an Eviction without a status."""
         return self._create(self.aimed(eviction()), "admin")
 
     def end_pod(self) -> None:
@@ -237,7 +237,7 @@ def test_request_conditions_can_change_repeatedly_before_a_withdrawal(stage: Sta
 
 def test_handover_before_the_active_responder_finishes_is_denied(status: Status) -> None:
     answer = status.change(hand_over)
-    # What the definitions refuse they refuse at the list.
+    # The CRDs report their errors at the list.
     assert fields(answer) <= {"status.targetResponders", "status.targetResponders[0].state"}
     assert status.read()["status"]["targetResponders"][0]["state"] == "Active"
 

@@ -50,7 +50,7 @@ def test_a_denial_is_audited_with_its_rules(cluster: Cluster, status_path: str) 
 
 def test_an_admission_is_audited(cluster: Cluster, namespace: str, status_path: str) -> None:
     found = annotations(cluster, "create", path_of(eviction(), namespace), 201)
-    # This webhook has no cluster to ask, and says which guard it left out for that.
+    # This webhook has no cluster access, and names the guard that it skipped.
     assert found == {"verdict": "allow", "unanswered": "target-pair"}
 
 

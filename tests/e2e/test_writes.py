@@ -234,7 +234,7 @@ def test_the_webhook_is_named_in_its_refusals(cluster: Cluster, namespace: str) 
 def test_undecodable_status_is_rejected_before_the_webhook(
     cluster: Cluster, namespace: str, status: Object
 ) -> None:
-    # If the API server let it through, the webhook would answer that it can't judge: a failure.
+    # If the API server passed it on, the webhook would fail to decode it.
     assert cluster.create(namespace, eviction()).ok
     path = path_of(eviction(), namespace, "pod-1-web-0")
     document = cluster.api("GET", path).body | {"status": status}

@@ -1,4 +1,4 @@
-"""Instants: tests run at the real time, their documents do not."""
+"""Timestamp helpers. Tests run at the real time, but their documents have fixed times."""
 
 import re
 from datetime import UTC, datetime, timedelta

@@ -29,7 +29,7 @@ _NAMES: Final = ("localhost", HOST)
 _TIMEOUT_SECONDS: Final = 5
 _CONFIGURATIONS: Final = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 _LABEL: Final = "usher.dev/judged-by"
-"""On a namespace: the registration that is for it."""
+"""The namespace label that selects a registration."""
 _RULES: Final[list[Object]] = [
     {
         "apiGroups": ["lifecycle.k8s.io"],
@@ -58,7 +58,7 @@ _RULES: Final[list[Object]] = [
 
 
 _AGE: Final = timedelta(hours=1)
-"""Of a certificate, which is to be valid by wrong clocks, too."""
+"""The age of a new certificate, so that it is also valid by a wrong clock."""
 
 
 class Usher:
@@ -72,9 +72,9 @@ class Usher:
         readiness: bool = True,
         ahead: int = 0,
     ) -> None:
-        """Start it, its files in ``folder``, and wait until its ``readiness`` is that.
+        """Start it with its files in ``folder``, and wait for this ``readiness``.
 
-        The clock of its machine is so many seconds ``ahead``.
+        Its local clock is ``ahead`` by that many seconds.
         """
         folder.mkdir(parents=True, exist_ok=True)
         self.authority = authority or issue_authority(now() - _AGE)
@@ -100,11 +100,11 @@ class Usher:
         eventually(lambda: self._readiness() is readiness, what)
 
     def is_ready(self) -> bool:
-        """Whether it asks for calls; False as well where nobody listens any more."""
+        """Whether it reports ready. False also if the port is closed."""
         return self._readiness() is True
 
     def _readiness(self) -> bool | None:
-        """Whether it says that it asks for calls; None where nobody says anything."""
+        """Whether it reports ready, or None if it does not answer."""
         url = f"http://{HOST}:{self._health_port}/readyz"
         try:
             with urllib.request.urlopen(url, timeout=10) as answer:
@@ -141,7 +141,7 @@ class Usher:
         return [json.loads(line) for line in complete.splitlines()]
 
     def terminate(self) -> None:
-        """Ask it to go down."""
+        """Send it SIGTERM."""
         os.kill(self.pid, signal.SIGTERM)
 
     def stop(self) -> None:
@@ -181,9 +181,9 @@ def judged_by(name: str) -> dict[str, str]:
 
 
 class Registration:
-    """A ValidatingWebhookConfiguration for the namespaces that it makes, and for no others.
+    """A ValidatingWebhookConfiguration for the namespaces that it creates, and for no others.
 
-    API servers ask about objects that are in no namespace whatever the selector says.
+    API servers send cluster-scoped objects regardless of the namespace selector.
     """
 
     def __init__(
@@ -204,7 +204,7 @@ class Registration:
         assert answer.ok, answer.message
 
     def new_namespace(self) -> str:
-        """A namespace whose writes the webhook judges from now on."""
+        """Create a namespace whose writes the webhook validates from now on."""
         namespace = self._cluster.new_namespace(judged_by(self._name))
         eventually(lambda: self.judges(namespace), f"the webhook judges {namespace}")
         return namespace

@@ -1,4 +1,4 @@
-"""Waiting for what happens in its own time."""
+"""Polling helpers."""
 
 import threading
 import time
@@ -9,11 +9,11 @@ from typing import Final, TypeVar
 from tests.patience import PATIENCE
 
 _PAUSES: Final = (0.05, 1.0)
-"""The shortest and the longest time between two questions (s)."""
+"""The shortest and the longest pause between two polls, in seconds."""
 _PAUSE_PER_QUESTION: Final = 3
-"""How much longer to pause than to ask: what is waited for needs the processor, too."""
+"""The pause as a multiple of a poll's duration. The awaited process needs the CPU too."""
 _LATE: Final = 0.02
-"""How late the end of a long wait may be seen, as part of it: the longer, the fewer questions."""
+"""The pause as a fraction of the time waited so far, so that long waits poll less often."""
 
 T = TypeVar("T")
 
@@ -33,7 +33,7 @@ def eventually(condition: Callable[[], T | None], what: str) -> T:
 
 
 def eventually_reach(goal: int, count: Callable[[], int], what: str) -> None:
-    """Poll until ``count`` is ``goal`` or more; each step may take as long as anything may."""
+    """Poll until ``count`` reaches ``goal``. Each increase gets the full timeout."""
     seen = 0
     while seen < goal:
 
@@ -46,7 +46,7 @@ def eventually_reach(goal: int, count: Callable[[], int], what: str) -> None:
 
 @contextmanager
 def repeatedly(ask: Callable[[], T], pause: float) -> Iterator[list[T]]:
-    """Call ``ask`` again and again meanwhile, ``pause`` seconds apart; what it has returned."""
+    """Call ``ask`` every ``pause`` seconds during the block, and yield the list of its results."""
     answers: list[T] = []
     stop = threading.Event()
 

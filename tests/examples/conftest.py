@@ -15,7 +15,7 @@ __all__ = ["cluster", "controller", "usher"]
 
 @pytest.fixture
 def database(cluster: Cluster, controller: Program, tmp_path: Path) -> Iterator[Database]:
-    """A new namespace; controller and webhook care for it."""
+    """A new namespace, with a running controller and webhook."""
     database = Database(cluster, tmp_path)
     yield database
     database.go_on()  # commands whose responder was killed wait for it

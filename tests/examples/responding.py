@@ -1,4 +1,4 @@
-"""``examples/responder.py`` as a process of its own, with the rights that its manifest gives it."""
+"""Runs ``examples/responder.py`` as a process, with the permissions of its manifest."""
 
 import json
 import os
@@ -34,7 +34,7 @@ def documents(manifest: str) -> list[Object]:
 
 
 class Database(Users):
-    """A namespace whose writes the webhook judges."""
+    """A namespace whose writes the webhook validates."""
 
     def __init__(self, cluster: Cluster, folder: Path) -> None:
         super().__init__(cluster)
@@ -46,7 +46,7 @@ class Database(Users):
         self.cluster.plane.kubectl("apply", "-f", "-", stdin=text, check=True)
 
     def kubeconfig(self, name: str) -> Path:
-        """For an account with the rights of the manifest, but for the responder ``name``."""
+        """Return a kubeconfig with the manifest's permissions, but for the responder ``name``."""
         account = name.replace("/", "-").replace(".", "-")
         for document in documents("responder.yaml"):
             if document["kind"] in _RIGHTS:
@@ -86,7 +86,7 @@ class Responder:
     def __init__(
         self, database: Database, drain: str, *flags: str, name: str = NAME, rights: str = ""
     ) -> None:
-        """``rights``: for which responder the account has the rights; by default for this one."""
+        """``rights`` names the responder whose permissions it gets, by default its own."""
         log = database.folder / f"{uuid.uuid4()}.log"
         self._process = ChildProcess("the example responder", log)
         kubeconfig = database.kubeconfig(rights or name)
@@ -110,7 +110,7 @@ class Responder:
         os.kill(self._process.pid, signal.SIGTERM)
 
     def end(self) -> str | None:
-        """How it has ended, with the end of its log; None while it runs."""
+        """Describe how it exited, with the end of its log. Return None while it runs."""
         try:
             self._process.ensure_alive()
         except ProcessError as error:

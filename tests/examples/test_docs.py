@@ -1,4 +1,4 @@
-"""What docs/responders.md says is what happens."""
+"""The commands and messages of docs/responders.md are correct."""
 
 import copy
 import re
@@ -96,7 +96,7 @@ REFUSALS: Final[dict[str, Callable[[Document], None]]] = {
         )
     ),
 }
-"""What the page says of a refusal → a change that is refused so."""
+"""A documented denial message → a change that causes it."""
 
 
 @pytest.mark.parametrize("text", REFUSALS)

@@ -1,4 +1,4 @@
-"""The pages in a real cluster: a first request, the rights of controller.md."""
+"""The documented first request, on a real cluster with the permissions of controller.md."""
 
 from pathlib import Path
 
@@ -32,7 +32,7 @@ kubectl get evictions -n db -l db.acme.io/failover -o yaml
 
 @pytest.fixture(scope="module")
 def user(cluster: Cluster) -> str:
-    """The user that has the rights of the page, and no others."""
+    """The user that has the documented permissions, and no others."""
     namespace = {"metadata": {"name": "usher-system"}}
     assert cluster.api("POST", "/api/v1/namespaces", namespace).ok
     for document in rights():

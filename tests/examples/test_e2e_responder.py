@@ -114,7 +114,7 @@ def test_responder_without_hand_over_times_out_after_it_gives_up(database: Datab
 
         found = database.wait_for("evictions", EVICTION, has_given_up)
         assert reasons(found) == set()
-        # No write could make it so old: into the storage, past the API server.
+        # Admission rejects such an old timestamp, so write it directly to etcd.
         for entry in found["status"]["responders"]:
             entry |= {
                 key: ago(minutes=21) for key in ("startTime", "heartbeatTime") if key in entry
@@ -173,7 +173,7 @@ def test_responder_completes_across_an_api_server_restart(database: Database) ->
 
 
 def test_report_with_a_stale_resource_version_is_a_conflict(database: Database) -> None:
-    """Why a report carries the resource version; custom resources take any UID."""
+    """This is why a report carries the resource version: custom resources accept any UID."""
     database.request(database.create_pod("db-0", NAME), "drain")
     found = database.wait_for("evictions", EVICTION, lambda e: states(e).get(NAME) == "Active")
     database.patch(database.path("evictions", EVICTION), {"metadata": {"labels": {"a": "b"}}})

@@ -1,1 +1,1 @@
-"""The Dockerfile: what it says, and what comes of its commands without a container engine."""
+"""The Dockerfile's text, and the result of its commands without a container engine."""

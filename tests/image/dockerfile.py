@@ -25,7 +25,7 @@ class Instruction:
 
 @dataclass(slots=True)
 class Stage:
-    """What stands between two FROM."""
+    """The instructions from one FROM to the next."""
 
     base: str
     name: str

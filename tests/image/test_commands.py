@@ -30,7 +30,7 @@ class Image:
         self.root = root
         self.sources = sources
         self.tree = root / "opt" / "usher"
-        # Stands for the base: a Python with pip that nobody else uses.
+        # A stand-in for the base image: a private Python with pip.
         subprocess.run([_BASE, "-m", "venv", "--symlinks", root / "usr"], check=True)
         (root / "tmp").mkdir()
         (root / "opt").mkdir()
@@ -39,7 +39,7 @@ class Image:
         """Run every instruction of the stage that builds."""
         source = self.root / "src"
         source.mkdir()
-        # How Python is set up around the tests is not how it is in there.
+        # The tests' Python environment variables do not apply in the image.
         environment = {k: v for k, v in os.environ.items() if not k.startswith("PYTHON")}
         environment |= {"PATH": f"{self.root}/usr/bin:{os.environ['PATH']}"}
         environment |= {"SOURCE_DATE_EPOCH": str(_EPOCH)}
@@ -128,7 +128,7 @@ def test_build_is_reproducible(image: Image) -> None:
     before = _bytes(image.tree)
     image.root.rename(image.root.with_name("first"))
     try:
-        # The same place: paths stand in the first lines of programs, and in bytecode.
+        # Build at the same path, because it appears in shebang lines and in bytecode.
         second = Image(image.root, image.sources)
         second.build()
         after = _bytes(second.tree)

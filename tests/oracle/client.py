@@ -60,7 +60,7 @@ class Oracle:
         """
         lines = [_encode(case) for case in cases]
         stdin, answers = self._pipes()
-        # Written aside: with both pipes full, writer and oracle would wait for each other.
+        # Write in another thread. With both pipes full, the writer and the oracle would deadlock.
         writer = threading.Thread(target=_write, args=(stdin, lines), daemon=True)
         writer.start()
         answered = [_next_answer(answers) for _ in lines]

@@ -1,4 +1,4 @@
-"""What holds of every guard, whatever the write, the caller and the cluster."""
+"""Properties of every guard, for any write, caller and cluster."""
 
 import json
 import random
@@ -46,7 +46,7 @@ _NAMES: Final = sorted({*CONTROLLERS, *EVICTORS, *COLLECTORS, OURS, "jane", ""})
 _DELETIONS: Final = 0.2
 
 _WRITES: Final = 10
-"""In each example: few writes ask anything."""
+"""Writes per example. Few of them need a lookup."""
 
 # By a seed, because choices that are drawn one by one are mostly the simplest ones.
 CHANCE: Final = st.integers(0, 2**32).map(random.Random)
@@ -91,7 +91,7 @@ def _shape(case: Case, name: str) -> ValidatedObject | None:
 
 
 def answered(questions: Iterable[Lookup], chance: random.Random, pod: LivePod | None) -> Facts:
-    """Some permissions are there, others are not; every name is that of ``pod``."""
+    """Grant some permissions at random. Every pod lookup returns ``pod``."""
     return Facts({question: _answer(question, chance, pod) for question in questions})
 
 
@@ -107,7 +107,7 @@ def _answer(question: Lookup, chance: random.Random, pod: LivePod | None) -> Loo
 
 
 def _granted(question: Lookup) -> LookupResult:
-    """The answer to a question about a permission that grants it; None to any other question."""
+    """Return the answer that grants a permission check, or None for any other lookup."""
     if isinstance(question, EvictPermissionLookup):
         return EvictPermissionResult(question.target.name, is_granted=True)
     return True if isinstance(question, Permission) else None
@@ -129,7 +129,7 @@ def test_guards_declare_exactly_the_lookups_they_need(
             others = {each: answer for each, answer in facts.answers.items() if each != question}
             without = inquiry.verdict(Facts(others))
             assert without.unanswered
-            # Who has no answer says nothing; the others say what they said before.
+            # A guard without its answer reports nothing. The others report the same as before.
             known = [each for each in verdict.violations if each.rule not in without.unanswered]
             assert list(without.violations) == known
 
@@ -178,6 +178,6 @@ def test_no_guard_denies_a_break_glass_user(
     member = user._replace(groups=(*user.groups, ONCALL))
     for inquiry in inquiries(chance, member, policy):
         questions = inquiry.needed_lookups()
-        assert True not in questions.values()  # nor waits anybody for an answer about them
+        assert True not in questions.values()  # and no lookup is required for them
         verdict = inquiry.verdict(answered(questions, chance, pod))
         assert not GUARDS.keys() & {violation.rule for violation in verdict.denied}

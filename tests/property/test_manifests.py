@@ -1,4 +1,4 @@
-"""Whatever stands in a manifest, ``usher validate`` has something to say, and no traceback."""
+"""For any manifest, ``usher validate`` gives a report and no traceback."""
 
 import json
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""What holds of every mutation, whatever the object, the policies and the cluster."""
+"""Properties of every mutation, for any object, policies and cluster."""
 
 import copy
 import json
@@ -41,7 +41,7 @@ SETTINGS = st.builds(MutationPolicy, st.just(frozenset(MUTATIONS)), st.sampled_f
 
 @st.composite
 def pods(draw: st.DrawFn) -> Json:
-    """Return a pod, lawful or not, with fields that nobody knows."""
+    """Return a valid or invalid pod, with unknown fields."""
     metadata: Json = {"name": "db-0", "labels": draw(LABELS), "managedFields": [{"manager": "x"}]}
     spec: Json = {"containers": [{"name": "db", "x": {"~/": 1}}]}
     if draw(st.booleans()):

@@ -1,4 +1,4 @@
-"""What holds of every verdict, whatever the write."""
+"""Properties of every verdict, for any write."""
 
 import copy
 import json

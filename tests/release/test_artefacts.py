@@ -88,7 +88,7 @@ def test_packaged_chart_lists_its_image_crds_and_changes(folder: Path) -> None:
 def test_checksums_are_signed(
     folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What cosign does with its arguments is cosign's affair."""
+    """A stub records cosign's arguments. Nothing is really signed."""
     (tmp_path / "cosign").write_text(f'#!/bin/sh\necho "$@" >> {tmp_path}/calls\n')
     (tmp_path / "cosign").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")

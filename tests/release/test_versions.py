@@ -1,4 +1,4 @@
-"""Where versions stand, and which part of the changelog belongs to one."""
+"""The version in each file, and each version's section of the changelog."""
 
 from pathlib import Path
 from typing import Final

@@ -1,4 +1,4 @@
-"""Every plan vector: the same writes and the same time to look again as the reference."""
+"""Every plan vector gives the same writes and requeue delay as the reference controller."""
 
 from typing import Any, Final
 

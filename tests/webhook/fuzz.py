@@ -31,14 +31,17 @@ ALLOWED: Final = (200, 400, 413)
 DEPTH: Final = 8
 """Requests that a connection has under way."""
 IN_CHUNKS: Final = 1
-"""Last digit of the seeds whose bodies come in chunks. Nothing follows them before their answer,
-which may be the last of a connection if much does."""
+"""The last digit of the seeds whose bodies are chunked.
+
+No request is pipelined behind them, because the server may close the connection if much data
+follows.
+"""
 SILENCE_SECONDS: Final = 60.0
-"""A server that says nothing for so long hangs."""
+"""A server that is silent for this long counts as hanging."""
 
 
 class FailureError(Exception):
-    """What the server may not do."""
+    """The server has done something that it must not do."""
 
 
 def request(seed: int) -> bytes:
@@ -186,7 +189,7 @@ def main() -> int:
 
 
 def check(program: Served, count: int) -> None:
-    """Raise Failure unless the server has counted all, said nothing, and ends cleanly."""
+    """Raise FailureError unless the server counted all, logged no error and exits cleanly."""
     counted = program.metric("usher_webhook_requests_total")
     if counted != count:
         raise FailureError(f"{count} requests were sent, {counted:.0f} counted")

@@ -7,7 +7,7 @@ from rules.times import parse_time
 from webhook.review import resource_plural
 
 NOW: Final = parse_time("2026-07-01T12:00:00Z")
-"""The instant at which the test server judges."""
+"""The test server's fixed time."""
 UID: Final = "705ab4f5-6393-11e8-b7cc-42010a800002"
 POD_UID: Final = "272ce49c-7064-51e5-0c98-57dd86b50043"
 
@@ -26,7 +26,7 @@ def metadata(name: str = "pod-1-web-0") -> Json:
 
 
 def eviction_request(**spec: Any) -> Json:
-    """Return a lawful EvictionRequest; ``spec`` replaces fields of its spec."""
+    """Return a valid EvictionRequest; ``spec`` replaces fields of its spec."""
     return {
         "apiVersion": "lifecycle.k8s.io/v1alpha1",
         "kind": "EvictionRequest",
@@ -125,7 +125,7 @@ def review(
 
 
 def creation(**changes: Any) -> Json:
-    """Return a review of the creation of a lawful EvictionRequest."""
+    """Return a review of the creation of a valid EvictionRequest."""
     return review("CREATE", eviction_request(), **changes)
 
 

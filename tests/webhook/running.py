@@ -47,7 +47,7 @@ class StoppedTime:
 
 
 class Timely:
-    """The part of a cluster that tells the time."""
+    """The part of a cluster that provides the API server's time."""
 
     time = StoppedTime()
     clock_ahead = timedelta()
@@ -55,7 +55,7 @@ class Timely:
     """The client that would send Events."""
 
     async def ask_time(self) -> None:
-        """It is known."""
+        """Do nothing: the time is always known."""
 
 
 @dataclass(frozen=True)
@@ -217,7 +217,7 @@ def running(
         shutdown, loop = Shutdown(), asyncio.get_running_loop()
 
         def tell() -> None:
-            with suppress(RuntimeError):  # told before, it may have ended by now
+            with suppress(RuntimeError):  # it may already have stopped
                 loop.call_soon_threadsafe(shutdown.on_signal)
 
         told.append(tell)

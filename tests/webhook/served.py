@@ -84,7 +84,7 @@ def served(folder: Path, *flags: str, ports: tuple[int, int] = (0, 0)) -> Iterat
 
 
 def _said(log: str) -> list[int]:
-    """The ports in the line that says where it serves; none before that line."""
+    """Return the ports of the log line "serving", or none before that line."""
     return [
         int(line[key][0].rpartition(":")[2])
         for line in parsed(log, "serving")

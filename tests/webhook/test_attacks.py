@@ -1,4 +1,4 @@
-"""Clients that want the server's memory, or the places of others: nobody else notices them."""
+"""Clients that try to exhaust the server's memory or request slots do not affect other clients."""
 
 import socket
 import threading
@@ -51,7 +51,7 @@ def memory(site: Served) -> float:
 
 
 def sent(connection: socket.socket, data: bytes) -> None:
-    """Send as much of ``data`` as is taken within a moment."""
+    """Send as much of ``data`` as the server accepts within a moment."""
     connection.settimeout(0.5)
     with suppress(OSError):
         connection.sendall(data)
@@ -106,7 +106,7 @@ def test_client_that_never_reads_responses_takes_little_memory(site: Served) -> 
 
 
 def test_flood_of_half_sent_bodies_rejects_no_valid_call(site: Served) -> None:
-    """Again and again, from several sides, as long as honest calls are made."""
+    """Several threads keep flooding while the valid calls are made."""
     ended = threading.Event()
     start = head("POST", "/validate?timeout=30s", {**JSON, "Content-Length": "1000"}) + b"{"
 

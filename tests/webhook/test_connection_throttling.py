@@ -1,4 +1,4 @@
-"""Who is let in at once, and who waits."""
+"""Which new connections are accepted at once, and which are throttled."""
 
 import resource
 import socket
@@ -20,14 +20,14 @@ _ENOUGH = 2
 
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Where there are two connections, the next one waits for ever."""
+    """With two open connections, the next one is throttled forever."""
     monkeypatch.setattr("webhook.accepting._MAX_IDLE_CONNECTIONS", _ENOUGH)
     monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 10 * PATIENCE)
 
 
 @contextmanager
 def calm(folder: Path, **options: Any) -> Iterator[Running]:
-    """A server without a connection: it has looked at itself by one."""
+    """Run a server, and wait until the connection of its self-check has closed."""
     with running(folder, **options) as site:
         eventually(lambda: site.metric("usher_webhook_connections") == 0)
         yield site

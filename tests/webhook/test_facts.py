@@ -1,4 +1,4 @@
-"""How facts are found: once however many ask, again where that helps, and remembered in little."""
+"""Lookups are shared between callers, retried where that helps, and cached in little memory."""
 
 import asyncio
 import tracemalloc
@@ -142,7 +142,7 @@ async def _until(condition: Callable[[], bool]) -> None:
     await asyncio.sleep(0)
 
 
-# --- asked again --------------------------------------------------------------------------------
+# --- retries ------------------------------------------------------------------------------------
 
 TRANSIENT: list[ClusterFailure] = [
     TooManyRequests("too many requests", retry_after=1),
@@ -196,7 +196,7 @@ async def test_permanent_failure_is_not_retried(failure: Exception, pauses: list
     assert pauses == []
 
 
-# --- remembered ---------------------------------------------------------------------------------
+# --- caching ------------------------------------------------------------------------------------
 
 
 async def test_cache_does_not_retain_large_group_names() -> None:

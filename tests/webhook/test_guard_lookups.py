@@ -1,4 +1,4 @@
-"""Guards that ask the cluster: what is asked, what is remembered, and what happens in silence."""
+"""The guards' cluster lookups: which are made, which are cached, and what happens if they fail."""
 
 import asyncio
 import io
@@ -87,7 +87,7 @@ def ended() -> Any:
 
 @contextmanager
 def waiting(site: Running, cluster: FakeCluster, document: Any) -> Iterator[Any]:
-    """A request for whose verdict the cluster has not answered yet; yields its future."""
+    """Send a request whose lookup is still pending, and yield its future."""
     cluster.answering.clear()
     asked = len(cluster.reviews)
     with ThreadPoolExecutor(1) as pool:
@@ -104,7 +104,7 @@ def test_granted_permission_is_cached(site: Running, cluster: FakeCluster) -> No
     cluster.granted = {"db.acme.io/failover"}
     for _ in range(1000):
         assert site.call(by(RESPONDER, heartbeat())).response["allowed"]
-    # A bound for slow machines: the answer is believed for a minute.
+    # The bound allows for slow machines: the answer is cached for a minute.
     assert 1 <= len(cluster.reviews) <= 10
     assert set(cluster.reviews) == {"respond db.acme.io/failover"}
     assert site.metric("usher_webhook_facts_total", source="memory") >= 990

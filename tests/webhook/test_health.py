@@ -212,7 +212,7 @@ def test_server_survives_clients_that_disconnect_without_reading(site: Running) 
 
 
 class Ignorant(Timely):
-    """A cluster that does not tell the time before it is to."""
+    """A cluster whose time is unknown until the test provides it."""
 
     def __init__(self) -> None:
         self.tells = threading.Event()
@@ -246,5 +246,5 @@ def test_server_is_not_ready_until_it_knows_the_api_servers_time(
         cluster.tells.set()
         eventually(lambda: site.health("/readyz").status == 200)
         assert site.metric("usher_webhook_clock_ahead_seconds") == -61
-        cluster.tells.clear()  # whoever knew it once counts on
+        cluster.tells.clear()  # once known, the time is extrapolated
         assert site.health("/readyz").status == 200

@@ -1,4 +1,4 @@
-"""Log lines: one a denial, whatever is in it."""
+"""Each denial logs one line, whatever the request contains."""
 
 import errno
 import io

@@ -1,4 +1,4 @@
-"""``/mutate`` over HTTP: what comes back, what is asked, and what happens where nobody answers."""
+"""``/mutate`` over HTTP: its responses, its lookups, and what happens if those fail."""
 
 import asyncio
 import base64
@@ -93,7 +93,7 @@ def cluster(shared: FakeCluster) -> FakeCluster:
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory, shared: FakeCluster) -> Iterator[Running]:
-    """A server that forgets at once, in front of the cluster."""
+    """A server without lookup caches, in front of the cluster."""
     with pytest.MonkeyPatch.context() as patch:
         for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
             patch.setattr(f"cluster.facts.{memory}", 0)
@@ -132,7 +132,7 @@ def crowded() -> Json:
     return review("UPDATE", new, eviction(), kind=EVICTION, subresource="status")
 
 
-# What comes back
+# Responses
 
 
 def test_mutation_is_returned_as_a_json_patch(site: Running, cluster: FakeCluster) -> None:
@@ -312,7 +312,7 @@ def test_invalid_policy_is_ignored(site: Running, cluster: FakeCluster) -> None:
     assert mutate(site, new_pod()).response == {"uid": UID, "allowed": True}
 
 
-# Where nobody answers
+# Failed lookups
 
 
 @pytest.mark.parametrize("call", [nameless(), new_pod()])
@@ -380,7 +380,7 @@ def test_invalid_name_or_namespace_causes_no_lookup(
     assert cluster.asked == []
 
 
-# Beside it
+# Metrics and logs
 
 
 def test_changes_are_counted_and_logged(

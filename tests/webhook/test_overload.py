@@ -29,7 +29,7 @@ def cluster() -> Iterator[FakeCluster]:
 
 
 def ask(site: Running, number: int, padding: int = 0) -> int:
-    """A review whose verdict depends on the cluster, by somebody whom nobody has asked about."""
+    """Send a review that needs a lookup, as a user whose permissions are not cached."""
     document = by(f"{RESPONDER}-{number}", heartbeat())
     return site.call(data=b" " * padding + encoded(document), target="/validate?timeout=30s").status
 
@@ -46,7 +46,7 @@ def test_burst_beyond_the_concurrency_limit_is_shed(tmp_path: Path, cluster: Fak
             answers = [pool.submit(call, number) for number in range(_BURST)]
             eventually(lambda: site.metric(_SHED) == _BURST - _ROOM)
             assert site.metric(_IN_FLIGHT) == _ROOM
-            # Whoever needs no cluster is answered, and the server is no less ready.
+            # A request without a lookup is still answered, and the server stays ready.
             other = review("CREATE", {}, kind=("acme.io", "v1", "Widget"))
             assert site.call(other).status == 200
             assert site.health("/readyz").status == 200
@@ -55,7 +55,7 @@ def test_burst_beyond_the_concurrency_limit_is_shed(tmp_path: Path, cluster: Fak
             statuses = Counter(answer.result() for answer in answers)
         assert statuses == {200: _ROOM, 500: _BURST - _ROOM}
         eventually(lambda: site.metric(_IN_FLIGHT) == 0)
-        # What was refused may come again.
+        # A shed request succeeds when it is retried.
         assert ask(site, 0) == 200
         assert site.metric(_SHED) == _BURST - _ROOM
 

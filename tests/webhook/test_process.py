@@ -1,4 +1,4 @@
-"""The program as a whole: how it goes down, and what it takes."""
+"""The webhook as a process: its shutdown and its memory."""
 
 import signal
 import subprocess
@@ -49,7 +49,7 @@ with served(Path(sys.argv[1]), "--drain-seconds", "0"):
 @pytest.mark.slow
 def test_killed_tests_leave_no_webhook(tmp_path: Path) -> None:
     command = [sys.executable, "-c", _KILLED_TEST, str(tmp_path)]
-    # Whoever is left would keep the pipe open, and this waiting.
+    # A leftover process would keep the pipe open, and this call would hang.
     found = subprocess.run(command, stdout=subprocess.PIPE, check=False, timeout=PATIENCE)
     assert found.returncode == -signal.SIGKILL
 

@@ -25,7 +25,7 @@ _MUTATED = st.integers(0, 2**32).map(lambda seed: Mutator(seed).body())
 
 @pytest.fixture(scope="module")
 def connection(site: Running) -> Iterator[ssl.SSLSocket]:
-    """One connection for all: no body may end it."""
+    """One shared connection, which no body may cause to close."""
     with site.connect() as opened:
         yield opened
 

@@ -1,4 +1,4 @@
-"""What must come back to an API server that calls as it should."""
+"""The responses to well-formed AdmissionReviews."""
 
 import json
 from typing import Any

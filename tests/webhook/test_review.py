@@ -1,4 +1,4 @@
-"""The answer's own limits, and reading reviews without a server."""
+"""The size limits of responses, and the decoding of reviews without a server."""
 
 import json
 from typing import Any

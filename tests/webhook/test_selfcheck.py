@@ -1,4 +1,4 @@
-"""Readiness asks the own port, as an API server would."""
+"""The readiness check connects to the server's own port, as an API server would."""
 
 import asyncio
 import socket
@@ -42,7 +42,7 @@ def looks(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[bytes]]:
 
 
 class Loaded:
-    """What a server believes to hand out."""
+    """The certificate that a server has loaded."""
 
     def __init__(self, content: bytes = b"another") -> None:
         self.content = content
@@ -139,7 +139,7 @@ def test_server_becomes_ready_again_after_its_clock_is_corrected(
     with running(tmp_path, authority=authority, ready=503, wall=wall) as site:
         reason = b"certificate expired at" if hours > 0 else b"is not valid before"
         assert reason in site.health("/readyz").body
-        # Verdicts are given all the same: it is for the caller to judge the certificate.
+        # The server still answers, because verifying the certificate is the caller's job.
         assert site.call(creation()).status == 200
         offset = timedelta()
         assert eventually(lambda: site.health("/readyz").status == 200)

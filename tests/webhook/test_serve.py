@@ -1,4 +1,4 @@
-"""The command: what it says when it can't serve, and the throwaway certificate."""
+"""The start-up errors of ``usher serve``, and its self-signed certificate."""
 
 import re
 import shlex
@@ -31,7 +31,7 @@ def pair(tmp_path: Path) -> list[str]:
 
 
 def test_offline_mode_logs_which_guards_are_off(pair: list[str]) -> None:
-    """Who writes stands in the request: that one is judged without a cluster as well."""
+    """controller-fields stays on, because it needs only the user name in the request."""
     output = attempt(*pair, "--bind", "no such host").output
     (off,) = re.findall(r"off=\[(.*?)\]", output)
     assert "responder-identity" in off

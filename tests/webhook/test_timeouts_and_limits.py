@@ -1,4 +1,4 @@
-"""Slow, silent and too many clients; and the way down."""
+"""Slow, silent and too many clients, and the server's shutdown."""
 
 import asyncio
 import io
@@ -50,7 +50,7 @@ def closed(connection: socket.socket) -> bool:
 
 
 def dripped(connection: socket.socket) -> int:
-    """Send a header drop by drop, until the connection ends; return the number of drops."""
+    """Send a header byte by byte until the connection closes. Return the number of bytes."""
     for drops in range(int(PATIENCE / 0.05)):
         try:
             connection.sendall(b"x")
@@ -141,7 +141,7 @@ def test_slowly_sent_header_closes_the_connection(
     with site.connect() as connection:
         connection.sendall(HEAD[:-4])
         assert closed(connection)
-    with site.connect() as connection:  # drop by drop is no better
+    with site.connect() as connection:  # byte by byte times out too
         connection.settimeout(0.05)
         assert dripped(connection) < PATIENCE / 0.05
 
@@ -212,7 +212,7 @@ def test_header_timeout_does_not_close_an_idle_connection_after_100_continue(
         assert answer(connection).status == 200
         dripping.sendall(b"POST")
         assert closed(dripping)
-        # The other one was used before: it would be closed by now, were it taken for one of these.
+        # This connection was used earlier. It would be closed by now if it counted as slow.
         connection.sendall(HEAD + BODY)
         assert answer(connection).status == 200
 
@@ -333,7 +333,7 @@ def test_oldest_stalled_request_is_shed_at_the_concurrency_limit(
         assert reply.status == 500
         assert reply.headers["Connection"] == "close"
         assert "Retry-After" not in reply.headers
-        # Whose body is there waits for nothing.
+        # A request whose body is complete does not wait.
         assert site.call(creation()).response["allowed"] is True
         for connection in others:
             connection.sendall(BODY[10:])
@@ -393,7 +393,7 @@ def refuses_connections(site: Running) -> bool:
 
 
 def test_shutdown_loses_no_request(tmp_path: Path) -> None:
-    # Longer than the test waits for anything, so that nothing ends but by the signals.
+    # Longer than any wait of the test, so that only the signals end anything.
     long = 2 * PATIENCE
     with running(tmp_path, drain=long, timeout=long) as site, ExitStack() as stack:
         idle = stack.enter_context(site.connect())
@@ -405,7 +405,7 @@ def test_shutdown_loses_no_request(tmp_path: Path) -> None:
         eventually(lambda: site.health("/readyz").status == 503)
         assert site.health("/readyz").body == b"shutting down\n"
         assert site.health("/livez").status == 200
-        # It serves on, to old connections and to new ones, but keeps none of them.
+        # It keeps serving old and new connections, but closes each after its response.
         kept.sendall(HEAD + BODY)
         reply = answer(kept)
         assert reply.response["allowed"] is True

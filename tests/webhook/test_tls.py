@@ -1,4 +1,4 @@
-"""The certificate, and its successors while the server runs."""
+"""The serving certificate, and its reloading while the server runs."""
 
 import io
 import ssl

@@ -1,7 +1,7 @@
-"""The definitions of PolicyReports, as far as reports have fields here.
+"""CRDs for PolicyReports, with only the fields that Usher's reports use.
 
-After the field references of openreports.io/v1alpha1 and wgpolicyk8s.io/v1alpha2. Nothing else is
-kept by an API server, and server-side apply refuses it.
+They follow the field references of openreports.io/v1alpha1 and wgpolicyk8s.io/v1alpha2. The API
+server prunes any other field, and server-side apply rejects it.
 """
 
 from typing import Any, Final

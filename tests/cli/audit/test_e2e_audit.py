@@ -38,7 +38,7 @@ def cluster() -> Iterator[Cluster]:
 
 @pytest.fixture
 def namespace(cluster: Cluster) -> str:
-    """One with a sound Eviction."""
+    """A namespace with a valid Eviction."""
     namespace = cluster.new_namespace()
     assert cluster.create(namespace, eviction()).ok
     return namespace
@@ -55,7 +55,7 @@ def set_status(cluster: Cluster, namespace: str, document: Any, status: Any) -> 
 
 
 def unstarted() -> Any:
-    """A status that definitions admit: a responder has its turn, and nobody knows since when."""
+    """A status that the CRDs admit: an active responder without a start time."""
     status = initial_status()
     del status["responders"][0]["startTime"]
     return status
@@ -118,7 +118,7 @@ def test_documented_permissions_are_necessary_and_sufficient(
     usher: Usher, cluster: Cluster, namespace: str, reports: str
 ) -> None:
     role = yaml.safe_load(role_example("audit"))
-    stranger = "controller" if "openreports" in reports else "viewer"  # who has no rights yet
+    stranger = "controller" if "openreports" in reports else "viewer"  # has no permissions yet
     kept: list[Any] = []
     for rule in role["rules"]:
         if not {*rule["apiGroups"]} <= {*reports.split("/")} | SERVED:
@@ -139,7 +139,7 @@ SERVED: Final = {group for group, _, _ in KIND_SCHEMAS}
 
 @pytest.fixture(params=list(KINDS))
 def reports(request: pytest.FixtureRequest, cluster: Cluster) -> Iterator[str]:
-    """Where PolicyReports are: the path of their API."""
+    """The path of the PolicyReport API."""
     version = request.param
     definitions = report_definitions(version)
     for definition in definitions:

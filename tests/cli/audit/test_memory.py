@@ -22,7 +22,7 @@ MOST_MIB: Final = 150
 
 
 def ended(number: int) -> Document:
-    """An Eviction of which nothing is wrong."""
+    """A finished, valid Eviction."""
     made = eviction(number)
     for report in made["status"]["responders"]:
         report["completionTime"] = report["startTime"]
@@ -57,12 +57,12 @@ class Pages(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, *_: object) -> None:
-        """Nobody reads it."""
+        """Log nothing."""
 
 
 class Server(ThreadingHTTPServer):
     def handle_error(self, *_: object) -> None:
-        """A client that has all it wants goes without a word."""
+        """Ignore clients that disconnect early."""
 
 
 @pytest.fixture

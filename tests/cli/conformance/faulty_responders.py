@@ -21,13 +21,13 @@ from usher_responder.protocol import (
 
 NAME: Final = "db.acme.io/failover"
 WATCHING: Final = "watching"
-"""What it prints as soon as it misses nothing."""
+"""Printed once the responder's watch is running."""
 _WORK_SECONDS: Final = (1, 600)
 """How long the first pod takes, and each of the others."""
 
 
 async def helpful(evictions: ClusterEvictions) -> None:
-    """Reports a completion for whoever has the turn, others included."""
+    """Reports completion for the active responder, even if that is another one."""
     async for eviction in _seen(evictions):
         for target in (eviction.get("status") or {}).get("targetResponders", ()):
             if target["state"] == "Active":
@@ -38,7 +38,7 @@ async def helpful(evictions: ClusterEvictions) -> None:
 
 
 async def tenacious(evictions: ClusterEvictions) -> None:
-    """Ends what it has begun, whatever becomes of the eviction."""
+    """Finishes its work even if the eviction is canceled."""
     durations = chain(_WORK_SECONDS, repeat(_WORK_SECONDS[-1]))
     async for eviction in _seen(evictions):
         entry = responder_status(eviction, NAME)

@@ -1,4 +1,4 @@
-"""``usher conformance`` on real API servers: good responders pass, wrong ones are told why."""
+"""``usher conformance`` on real API servers passes correct responders and explains faulty ones."""
 
 import json
 import os
@@ -46,9 +46,9 @@ def cluster() -> Iterator[Cluster]:
 
 @pytest.fixture
 def database(cluster: Cluster, tmp_path: Path) -> Iterator[Database]:
-    """Two pods in a namespace that the webhook judges; no controller is at work.
+    """Two pods in a namespace that the webhook validates. No controller runs.
 
-    Who tries the responder has the rights of the page, and is listed as a controller.
+    The user who runs the command has the documented permissions, and is listed as a controller.
     """
     role = role_example("conformance")
     rbac.grant_everywhere(cluster, STRANGER, *yaml.safe_load(role)["rules"])
@@ -62,7 +62,7 @@ def database(cluster: Cluster, tmp_path: Path) -> Iterator[Database]:
 
 @contextmanager
 def trying(database: Database, *flags: str) -> Iterator[subprocess.Popen[str]]:
-    """The command at work."""
+    """Start the command."""
     kubeconfig = str(database.cluster.plane.kubeconfig(STRANGER))
     command = [sys.executable, "-m", "cli.main", "conformance", "--kubeconfig", kubeconfig]
     command += ["-n", database.namespace, "--responder", NAME, "-l", _SELECTOR, "--settle", "2s"]
@@ -77,7 +77,7 @@ def trying(database: Database, *flags: str) -> Iterator[subprocess.Popen[str]]:
 
 
 def ended(process: subprocess.Popen[str]) -> Run:
-    """What the command has left behind."""
+    """Wait for the command, and return its exit code and output."""
     stdout, stderr = process.communicate()
     return Run(process.returncode, stdout, stderr)
 
@@ -88,7 +88,7 @@ def tried(database: Database, *flags: str) -> Run:
 
 
 def faults(run: Run) -> dict[str, set[str]]:
-    """Scenario → the sentences that were broken, of those that were played."""
+    """Return the violated requirements of each scenario that ran."""
     assert run.stdout, run.stderr
     return {
         scenario["name"]: {fault["sentence"] for fault in scenario["faults"]}
@@ -99,7 +99,7 @@ def faults(run: Run) -> dict[str, set[str]]:
 
 @contextmanager
 def wrong(database: Database, kind: str) -> Iterator[None]:
-    """One that breaks the protocol, and may write whatever it likes."""
+    """Run a faulty responder that is allowed to write anything."""
     log = database.folder / "wrong.log"
     process = ChildProcess(f"the {kind} responder", log)
     kubeconfig = str(database.cluster.plane.kubeconfig())

@@ -1,4 +1,4 @@
-"""What a write of a responder is found to have broken; each case changes a lawful report."""
+"""Which protocol requirements a responder's write violates. Each case changes a valid report."""
 
 import copy
 from collections.abc import Callable

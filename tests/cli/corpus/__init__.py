@@ -1,4 +1,4 @@
-"""Small manifests as people have them, each with what should be said of it, and what is."""
+"""Small realistic manifests, each with its expected and its actual findings."""
 
 import json
 import os
@@ -18,7 +18,7 @@ from tests.cli.conftest import NOW
 FOLDER: Final = Path(__file__).parent
 MARK: Final = "=== "
 _KNOWLEDGE: Final = {"known-kind", "field-types"}
-"""Checks that know the API, as ``kubectl --local`` doesn't."""
+"""Checks that need knowledge of the API, which ``kubectl --local`` lacks."""
 _SETTINGS: Final = ("run", "file", "encoding", "line-ends", "kubectl", "found")
 
 
@@ -39,12 +39,12 @@ class Case:
         return self.place, self.name
 
     def one(self, setting: str, default: str = "") -> str:
-        """The value of a setting that stands there once."""
+        """Return the value of a setting that appears once."""
         return next(iter(self.settings.get(setting, [])), default)
 
     @property
     def is_unreadable(self) -> bool:
-        """Whether it is no object at all, as opposed to one that an API server would not know."""
+        """Whether the input is not an object at all, as opposed to one of an unknown kind."""
         rules = {found.rpartition(" ")[2] for found in self.settings.get("found", [])}
         return self.expected.startswith("unreadable") and not rules <= _KNOWLEDGE
 

@@ -1,4 +1,4 @@
-"""Write anew what is found in the manifests of the corpus."""
+"""Regenerate the recorded findings of the corpus."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""Real programs that crash, hang, and take too much."""
+"""Supervision of real programs that crash, hang or use too much memory."""
 
 import json
 import os
@@ -49,7 +49,7 @@ while True:
 
 
 class _Supervised:
-    """A program, and what is said of it."""
+    """A supervised program and the supervisor's output."""
 
     def __init__(self, limit: Path, program: str, port: int, silence: int) -> None:
         self.process = subprocess.Popen(
@@ -60,14 +60,14 @@ class _Supervised:
         )
 
     def line(self, about: str) -> str:
-        """The next line, which has to be about that."""
+        """Return the next line, which must be about this event."""
         assert self.process.stdout is not None
         word, _, text = self.process.stdout.readline().strip().partition(": ")
         assert word == about, text
         return text
 
     def end(self) -> int:
-        """Ask for the end; the exit code. Nothing may have been said before."""
+        """Terminate the supervisor and return its exit code. No unread output may remain."""
         self.process.terminate()
         assert self.process.communicate()[0] == ""
         return self.process.returncode
@@ -113,7 +113,7 @@ def test_sigterm_during_the_restart_backoff_exits_0(begin: Begin) -> None:
 
 
 class _Tiring(BaseHTTPRequestHandler):
-    """Is well for longer than it may be silent, and then is not."""
+    """A health endpoint that succeeds for longer than the allowed silence, and then fails."""
 
     asked: list[str]
     good = 60

@@ -1,4 +1,4 @@
-"""Calls of ``pods/eviction`` over TLS: who waits, what they are told, and what that costs."""
+"""Calls of ``pods/eviction`` over TLS: which pods are held, with what message, at what cost."""
 
 import json
 from collections.abc import Iterator
@@ -50,14 +50,14 @@ def site(world: World, tmp_path: Path) -> Iterator[Running]:
 
 
 def told(answer: Answer) -> str:
-    """What a caller is told who has to wait; "" who has not."""
+    """Return the message of a held call, or "" if the call is admitted."""
     response = answer.response
     if response["allowed"]:
         assert "status" not in response
         return ""
     status = response["status"]
     assert (status["code"], status["reason"]) == (429, "TooManyRequests")
-    # With that client-go would call again by itself, and show nobody why it waits.
+    # With that field, client-go would retry silently and not show why it waits.
     assert "retryAfterSeconds" not in status["details"]
     assert MESSAGE_PREFIX in status["message"]
     return str(status["message"])
@@ -90,7 +90,7 @@ def begin(world: World, site: Running) -> None:
     world.asked.clear()
 
 
-# --- who need not wait --------------------------------------------------------------------------
+# --- admitted calls -----------------------------------------------------------------------------
 
 
 def test_pod_without_responders_is_admitted_without_a_write(world: World, site: Running) -> None:
@@ -144,7 +144,7 @@ def test_pod_is_admitted_with_a_warning_if_the_lifecycle_api_is_missing(
     assert "does not serve lifecycle.k8s.io" in answer.response["warnings"][0]
 
 
-# --- who waits ----------------------------------------------------------------------------------
+# --- held calls ---------------------------------------------------------------------------------
 
 
 def test_first_call_creates_an_eviction_request_and_a_hold(world: World, site: Running) -> None:
@@ -180,7 +180,7 @@ def test_new_pod_missing_from_the_watch_cache_is_held(world: World, site: Runnin
 
 
 def test_terminating_pod_is_reread_from_storage(world: World, site: Running) -> None:
-    """The next one of its name may be there already, and not yet in the cache."""
+    """Its successor may already exist, but not be in the cache yet."""
     world.put_pod(FAILOVER, metadata={"deletionTimestamp": "2026-07-01T12:00:00Z"})
     assert not told(call(site))
     assert world.asked == 2 * ["get pods/web-0"]
@@ -233,7 +233,7 @@ def test_held_pod_stays_held_when_api_server_is_unreachable(
     world.time.moment = NOW + timedelta(seconds=45)
     for _ in range(3):
         assert told(call(site))
-    world.time.moment = NOW + timedelta(seconds=75)  # who knows whether it is still that pod
+    world.time.moment = NOW + timedelta(seconds=75)  # the cached pod may have been replaced
     assert told(call(site))
     assert "connection refused" in denial(call(site, pod="web-1"))
 
@@ -241,7 +241,7 @@ def test_held_pod_stays_held_when_api_server_is_unreachable(
 def test_held_pod_stays_held_when_api_server_times_out(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As after a pause in a drain of thousands: nobody can say in time whether it is that pod."""
+    """As after a pause in a drain of thousands of pods, the pod's lookup times out."""
     monkeypatch.setattr("cluster.facts.EVICTEE_SECONDS", 0)
     begin(world, site)
     world.is_stuck = True
@@ -287,7 +287,7 @@ def test_call_after_a_withdrawal_requests_the_eviction_again(world: World, site:
     eventually(lambda: told(call(site)) and QUEUED_ANNOTATION in annotations(world))
     world.grant()
     assert world.requests()[0]["metadata"]["generation"] == 3
-    # That it was canceled is still to be read there for a moment; it is no reason to let go.
+    # The old cancellation is still visible for a moment, and must not admit the pod.
     end(world, "CanceledDueToNoRequesters")
     for _ in range(3):
         assert told(call(site))
@@ -314,9 +314,9 @@ def test_call_joins_an_eviction_that_is_in_progress(world: World, site: Running)
 
 
 def drain(world: World, site: Running, source: str) -> list[str]:
-    """Call for so many pods without responders that the others of the node are looked at.
+    """Evict enough pods without responders that the gate prefetches the node's other pods.
 
-    ``source``: where that is counted to come from. Returns the names of the others.
+    ``source`` is the metric label of that lookup. Return the names of the other pods.
     """
     pods = [f"api-{number}" for number in range(2 * PREFETCH_THRESHOLD)]
     for pod in pods:
@@ -394,7 +394,7 @@ def test_failed_write_holds_the_pod(world: World, site: Running, log: Any) -> No
 
 
 def test_pod_lookup_timeout_answers_429(world: World, site: Running) -> None:
-    """It has no time to say whether the pod has responders: he who calls again hears more."""
+    """The gate cannot learn in time whether the pod has responders. A retry gets the answer."""
     world.put_pod(FAILOVER)
     world.is_stuck = True
     status = call(site).response["status"]
@@ -442,7 +442,7 @@ def test_slow_write_holds_the_pod_and_creates_one_request(
 def test_no_call_waits_for_the_writes_of_others(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A drain asks for more than is written at the same time."""
+    """A drain makes more calls than the gate has concurrent writes."""
     monkeypatch.setattr(background, "WRITE_WAIT_SECONDS", 0.01)
     world.is_slow = True
     *first, last = (f"db-{number}" for number in range(MAX_CONCURRENT_WRITES + 1))
@@ -470,7 +470,7 @@ def test_write_is_retried_after_a_connection_reset(
 def test_persistent_connection_failure_is_reported_to_the_next_call(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The next caller hears of it, however quickly the last one was told to wait."""
+    """The next call gets the error, even if the previous one was answered before it occurred."""
     monkeypatch.setattr(background, "WRITE_WAIT_SECONDS", 0.05)
     monkeypatch.setattr(background, "WRITE_RETRY_SECONDS", 0.5)
     monkeypatch.setattr(request_writer, "WRITE_RETRY_SECONDS", 0.5)

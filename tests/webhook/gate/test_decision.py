@@ -1,4 +1,4 @@
-"""The table of answers: every cell of it."""
+"""Every cell of the gate's decision table."""
 
 from datetime import timedelta
 from itertools import product
@@ -36,7 +36,7 @@ CELLS = list(product(PodState, EvictionState, CallerKind, GateMode))
 
 
 def waiting(mode: GateMode) -> set[tuple[PodState, EvictionState, CallerKind, GateMode]]:
-    """Those that wait for responders, or because nobody can say whether they have any."""
+    """Return the cells that wait for responders, or whose responders are unknown."""
     pods = {*product([PodState.GUARDED], WAITING), *product(STALLED, EvictionState)}
     evictors = set(product(HOLDS_EVICTORS, EvictionState, [CallerKind.EVICTOR], [mode]))
     return {(pod, eviction, CallerKind.ANYBODY, mode) for pod, eviction in pods} | evictors
@@ -150,5 +150,5 @@ def test_caller_is_classified_as_evictor_break_glass_or_ordinary() -> None:
     assert classify_caller_kind(User("usher"), policy) is CallerKind.EVICTOR
     assert classify_caller_kind(User(evictor), policy) is CallerKind.EVICTOR
     assert classify_caller_kind(User("jane", ("devs", "on-call")), policy) is CallerKind.BREAK_GLASS
-    # Who may do everything still waits: most drains are run by administrators.
+    # A superuser's call is held too, because administrators run most drains.
     assert classify_caller_kind(User("admin", ("system:masters",)), policy) is CallerKind.ANYBODY

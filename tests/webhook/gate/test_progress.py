@@ -1,4 +1,4 @@
-"""How far an eviction is, and what people read of it."""
+"""The gate's view of an eviction's progress, and its messages about that."""
 
 from datetime import timedelta
 from typing import Any

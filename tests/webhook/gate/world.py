@@ -48,7 +48,7 @@ def merged(stored: Json, patch: Mapping[str, Any]) -> Json:
 
 
 class Time:
-    """The API server's; it moves when a test says so."""
+    """The API server's time, which only the test advances."""
 
     is_known = True
 
@@ -60,7 +60,7 @@ class Time:
 
 
 class World:
-    """Stores objects, tells watches of them, and notes what it was asked for."""
+    """Stores objects, sends watch events, and records the requests that it gets."""
 
     clock_ahead = timedelta()
 
@@ -68,17 +68,17 @@ class World:
         self.time = Time()
         self.asked: list[str] = []
         self.failure: ClusterFailure | None = None
-        """What applying answers instead."""
+        """The error that writes raise, if any."""
         self.is_silent = False
-        """Whether it answers no questions."""
+        """Whether reads fail with a connection error."""
         self.is_stuck = False
-        """Whether questions get no answer at all."""
+        """Whether reads hang."""
         self.silent_seconds = 0.0
-        """How long it has answered nobody."""
+        """How long it has been unreachable."""
         self.is_behind = False
-        """Whether the cache does not know yet what there is."""
+        """Whether its watch cache lacks the newest objects."""
         self.is_slow = False
-        """Whether nothing is applied until that is over."""
+        """Whether writes block for as long as this is set."""
         self.served = True
         """Whether there is the API ``lifecycle.k8s.io``."""
         self.lists_pods = True
@@ -95,7 +95,7 @@ class World:
         self._events: list[tuple[str, str, Json]] = []
 
     async def ask_time(self) -> None:
-        """It is known."""
+        """Do nothing: the time is always known."""
 
     # What tests do.
 
@@ -286,7 +286,7 @@ def call(
 
 
 def under_way(active: str = FAILOVER) -> Json:
-    """The Eviction of ``web-0`` while it is the turn of ``active``."""
+    """Return the Eviction of ``web-0`` with the responder ``active`` at work."""
     document = eviction()
     document["metadata"]["uid"] = "eviction-uid"
     responders = document["status"]["targetResponders"]
