@@ -1,1 +1,1 @@
-"""Drains of nodes behind the gate: real API servers, real kubectl, the programs as they are run."""
+"""Node drains behind the gate, with real API servers, real kubectl and Usher's real processes."""

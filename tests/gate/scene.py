@@ -24,7 +24,7 @@ from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
 
 FIRST, SECOND = RESPONDERS
-"""Whose turn comes first, and whose second."""
+"""The responders, in the order of their turns."""
 NO_VALUES: Final[Values] = {}
 CONFIGURATIONS: Final = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 GATE_REQUEST: Final = "gate-{uid}"
@@ -92,11 +92,11 @@ class Node(Users):
                     self.report(name, responder, completionTime=present())
 
     def gate_request(self, pod: Object) -> Object | None:
-        """What the gate has asked for, for ``pod``."""
+        """Return the gate's EvictionRequest for ``pod``."""
         return self.get("evictionrequests", GATE_REQUEST.format(uid=pod["metadata"]["uid"]))
 
     def let_calls_age(self, pod: Object) -> None:
-        """Have it be long ago that anybody called for ``pod``."""
+        """Backdate the last eviction call for ``pod``."""
         annotations = {CALL_TIME_ANNOTATION: ago(hours=1)}
         path = self.path("evictionrequests", GATE_REQUEST.format(uid=pod["metadata"]["uid"]))
         self.patch(path, {"metadata": {"annotations": annotations}})
@@ -160,7 +160,7 @@ def _succeeded(event: Object) -> bool:
 
 
 class Webhook:
-    """``usher serve`` at one address, from which it may be away for a while."""
+    """``usher serve`` at a fixed address, where it can be stopped for a while."""
 
     def __init__(self, cluster: Cluster, identity: str = CONTROLLER) -> None:
         """Start it as ``identity``, by default in the name of the chart's account."""
@@ -196,7 +196,7 @@ class Webhook:
 
     @contextmanager
     def away(self) -> Iterator[None]:
-        """Nobody listens."""
+        """Stop the webhook during the block."""
         self.usher.stop()
         try:
             yield
@@ -212,7 +212,7 @@ def gated(
 ) -> Iterator[tuple[Cluster, Webhook]]:
     """A cluster with Kubernetes' own controllers, and the webhook as the chart registers it.
 
-    ``values`` of the chart decide about rights; with ``workloads`` it runs Deployments, too.
+    The chart's ``values`` decide the permissions. With ``workloads``, it also runs Deployments.
     """
     try:
         with running_cluster(mode, audit=True, workloads=workloads) as cluster:
@@ -239,7 +239,7 @@ def _wait_for_gate(cluster: Cluster) -> None:
 
 @contextmanager
 def controlled(cluster: Cluster, folder: Path, *flags: str) -> Iterator[Program]:
-    """A controller that leads, with the chart's rights and Lease, and hands that over at last."""
+    """Run a leading controller with the chart's permissions and Lease. Release that at the end."""
     lease = ("--lease-namespace", NAMESPACE)
     with running(cluster, folder, *lease, *flags, identity=CONTROLLER) as program:
         program.wait_for_lead()
@@ -275,5 +275,5 @@ def controller(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> It
 
 @pytest.fixture
 def node(cluster: Cluster, controller: Program) -> Node:
-    """A new node, and a controller that cares for its pods."""
+    """A new node, with a running controller."""
     return Node(cluster)

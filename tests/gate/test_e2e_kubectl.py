@@ -22,7 +22,7 @@ pytestmark = pytest.mark.e2e
 def test_pods_are_evicted_after_their_responders_finish(node: Node, tmp_path: Path) -> None:
     node.fill(plain=20, guarded=10)
     drain = KubectlDrain(node, tmp_path)
-    # Whoever drains can read whom the node waits for.
+    # The user who drains can read which responder the node waits for.
     eventually(partial(drain.count, f"waiting for responder {FIRST} (1 of 2)"), "it is named")
     eventually(lambda: len(node.list("pods")) == 10, "those without responders wait for nobody")
     drain.wait_with(node.respond)

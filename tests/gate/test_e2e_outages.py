@@ -1,4 +1,4 @@
-"""Drains while a part of Usher is away, and drains that are given up."""
+"""Drains while a part of Usher is down, and drains that are abandoned."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.e2e
 
 @pytest.fixture
 def node(cluster: Cluster) -> Node:
-    """A new node; nobody cares for its pods yet."""
+    """A new node, without a running controller."""
     return Node(cluster)
 
 
@@ -28,7 +28,7 @@ def test_drain_is_not_held_while_the_webhook_is_down(
         text = KubectlDrain(node, tmp_path).wait()
     assert "will retry" not in text
     assert node.list("pods") == node.list("evictionrequests") == []
-    with pytest.raises(AssertionError):  # else nobody would notice in the other tests
+    with pytest.raises(AssertionError):  # proves that this check can fail
         node.check_order()
 
 
@@ -39,7 +39,7 @@ def test_pods_with_responders_wait_while_the_controller_is_down(node: Node, tmp_
     with controlled(node.cluster, tmp_path / "first"):
         for pod in ("db-0", "db-1"):
             node.wait_for_turn(pod)
-    # Somebody completes a turn meanwhile: it counts.
+    # A turn that is completed meanwhile still counts.
     node.report("pod-1-db-0", FIRST, completionTime=present())
     seen = drain.count("(1 of 2)")
     eventually(lambda: drain.count("(1 of 2)") >= seen + 2, "both go on waiting")

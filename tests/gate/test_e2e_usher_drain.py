@@ -16,14 +16,14 @@ pytestmark = pytest.mark.e2e
 
 
 def _draining(node: Node, *flags: str) -> Terminal:
-    """``usher drain`` as somebody sees it who sits before it."""
+    """Run ``usher drain`` in a terminal."""
     kubeconfig = str(node.cluster.plane.kubeconfig())
     command = [sys.executable, "-m", "cli.main", "drain", node.name, "--force", *flags]
     return Terminal([*command, "--kubeconfig", kubeconfig], columns=140, rows=40)
 
 
 def _finish(node: Node, terminal: Terminal) -> None:
-    """Let responders respond until the drain has ended well."""
+    """Let the responders work until the drain has succeeded."""
 
     def responded() -> bool:
         node.respond()
@@ -46,7 +46,7 @@ def test_pods_are_evicted_after_their_responders_finish(node: Node) -> None:
 def test_usher_drain_and_kubectl_drain_share_one_eviction_per_pod(
     node: Node, tmp_path: Path
 ) -> None:
-    """Nobody has to respond twice."""
+    """No responder has to work twice for a pod."""
     node.fill(plain=0, guarded=3)
     kubectl = KubectlDrain(node, tmp_path)
     with _draining(node) as terminal:
@@ -59,7 +59,7 @@ def test_usher_drain_and_kubectl_drain_share_one_eviction_per_pod(
 
 
 def test_eviction_continues_when_one_of_two_drains_gives_up(node: Node, tmp_path: Path) -> None:
-    """What the other one has asked for stands, and responders don't notice."""
+    """The other drain's request remains, and the responders are not interrupted."""
     pod = node.create_pod("db-0", FIRST, SECOND, node=node.name)
     kubectl = KubectlDrain(node, tmp_path)
     with _draining(node) as terminal:
@@ -78,7 +78,7 @@ def _intent(request: Object | None) -> str:
 
 
 def test_after_the_deadline_pods_are_evicted(node: Node) -> None:
-    """The gate asks anew for what it has not asked for, learns that time is up, and lets go."""
+    """The gate creates its own request, finds that the deadline has passed, and admits the call."""
     node.create_pod("db-0", FIRST, SECOND, node=node.name)
     with _draining(node, "--deadline=3s", "--then-evict") as terminal:
         assert terminal.end() == 0, terminal.text

@@ -1,6 +1,6 @@
-"""What drains nodes: the real kubectl, and small drivers after what other tools document.
+"""Drain tools: the real kubectl, and small imitations of other tools' documented behavior.
 
-The drivers don't sleep: between two rounds the tools do so, and nothing here depends on how long.
+The real tools sleep between rounds. The imitations do not, because no test depends on it.
 """
 
 import os
@@ -46,7 +46,7 @@ class KubectlDrain:
                 start_new_session=True,
                 preexec_fn=ending_with_parent(),  # noqa: PLW1509 - one system call, no lock
             )
-        # A test that fails leaves it at work, and the next one would be told so.
+        # A failed test would leave it running, and the next test would get the warning.
         weakref.finalize(self, _end, self._process)
 
     def _program(self, node: Node) -> list[str]:
@@ -65,12 +65,12 @@ class KubectlDrain:
         return self._process.poll() is not None
 
     def wait(self) -> str:
-        """Return what it has printed, once it has ended well."""
+        """Wait for it to succeed, and return its output."""
         assert self._process.wait(PATIENCE) == 0, self.text
         return self.text
 
     def wait_with(self, work: Callable[[], None]) -> None:
-        """The same; ``work`` is done meanwhile, again and again."""
+        """Like :meth:`wait`, but call ``work`` repeatedly meanwhile."""
 
         def worked() -> bool:
             work()
@@ -80,7 +80,7 @@ class KubectlDrain:
         self.wait()
 
     def kill(self) -> None:
-        """Somebody gives it up."""
+        """Abandon the drain."""
         _end(self._process)
 
 
