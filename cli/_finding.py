@@ -1,7 +1,8 @@
 """A problem or note of ``usher check``. CONTRIBUTING.md says how to add one."""
 
 from collections.abc import Callable, Iterable
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
@@ -46,3 +47,16 @@ class Finding:
     """Reads the finished forecast. Without it, the report lists the results of ``look``."""
     is_abridged: bool = False
     """Whether only wide output has all of its messages, because a healthy cluster has many."""
+
+
+class Findings(list[Finding]):
+    """Those of one module, in report order. A decorated finder's docstring becomes the ``doc``."""
+
+    def problem(self, name: str, *, is_abridged: bool = False) -> Callable[[Finder], None]:
+        return partial(self._add, Finding(name, "", is_abridged=is_abridged))
+
+    def note(self, name: str, *, is_abridged: bool = False) -> Callable[[Finder], None]:
+        return partial(self._add, Finding(name, "", is_note=True, is_abridged=is_abridged))
+
+    def _add(self, finding: Finding, find: Finder) -> None:
+        self.append(replace(finding, doc=find.__doc__ or "", find=find))

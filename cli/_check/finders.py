@@ -1,11 +1,10 @@
 """Find the occurrences of a finding in the forecast."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 
 from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, stays_on_node, subject_of
-from cli._check.reading.state import ClusterState
-from cli._finding import Finder, Finding, Occurrence
+from cli._finding import Finding, Occurrence
 from cli.preflight.results import PreflightFinding
 
 
@@ -36,28 +35,3 @@ def _missing_flag(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:
         is_checked = not pod.has_ended and (finding.ends_look or not stays_on_node(pod))
         if is_checked and (found := finding.look(pod, forecast.state.context)):
             yield Occurrence(subject_of(pod), found.text, found.remedy)
-
-
-def cluster_where(
-    condition: Callable[[ClusterState], object], subject: str, message: str, remedy: str
-) -> Finder:
-    """Return a finder that reports ``subject`` once, if the cluster meets ``condition``."""
-
-    def find(forecast: Forecast) -> Iterator[Occurrence]:
-        if condition(forecast.state):
-            yield Occurrence(subject, message, remedy)
-
-    return find
-
-
-def pods_where(
-    condition: Callable[[PodForecast, ClusterState], object], message: str, remedy: str
-) -> Finder:
-    """Return a finder that reports the workload of each gated pod that meets ``condition``."""
-
-    def find(forecast: Forecast) -> Iterator[Occurrence]:
-        for each in forecast.gated:
-            if condition(each, forecast.state):
-                yield Occurrence(each.subject, message, remedy)
-
-    return find

@@ -5,7 +5,7 @@ from typing import Final
 
 from cli._check.forecast import Forecast
 from cli._check.pods import subject_of
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli.preflight._objects import ObjectWithSpec
 from cli.preflight._waits import decide_pod_hold, hold_of, selecting_policies
 from rules._hold.autoscaler import (
@@ -14,6 +14,8 @@ from rules._hold.autoscaler import (
     SCALE_DOWN_DISABLED,
     scale_down_remedy,
 )
+
+FINDINGS: Final = Findings()
 
 
 def _unmanaged_nodes(forecast: Forecast) -> list[ObjectWithSpec]:
@@ -26,7 +28,9 @@ def _unmanaged_nodes(forecast: Forecast) -> list[ObjectWithSpec]:
     return [node for node in state.nodes if not selection or node.metadata.name in selection]
 
 
+@FINDINGS.problem("leftover-annotation")
 def _leftover_annotations(forecast: Forecast) -> Iterator[Occurrence]:
+    """A node keeps Usher's annotation, so cluster-autoscaler skips it."""
     for node in _unmanaged_nodes(forecast):
         if OWNER_ANNOTATION in node.metadata.annotations:
             yield Occurrence(
@@ -36,7 +40,9 @@ def _leftover_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
+@FINDINGS.problem("leftover-taint")
 def _leftover_taints(forecast: Forecast) -> Iterator[Occurrence]:
+    """A node keeps Usher's taint, so the scheduler avoids it."""
     for node in _unmanaged_nodes(forecast):
         if any(taint["key"] == PAUSE_TAINT_KEY for taint in node.spec.get("taints", ())):
             yield Occurrence(
@@ -46,7 +52,9 @@ def _leftover_taints(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
+@FINDINGS.note("autoscaler-delayed")
 def _delays(forecast: Forecast) -> Iterator[Occurrence]:
+    """cluster-autoscaler spends its attempts on held pods."""
     if forecast.state.leadership is None:
         return
     context = forecast.state.context
@@ -64,23 +72,3 @@ def _delays(forecast: Forecast) -> Iterator[Occurrence]:
                 "the node's other pods and delays the removal of other nodes",
                 remedy,
             )
-
-
-FINDINGS: Final = (
-    Finding(
-        "leftover-annotation",
-        "A node keeps Usher's annotation, so cluster-autoscaler skips it.",
-        find=_leftover_annotations,
-    ),
-    Finding(
-        "leftover-taint",
-        "A node keeps Usher's taint, so the scheduler avoids it.",
-        find=_leftover_taints,
-    ),
-    Finding(
-        "autoscaler-delayed",
-        "cluster-autoscaler spends its attempts on held pods.",
-        find=_delays,
-        is_note=True,
-    ),
-)

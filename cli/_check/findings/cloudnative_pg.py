@@ -11,14 +11,18 @@ from msgspec import structs
 
 from cli._check.forecast import Forecast
 from cli._check.pods import subject_of
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli.preflight._operators import CNPG_ROLE
 from cli.preflight._waits import predict_wait
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 
+FINDINGS: Final = Findings()
 
+
+@FINDINGS.note("unheld-primary")
 def _unheld_primaries(forecast: Forecast) -> Iterator[Occurrence]:
+    """No policy holds a CloudNativePG primary during its switchover."""
     context = forecast.state.context
     if context.has_hidden_policies:
         return
@@ -44,13 +48,3 @@ def _is_held(primary: DrainedPod, context: PreflightContext) -> bool:
     labels = primary.metadata.labels | {CNPG_ROLE: "unhealthy"}
     switching = structs.replace(primary, metadata=structs.replace(primary.metadata, labels=labels))
     return predict_wait(switching, context).holds_now
-
-
-FINDINGS: Final = (
-    Finding(
-        "unheld-primary",
-        "No policy holds a CloudNativePG primary during its switchover.",
-        find=_unheld_primaries,
-        is_note=True,
-    ),
-)

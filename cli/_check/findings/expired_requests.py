@@ -5,14 +5,18 @@ from datetime import datetime
 from typing import Final
 
 from cli._check.forecast import Forecast
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from controller.eviction.planning._expired_requests import has_missed_deadline
 from controller.node_health.planning.plan import request_name
 from rules.api import EvictionRequest
 from rules.request_metadata import allows_default_evictor, deadline_of
 
+FINDINGS: Final = Findings()
 
+
+@FINDINGS.note("expired-request")
 def _expired_requests(forecast: Forecast) -> Iterator[Occurrence]:
+    """Kubernetes' own controller would evict the pod of a failed request."""
     state = forecast.state
     running = {pod.metadata.uid for pod in forecast.pods if pod.is_active}
     for request in state.requests:
@@ -36,13 +40,3 @@ def _is_expired(request: EvictionRequest, now: datetime) -> bool:
     """The gate holds the upstream evictor for a request that does not allow the default evictor."""
     is_overdue = has_missed_deadline(request) or (deadline_of(request) or now) < now
     return is_overdue and allows_default_evictor(request)
-
-
-FINDINGS: Final = (
-    Finding(
-        "expired-request",
-        "Kubernetes' own controller would evict the pod of a failed request.",
-        find=_expired_requests,
-        is_note=True,
-    ),
-)

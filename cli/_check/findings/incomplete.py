@@ -8,7 +8,7 @@ from cli._check.pods import stays_on_node, subject_of
 from cli._check.scheduling.replacements import Shortage
 from cli._check.strandings import has_default_scheduler
 from cli._check.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cluster._registration.probe import Probe
 
 _REPORT: Final = "This report"
@@ -31,6 +31,7 @@ _TOPICS: Final = {
     "resourcequotas": "whether a quota admits a second pod or a hold",
 }
 """The main thing that depends on each resource."""
+FINDINGS: Final = Findings()
 
 
 def _without(permissions: Iterable[str]) -> Iterator[Occurrence]:
@@ -40,6 +41,12 @@ def _without(permissions: Iterable[str]) -> Iterator[Occurrence]:
         if topic := next(topics, ""):
             message += f", so it cannot judge {topic}"
         yield Occurrence(_REPORT, message, _ASK)
+
+
+@FINDINGS.problem("missing-permission")
+def _missing_permissions(forecast: Forecast) -> Iterator[Occurrence]:
+    """The report is incomplete."""
+    return _without(forecast.state.missing_permissions)
 
 
 def _unchecked_room(forecast: Forecast) -> Iterator[Occurrence]:
@@ -60,7 +67,9 @@ def _needs_new_node(shortage: Shortage) -> bool:
     return is_replaced and not (shortage.need.is_pinned or shortage.predecessor)
 
 
+@FINDINGS.note("not-checked")
 def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
+    """One check is skipped, for example for an older Usher or another scheduler."""
     state = forecast.state
     yield from _without(state.unchecked)
     yield from _unchecked_room(forecast)
@@ -93,18 +102,3 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
                 "its own replacements",
                 "if it runs on these nodes, make sure that it does not cover its own pods",
             )
-
-
-FINDINGS: Final = (
-    Finding(
-        "missing-permission",
-        "The report is incomplete.",
-        find=lambda forecast: _without(forecast.state.missing_permissions),
-    ),
-    Finding(
-        "not-checked",
-        "One check is skipped, for example for an older Usher or another scheduler.",
-        find=_skipped_checks,
-        is_note=True,
-    ),
-)

@@ -4,10 +4,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from cli._check.finders import cluster_where
 from cli._check.forecast import Forecast
 from cli._check.reading.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli._missing_api import MISSING_API
 from cli.preflight._upstream import TURN_OFF
 from cli.preflight.reasons import _paused
@@ -28,6 +27,7 @@ _PROBE_FAILURES: Final = {
         "run 'kubectl drain --dry-run=server' to see which webhook or policy rejects it",
     ),
 }
+FINDINGS: Final = Findings()
 
 
 def describe_installation(state: ClusterState) -> dict[str, str]:
@@ -55,7 +55,16 @@ def _describe_controller(state: ClusterState) -> str:
     return f"{leader}; paused" if leadership.pause else leader
 
 
+@FINDINGS.problem("api-not-served")
+def _missing_api(forecast: Forecast) -> Iterator[Occurrence]:
+    """The cluster lacks the API that responders use, so no responder starts."""
+    if not forecast.state.is_api_served:
+        yield Occurrence("The cluster", MISSING_API, "set crds.enabled=true")
+
+
+@FINDINGS.problem(_BROKEN_REGISTRATION)
 def _broken_registration(forecast: Forecast) -> Iterator[Occurrence]:
+    """One of Usher's webhook configurations is missing, or does not lead to Usher."""
     for key, fault in forecast.state.registration_faults.items():
         yield Occurrence(str(key), fault.message, fault.remedy)
 
@@ -67,18 +76,32 @@ def _gate_failure(state: ClusterState, message: str, remedy: str) -> Occurrence:
     return Occurrence(_GATE, message, remedy)
 
 
+@FINDINGS.problem("gate-not-registered")
 def _unregistered_gate(forecast: Forecast) -> Iterator[Occurrence]:
+    """Evictions skip the gate."""
     if not forecast.state.is_registered(GATE_WEBHOOKS):
         message = "is not registered, so kubectl drain ignores all policies and responders"
         yield _gate_failure(forecast.state, message, "apply the chart with gate=hold")
 
 
+@FINDINGS.problem("gate-not-answering")
 def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
+    """Evictions skip the gate, or fail."""
     if failure := _PROBE_FAILURES.get(forecast.state.gate.probe):
         yield _gate_failure(forecast.state, *failure)
 
 
+@FINDINGS.problem("gate-not-holding")
+def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
+    """The gate admits every eviction."""
+    if (mode := forecast.state.gate.mode) != "hold":
+        message = f"is in mode {mode}, so it does not hold kubectl drain"
+        yield Occurrence(_GATE, message, "set the chart values gate=hold and audit=false")
+
+
+@FINDINGS.problem("gate-wrong-secret")
 def _wrong_secret(forecast: Forecast) -> Iterator[Occurrence]:
+    """The gate is called without its secret, so it starts no responder."""
     state = forecast.state
     if not state.gate.has_wrong_secret:
         return
@@ -89,10 +112,33 @@ def _wrong_secret(forecast: Forecast) -> Iterator[Occurrence]:
     yield _gate_failure(state, message, WRONG_SECRET.remedy)
 
 
-def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
-    if (mode := forecast.state.gate.mode) != "hold":
-        message = f"is in mode {mode}, so it does not hold kubectl drain"
-        yield Occurrence(_GATE, message, "set the chart values gate=hold and audit=false")
+@FINDINGS.note("gate-without-secret")
+def _missing_secret(forecast: Forecast) -> Iterator[Occurrence]:
+    """Any client that reaches the gate can start responders."""
+    gate = forecast.state.gate
+    if gate.mode == "hold" and gate.authentication == "unset":
+        message = "has no secret, so any client that reaches it can start responders"
+        yield Occurrence(_GATE, message, "set the chart value registration.gate.secret")
+
+
+@FINDINGS.note("standing-down")
+def _standing_down(forecast: Forecast) -> Iterator[Occurrence]:
+    """Kubernetes' own controller handles Evictions, without Usher's extensions."""
+    if (leadership := forecast.state.leadership) and leadership.stood_down:
+        yield Occurrence(
+            _CONTROLLER,
+            "stands down for Kubernetes' own controller, so deadlines and TTLs do not apply, a "
+            "pause stops no responder, and the evictor ignores slots",
+            TURN_OFF,
+        )
+
+
+@FINDINGS.problem("no-leader")
+def _missing_leader(forecast: Forecast) -> Iterator[Occurrence]:
+    """No replica of the controller is the leader, so no responder starts."""
+    if (leadership := forecast.state.leadership) and not leadership.leader:
+        remedy = "check that it is running, or name its Lease with --lease"
+        yield Occurrence(_CONTROLLER, "has no leader, so no responder starts", remedy)
 
 
 def _pause(forecast: Forecast) -> Iterator[Occurrence]:
@@ -103,62 +149,4 @@ def _pause(forecast: Forecast) -> Iterator[Occurrence]:
         yield Occurrence(_CONTROLLER, message, "run 'usher resume'")
 
 
-FINDINGS: Final = (
-    Finding(
-        "api-not-served",
-        "The cluster lacks the API that responders use, so no responder starts.",
-        find=cluster_where(
-            lambda state: not state.is_api_served,
-            "The cluster",
-            MISSING_API,
-            "set crds.enabled=true",
-        ),
-    ),
-    Finding(
-        _BROKEN_REGISTRATION,
-        "One of Usher's webhook configurations is missing, or does not lead to Usher.",
-        find=_broken_registration,
-    ),
-    Finding("gate-not-registered", "Evictions skip the gate.", find=_unregistered_gate),
-    Finding("gate-not-answering", "Evictions skip the gate, or fail.", find=_failed_probe),
-    Finding("gate-not-holding", "The gate admits every eviction.", find=_other_mode),
-    Finding(
-        "gate-wrong-secret",
-        "The gate is called without its secret, so it starts no responder.",
-        find=_wrong_secret,
-    ),
-    Finding(
-        "gate-without-secret",
-        "Any client that reaches the gate can start responders.",
-        find=cluster_where(
-            lambda state: state.gate.mode == "hold" and state.gate.authentication == "unset",
-            _GATE,
-            "has no secret, so any client that reaches it can start responders",
-            "set the chart value registration.gate.secret",
-        ),
-        is_note=True,
-    ),
-    Finding(
-        "standing-down",
-        "Kubernetes' own controller handles Evictions, without Usher's extensions.",
-        find=cluster_where(
-            lambda state: state.leadership and state.leadership.stood_down,
-            _CONTROLLER,
-            "stands down for Kubernetes' own controller, so deadlines and TTLs do not apply, a "
-            "pause stops no responder, and the evictor ignores slots",
-            TURN_OFF,
-        ),
-        is_note=True,
-    ),
-    Finding(
-        "no-leader",
-        "No replica of the controller is the leader, so no responder starts.",
-        find=cluster_where(
-            lambda state: state.leadership and not state.leadership.leader,
-            _CONTROLLER,
-            "has no leader, so no responder starts",
-            "check that it is running, or name its Lease with --lease",
-        ),
-    ),
-    replace(_paused.REASON, find=_pause),
-)
+FINDINGS.append(replace(_paused.REASON, find=_pause))

@@ -7,8 +7,10 @@ from typing import Final
 from cli._check.forecast import Forecast
 from cli._check.nodes import QueueTime, queue_times
 from cli._check.platform_drains import node_drains
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from rules.times import format_duration
+
+FINDINGS: Final = Findings()
 
 
 def _queues(forecast: Forecast) -> Iterator[tuple[str, QueueTime, timedelta]]:
@@ -46,7 +48,9 @@ def _excess_of_groups(
             yield f"Node/{name}", message
 
 
+@FINDINGS.problem("over-limit")
 def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
+    """A node's waits and grace periods exceed --limit."""
     for node, queue, limit in _queues(forecast):
         if (total := _waits_and_grace(queue)) <= limit:
             continue
@@ -70,7 +74,9 @@ def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
         )
 
 
+@FINDINGS.note("responder-timeout")
 def _long_turns(forecast: Forecast) -> Iterator[Occurrence]:
+    """A node exceeds --limit only if a responder is slow or silent."""
     for node, queue, limit in _queues(forecast):
         if _waits_and_grace(queue) <= limit < _holds_and_grace(queue):
             yield Occurrence(
@@ -87,14 +93,3 @@ def _long_turns(forecast: Forecast) -> Iterator[Occurrence]:
                 f"{message}, but only if responders are slow or silent",
                 "time one pod with 'usher evict'",
             )
-
-
-FINDINGS: Final = (
-    Finding("over-limit", "A node's waits and grace periods exceed --limit.", find=_long_waits),
-    Finding(
-        "responder-timeout",
-        "A node exceeds --limit only if a responder is slow or silent.",
-        find=_long_turns,
-        is_note=True,
-    ),
-)

@@ -7,7 +7,7 @@ from cli._check.forecast import Forecast
 from cli._check.platforms import KARPENTER, find_skips
 from cli._check.pods import PodForecast
 from cli._check.reading.state import ClusterState
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli.preflight._objects import ObjectWithSpec
 
 _SPOT_LABELS: Final = {
@@ -22,6 +22,7 @@ _EXPENDABLE_CUTOFF: Final = -10
 """The default of cluster-autoscaler's ``--expendable-pods-priority-cutoff``."""
 WITHOUT_USHER: Final = "app.kubernetes.io/part-of!=usher"
 """A pod selector for all pods but those of the chart."""
+FINDINGS: Final = Findings()
 
 
 def _protected_pods(forecast: Forecast) -> Iterator[tuple[PodForecast, ObjectWithSpec]]:
@@ -32,7 +33,9 @@ def _protected_pods(forecast: Forecast) -> Iterator[tuple[PodForecast, ObjectWit
             yield each, nodes.get(each.pod.spec.node_name, ObjectWithSpec())
 
 
+@FINDINGS.note("spot-node")
 def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
+    """The node of a protected pod can be reclaimed while the pod is held."""
     for each, node in _protected_pods(forecast):
         if any(node.metadata.labels.get(key) == value for key, value in _SPOT_LABELS.items()):
             yield Occurrence(
@@ -42,8 +45,9 @@ def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
+@FINDINGS.note("never-evicted")
 def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
-    """Report the pods for which a platform or node autoscaler would not call ``pods/eviction``."""
+    """A platform or node autoscaler makes no eviction call for a pod."""
     for each in forecast.evictions:
         is_protected = bool(each.result.total_timeout)
         platforms = forecast.platforms.get(each.pod.spec.node_name, ())
@@ -63,7 +67,9 @@ def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
+@FINDINGS.note("only-node")
 def _on_only_node(forecast: Forecast) -> Iterator[Occurrence]:
+    """A drain of the only node would evict Usher before the pods that it holds."""
     if len(forecast.state.nodes) == 1 and _has_leader_pod(forecast.state):
         for each, _ in _protected_pods(forecast):
             yield Occurrence(
@@ -80,25 +86,3 @@ def _has_leader_pod(state: ClusterState) -> bool:
         return False
     leader = state.own_namespace, state.leadership.leader.partition("_")[0]
     return any(pod.key == leader for pod in state.pods)
-
-
-FINDINGS: Final = (
-    Finding(
-        "spot-node",
-        "The node of a protected pod can be reclaimed while the pod is held.",
-        find=_on_spot_nodes,
-        is_note=True,
-    ),
-    Finding(
-        "never-evicted",
-        "A platform or node autoscaler makes no eviction call for a pod.",
-        find=_never_evicted,
-        is_note=True,
-    ),
-    Finding(
-        "only-node",
-        "A drain of the only node would evict Usher before the pods that it holds.",
-        find=_on_only_node,
-        is_note=True,
-    ),
-)

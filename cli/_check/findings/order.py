@@ -5,14 +5,13 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import Final
 
-from cli._check.finders import cluster_where
 from cli._check.forecast import Forecast
 from cli._check.hold_storage import APPLY_CRDS
 from cli._check.platform_drains import NodeDrain, node_drains
 from cli._check.pods import PodForecast, is_kept_by_pdb
 from cli._check.replicas import node_bound_workloads
 from cli._check.report.model import Outcome
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli.preflight._availability import keeps_available, predict_protection
 from cli.preflight._order import GOES_LAST, describe_last_place, is_held_for_itself
 from cluster.key import Key
@@ -20,16 +19,20 @@ from rules._disruption.availability import Protection
 from rules.times import format_duration
 
 _HELD_FIRST: Final = "cordon the node, and run 'usher evict' for the held pods before you drain it"
+FINDINGS: Final = Findings()
 
 
-def _last_places(forecast: Forecast) -> Iterator[Occurrence]:
-    last = (each for each in forecast.evictions if each.result.wait.after)
-    for each in sorted(last, key=lambda each: each.wait, reverse=True):
-        message = describe_last_place(each.result.wait)
-        yield Occurrence(each.subject, message, "none is needed; the wait keeps the outage short")
+@FINDINGS.problem("outdated-crd")
+def _outdated_crd(forecast: Forecast) -> Iterator[Occurrence]:
+    """The EvictionHold CRD lacks a field that keepAvailable needs."""
+    if forecast.state.hold_storage.is_outdated:
+        message = "is out of date, so a pod that must go down does not go last"
+        yield Occurrence("The CRD evictionholds.usher.dev", message, APPLY_CRDS)
 
 
+@FINDINGS.note("kept-down")
 def _kept_down(forecast: Forecast) -> Iterator[Occurrence]:
+    """A workload that fits only one node stays down while Usher holds another pod there."""
     bound = node_bound_workloads(forecast.replicas, forecast.strandings)
     keys = {pod.key for workload in bound for pod in forecast.replicas[workload]}
     if forecast.selection:  # all others wait for a new node, and not for the end of the drain
@@ -42,6 +45,15 @@ def _kept_down(forecast: Forecast) -> Iterator[Occurrence]:
             for pods in workloads.values():
                 if not (is_kept_by_pdb(pods) or any(e.outcome is Outcome.BLOCKED for e in pods)):
                     yield from _describe_outage(pods[0], drain, position, forecast)
+
+
+@FINDINGS.note(GOES_LAST, is_abridged=True)
+def _last_places(forecast: Forecast) -> Iterator[Occurrence]:
+    """A pod that keepAvailable cannot save waits for the other held pods of its node."""
+    last = (each for each in forecast.evictions if each.result.wait.after)
+    for each in sorted(last, key=lambda each: each.wait, reverse=True):
+        message = describe_last_place(each.result.wait)
+        yield Occurrence(each.subject, message, "none is needed; the wait keeps the outage short")
 
 
 def _describe_outage(
@@ -93,30 +105,3 @@ def _why_not_last(own: PodForecast, forecast: Forecast) -> tuple[str, str]:
         (state.hold_storage.is_outdated, "the EvictionHold CRD is out of date", APPLY_CRDS),
     )
     return next(((cause, remedy) for applies, cause, remedy in causes if applies), ("", ""))
-
-
-FINDINGS: Final = (
-    Finding(
-        "outdated-crd",
-        "The EvictionHold CRD lacks a field that keepAvailable needs.",
-        find=cluster_where(
-            lambda state: state.hold_storage.is_outdated,
-            "The CRD evictionholds.usher.dev",
-            "is out of date, so a pod that must go down does not go last",
-            APPLY_CRDS,
-        ),
-    ),
-    Finding(
-        "kept-down",
-        "A workload that fits only one node stays down while Usher holds another pod there.",
-        find=_kept_down,
-        is_note=True,
-    ),
-    Finding(
-        GOES_LAST,
-        "A pod that keepAvailable cannot save waits for the other held pods of its node.",
-        find=_last_places,
-        is_note=True,
-        is_abridged=True,
-    ),
-)

@@ -8,7 +8,7 @@ from cli._check.forecast import Forecast
 from cli._check.nodes import QueueTime, queue_times
 from cli._check.platform_drains import node_drains
 from cli._check.platforms import Platform
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli.preflight._availability import keeps_available
 from rules._hold.limits import longest_wait
 from rules.times import format_duration
@@ -17,6 +17,7 @@ _MINUTE: Final = timedelta(minutes=1)
 _MARGIN: Final = _MINUTE
 """For the platform's first call, and for its retry after the hold."""
 _DRAIN_FIRST: Final = "drain the nodes with 'usher drain' before the upgrade"
+FINDINGS: Final = Findings()
 
 
 class _HeldQueue(NamedTuple):
@@ -58,7 +59,9 @@ def _held_queues(forecast: Forecast) -> Iterator[_HeldQueue]:
             yield from (_HeldQueue(each, platform, platform.limit) for each in queue_times(held))
 
 
+@FINDINGS.note("platform-limit")
 def _long_holds(forecast: Forecast) -> Iterator[Occurrence]:
+    """A hold can outlast the time for which the node's platform waits by default."""
     if forecast.limit is not None:  # it replaces the default
         return
     queues = list(_held_queues(forecast))
@@ -94,13 +97,3 @@ def _shorter_hold(queue: _HeldQueue, wait_limit: timedelta) -> str:
         f"lower wait.atMost to {value} and set controller.waitLimit={value}, which shortens the "
         "holds of every drain. If you have raised the platform's limit, pass it as --limit"
     )
-
-
-FINDINGS: Final = (
-    Finding(
-        "platform-limit",
-        "A hold can outlast the time for which the node's platform waits by default.",
-        find=_long_holds,
-        is_note=True,
-    ),
-)

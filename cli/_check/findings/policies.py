@@ -6,7 +6,7 @@ from typing import Final
 
 from cli._check.forecast import Forecast
 from cli._check.warnings import policy_name
-from cli._finding import Finding, Occurrence
+from cli._finding import Finding, Findings, Occurrence
 from rules._hold.conditions import policy_waits
 from rules._warnings.policy_status import validation_errors
 
@@ -23,6 +23,7 @@ _WARNINGS: Final = {
     "invalid-label": "The value of the label usher.dev/surge selects nothing.",
 }
 """The reasons in rules/_warnings/policies.py that are problems, with their meanings."""
+FINDINGS: Final = Findings()
 
 
 def _warnings(name: str, forecast: Forecast) -> Iterator[Occurrence]:
@@ -32,12 +33,9 @@ def _warnings(name: str, forecast: Forecast) -> Iterator[Occurrence]:
         yield Occurrence(each.subject, f"({each.warning.field}) {consequence}", remedy)
 
 
-def _unprotected_single_replicas(forecast: Forecast) -> Iterator[Occurrence]:
-    for name in ("surge-off", "upstream-controller"):
-        yield from _warnings(name, forecast)
-
-
+@FINDINGS.problem("invalid-policy")
 def _invalid_policies(forecast: Forecast) -> Iterator[Occurrence]:
+    """An invalid policy was stored while the webhook was unavailable."""
     for policy in forecast.state.context.policies or ():
         if not (error := next(validation_errors(policy), None)):
             continue
@@ -49,17 +47,13 @@ def _invalid_policies(forecast: Forecast) -> Iterator[Occurrence]:
         yield Occurrence(policy_name(policy), message, "correct that field")
 
 
-FINDINGS: Final = (
-    Finding(
-        "invalid-policy",
-        "An invalid policy was stored while the webhook was unavailable.",
-        find=_invalid_policies,
-    ),
-    *(Finding(name, meaning, find=partial(_warnings, name)) for name, meaning in _WARNINGS.items()),
-    Finding(
-        "single-replicas-unprotected",
-        "A policy has keepAvailable, but surge cannot start replacements for it.",
-        find=_unprotected_single_replicas,
-        is_note=True,
-    ),
+FINDINGS.extend(
+    Finding(name, doc, find=partial(_warnings, name)) for name, doc in _WARNINGS.items()
 )
+
+
+@FINDINGS.note("single-replicas-unprotected")
+def _unprotected_single_replicas(forecast: Forecast) -> Iterator[Occurrence]:
+    """A policy has keepAvailable, but surge cannot start replacements for it."""
+    for name in ("surge-off", "upstream-controller"):
+        yield from _warnings(name, forecast)

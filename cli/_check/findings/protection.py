@@ -3,12 +3,11 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cli._check.finders import pods_where
 from cli._check.forecast import Forecast
 from cli._check.pods import PodForecast, has_finding
 from cli._check.reading.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._check.warnings import policy_name
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from rules._disruption.availability import SURGE_LABEL
 from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._warnings.policy_status import validation_errors
@@ -20,9 +19,12 @@ _VALUES: Final = {
     SAFE_TO_EVICT: ("true", "'false' or 'on-completion'"),
 }
 """For each annotation, the value that asks for no protection, and those that ask for it."""
+FINDINGS: Final = Findings()
 
 
+@FINDINGS.problem("excluded-namespace")
 def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
+    """Usher's webhooks skip the namespace."""
     state = forecast.state
     for each in forecast.evictions:
         # A cluster policy may select every namespace, and never mean to hold system pods.
@@ -59,7 +61,9 @@ def _unapplied_policies(
             yield policy, missing
 
 
+@FINDINGS.problem("missing-responders")
 def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
+    """Pods are older than a policy's responders."""
     for each in (each for each in forecast.evictions if _gets_responders(each, forecast.state)):
         for policy, missing in _unapplied_policies(each, forecast.state):
             pod, names = each.pod, ", ".join(missing)
@@ -75,7 +79,9 @@ def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(each.subject, message, remedy)
 
 
+@FINDINGS.problem("ignored-annotation")
 def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
+    """No policy honors a pod's do-not-disrupt or safe-to-evict annotation."""
     context = forecast.state.context
     if context.has_hidden_policies:
         return
@@ -92,7 +98,9 @@ def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
+@FINDINGS.problem("invalid-annotation")
 def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
+    """The value of a do-not-disrupt or safe-to-evict annotation protects nothing."""
     now = forecast.state.context.now
     for each in forecast.gated:
         for key, (harmless, valid) in _VALUES.items():
@@ -100,6 +108,15 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             if value.lower() != harmless and not any(holding_annotations({key: value}, None, now)):
                 message = f"is annotated {key}={value}, a value that protects nothing"
                 yield Occurrence(each.subject, message, f"set it to {valid}")
+
+
+@FINDINGS.problem("surge-off")
+def _disabled_surge(forecast: Forecast) -> Iterator[Occurrence]:
+    """Pods ask for surge, which is disabled."""
+    remedy = "set Usher's chart values surge.enabled=true and registration.pods.policies=true"
+    for each in forecast.gated:
+        if _lacks_surge(each, forecast.state):
+            yield Occurrence(each.subject, "asks for surge, which is off", remedy)
 
 
 def _lacks_surge(each: PodForecast, state: ClusterState) -> bool:
@@ -114,6 +131,18 @@ def _lacks_surge(each: PodForecast, state: ClusterState) -> bool:
     return has_label and not (is_registered or each.has_surge or SURGE_RESPONDER in pod.responders)
 
 
+@FINDINGS.note("not-fail-closed")
+def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
+    """failClosed does not protect the pods while Usher is down."""  # noqa: D403 - a chart value
+    for each in forecast.gated:
+        if _escapes_fail_closed(each, forecast.state):
+            yield Occurrence(
+                each.subject,
+                "is not covered by failClosed, so it is evicted while Usher is down",
+                "set the chart value registration.gate.failurePolicy=Fail",
+            )
+
+
 def _escapes_fail_closed(each: PodForecast, state: ClusterState) -> bool:
     pod = each.pod
     if not (pod.responders or each.declared.wait.limit):
@@ -126,52 +155,10 @@ def _escapes_fail_closed(each: PodForecast, state: ClusterState) -> bool:
     return not (is_selected and state.is_called_for((closed.name,), pod.metadata.namespace))
 
 
+@FINDINGS.problem("hold-not-stored")
 def _unstored_holds(forecast: Forecast) -> Iterator[Occurrence]:
+    """Usher cannot store EvictionHolds, so the limit of a wait never runs."""
     for each in forecast.evictions:
         if fault := each.storage_fault:
             message = f"would be held without a limit, because {fault.cause}"
             yield Occurrence(each.subject, message, fault.remedy)
-
-
-FINDINGS: Final = (
-    Finding(
-        "excluded-namespace", "Usher's webhooks skip the namespace.", find=_in_excluded_namespaces
-    ),
-    Finding(
-        "missing-responders", "Pods are older than a policy's responders.", find=_missing_responders
-    ),
-    Finding(
-        "ignored-annotation",
-        "No policy honors a pod's do-not-disrupt or safe-to-evict annotation.",
-        find=_ignored_annotations,
-    ),
-    Finding(
-        "invalid-annotation",
-        "The value of a do-not-disrupt or safe-to-evict annotation protects nothing.",
-        find=_invalid_annotations,
-    ),
-    Finding(
-        "surge-off",
-        "Pods ask for surge, which is disabled.",
-        find=pods_where(
-            _lacks_surge,
-            "asks for surge, which is off",
-            "set Usher's chart values surge.enabled=true and registration.pods.policies=true",
-        ),
-    ),
-    Finding(
-        "not-fail-closed",
-        "failClosed does not protect the pods while Usher is down.",
-        find=pods_where(
-            _escapes_fail_closed,
-            "is not covered by failClosed, so it is evicted while Usher is down",
-            "set the chart value registration.gate.failurePolicy=Fail",
-        ),
-        is_note=True,
-    ),
-    Finding(
-        "hold-not-stored",
-        "Usher cannot store EvictionHolds, so the limit of a wait never runs.",
-        find=_unstored_holds,
-    ),
-)

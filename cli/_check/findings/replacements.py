@@ -8,14 +8,18 @@ from cli._check.pods import subject_of
 from cli._check.scheduling.needs import NodeNeed
 from cli._check.scheduling.replacements import Shortage
 from cli._check.scheduling.switchovers import StuckSwitchover
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli.preflight._closed_pdbs import why_unscheduled
 from cli.preflight._operators import Operator, known_operator
 from cli.preflight._spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY
 
+FINDINGS: Final = Findings()
 
+
+@FINDINGS.problem("unschedulable-replacement")
 def _awaited(forecast: Forecast) -> Iterator[Occurrence]:
-    """Report replacements that a PDB waits for. Loosening the PDB could cost a quorum."""
+    """A PDB would wait for a replacement or a standby that fits no node."""
+    # No remedy loosens the PDB, because that could cost a quorum.
     for each in (each for each in forecast.evictions if each.is_stranded):
         shortage = forecast.strandings[each.pod.key].awaited
         if shortage.predecessor or shortage.missing:
@@ -54,7 +58,24 @@ def _pending(forecast: Forecast) -> Iterator[tuple[str, Shortage]]:
             yield subject_of(pod), stranding.shortage
 
 
+@FINDINGS.problem("replacement-not-created")
+def _not_created(forecast: Forecast) -> Iterator[Occurrence]:
+    """A StatefulSet waits for an unready pod before it recreates an evicted one."""
+    for pod in forecast.pods:
+        stranding = forecast.strandings.get(pod.key)
+        if stranding is None or (unready := stranding.shortage.predecessor) is None:
+            continue
+        message = "recreates no evicted pod while one with a lower ordinal"
+        if unready.scheduling_error:
+            message, remedy = f"{message} {why_unscheduled(unready)}", NEW_NODE_REMEDY
+        else:
+            message, remedy = f"{message} is not ready", UNREADY_REMEDY
+        yield Occurrence(subject_of(pod), message, remedy)
+
+
+@FINDINGS.problem("no-remaining-node")
 def _pending_for_good(forecast: Forecast) -> Iterator[Occurrence]:
+    """Pods fit no node outside the selection, so they stay Pending."""
     if not forecast.selection:
         return
     operators = {
@@ -67,24 +88,13 @@ def _pending_for_good(forecast: Forecast) -> Iterator[Occurrence]:
         yield Occurrence(subject, _message(shortage), remedy)
 
 
+@FINDINGS.note("pending-replacement")
 def _pending_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
+    """Pods fit no other node, so they stay Pending until theirs returns."""
     if forecast.selection:
         return
     for subject, shortage in _pending(forecast):
         yield Occurrence(subject, _message(shortage), "uncordon each node before the next drain")
-
-
-def _not_created(forecast: Forecast) -> Iterator[Occurrence]:
-    for pod in forecast.pods:
-        stranding = forecast.strandings.get(pod.key)
-        if stranding is None or (unready := stranding.shortage.predecessor) is None:
-            continue
-        message = "recreates no evicted pod while one with a lower ordinal"
-        if unready.scheduling_error:
-            message, remedy = f"{message} {why_unscheduled(unready)}", NEW_NODE_REMEDY
-        else:
-            message, remedy = f"{message} is not ready", UNREADY_REMEDY
-        yield Occurrence(subject_of(pod), message, remedy)
 
 
 def _message(shortage: Shortage) -> str:
@@ -106,28 +116,3 @@ def _remedy(need: NodeNeed, operator: Operator | None = None) -> str:
     if need.is_physical:
         return "add a node that fits"
     return "add a node that fits, or relax the constraint" if need.text else "add a node"
-
-
-FINDINGS: Final = (
-    Finding(
-        "unschedulable-replacement",
-        "A PDB would wait for a replacement or a standby that fits no node.",
-        find=_awaited,
-    ),
-    Finding(
-        "replacement-not-created",
-        "A StatefulSet waits for an unready pod before it recreates an evicted one.",
-        find=_not_created,
-    ),
-    Finding(
-        "no-remaining-node",
-        "Pods fit no node outside the selection, so they stay Pending.",
-        find=_pending_for_good,
-    ),
-    Finding(
-        "pending-replacement",
-        "Pods fit no other node, so they stay Pending until theirs returns.",
-        find=_pending_until_uncordon,
-        is_note=True,
-    ),
-)

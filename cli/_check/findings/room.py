@@ -9,11 +9,12 @@ from cli._check.nodes import longest_drain, pods_by_node
 from cli._check.pods import PodForecast, subject_of
 from cli._check.report.model import Outcome
 from cli._check.scheduling.replacements import Shortage
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from cli.preflight._availability import keeps_available
 from rules.times import format_duration
 
 _ADD_ROOM: Final = "add a node with that much room before you drain"
+FINDINGS: Final = Findings()
 
 
 def _shortages(forecast: Forecast) -> Iterator[tuple[PodForecast, Shortage]]:
@@ -43,22 +44,28 @@ def _message(shortage: Shortage) -> str:
     return f"may find no room on the remaining nodes, which lack {shortage.missing}"
 
 
+@FINDINGS.problem("no-room", is_abridged=True)
 def _lacking(forecast: Forecast) -> Iterator[Occurrence]:
-    """Report the longest waits first, because only wide output has all messages."""
+    """Replacements may find no room, so the drain waits in vain or the pods stay Pending."""
+    # Report the longest waits first, because only wide output has all messages.
     found = sorted(_shortages(forecast), key=lambda e: (e[0].is_stranded, _wait(*e)), reverse=True)
     for each, shortage in found:
         if consequence := _consequence(each, shortage, forecast):
             yield Occurrence(each.subject, f"{_message(shortage)}. {consequence}", _ADD_ROOM)
 
 
+@FINDINGS.note("no-room-until-uncordon", is_abridged=True)
 def _lacking_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
+    """Replacements may find no room until their node returns. The drain does not wait."""
     for each, shortage in _shortages(forecast):
         if not _consequence(each, shortage, forecast):
             remedy = f"{_ADD_ROOM}, or uncordon each node before the next drain"
             yield Occurrence(each.subject, _message(shortage), remedy)
 
 
+@FINDINGS.note("may-be-preempted", is_abridged=True)
 def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
+    """A replacement with a higher priority may take a pod's room."""
     if not forecast.victims:
         return
     drains = {name: longest_drain(pods) for name, pods in pods_by_node(forecast.evictions, ())}
@@ -70,40 +77,12 @@ def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
         yield Occurrence(subject_of(victim), message, remedy)
 
 
+@FINDINGS.note("new-node")
 def _new_nodes(forecast: Forecast) -> Iterator[Occurrence]:
+    """Karpenter or cluster-autoscaler must add a node for the replacements."""
     for pool in forecast.grown_pools:
         message = "must add a node for the replacements"
         if pool.source:
             message += f", and can grow according to the ConfigMap {pool.source}"
         remedy = "none is needed, if atMost leaves time for a node to start"
         yield Occurrence(pool.subject, message, remedy)
-
-
-FINDINGS: Final = (
-    Finding(
-        "no-room",
-        "Replacements may find no room, so the drain waits in vain or the pods stay Pending.",
-        find=_lacking,
-        is_abridged=True,
-    ),
-    Finding(
-        "no-room-until-uncordon",
-        "Replacements may find no room until their node returns. The drain does not wait.",
-        find=_lacking_until_uncordon,
-        is_note=True,
-        is_abridged=True,
-    ),
-    Finding(
-        "may-be-preempted",
-        "A replacement with a higher priority may take a pod's room.",
-        find=_preempted,
-        is_note=True,
-        is_abridged=True,
-    ),
-    Finding(
-        "new-node",
-        "Karpenter or cluster-autoscaler must add a node for the replacements.",
-        find=_new_nodes,
-        is_note=True,
-    ),
-)

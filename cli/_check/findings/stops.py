@@ -4,10 +4,14 @@ from collections.abc import Iterator
 from typing import Final
 
 from cli._check.forecast import Forecast
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
+
+FINDINGS: Final = Findings()
 
 
+@FINDINGS.problem("node-not-ready")
 def _unready_nodes(forecast: Forecast) -> Iterator[Occurrence]:
+    """No kubelet may confirm that the node's pods have stopped."""
     for stop in (each for each in forecast.stops if each.stuck_pod is None):
         yield Occurrence(
             stop.subject,
@@ -16,7 +20,9 @@ def _unready_nodes(forecast: Forecast) -> Iterator[Occurrence]:
         )
 
 
+@FINDINGS.problem("stuck-pod")
 def _stuck_pods(forecast: Forecast) -> Iterator[Occurrence]:
+    """The drain would wait for a pod that does not finish terminating."""
     for stop in forecast.stops:
         if stop.stuck_pod is None:
             continue
@@ -26,17 +32,3 @@ def _stuck_pods(forecast: Forecast) -> Iterator[Occurrence]:
             message += f", with the finalizers {', '.join(finalizers)}"
             remedy = "repair the controller that removes them"
         yield Occurrence(stop.subject, message, remedy)
-
-
-FINDINGS: Final = (
-    Finding(
-        "node-not-ready",
-        "No kubelet may confirm that the node's pods have stopped.",
-        find=_unready_nodes,
-    ),
-    Finding(
-        "stuck-pod",
-        "The drain would wait for a pod that does not finish terminating.",
-        find=_stuck_pods,
-    ),
-)

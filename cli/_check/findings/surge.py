@@ -6,7 +6,7 @@ from typing import Final
 
 from cli._check.forecast import Forecast
 from cli._check.platforms import KARPENTER
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
 from rules._disruption.availability import can_surge
 from rules._disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules.policies import SURGE_RESPONDER
@@ -18,9 +18,12 @@ _REMEDIES: Final = {
 }
 """None edits the Deployment, which an owner would revert. The verdict covers the other reasons."""
 _KARPENTER_WITH_MARK: Final = (1, 12)
+FINDINGS: Final = Findings()
 
 
+@FINDINGS.problem("owned-autoscaler")
 def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
+    """Surge hands over, because a controller other than KEDA owns the HPA."""
     autoscalers = forecast.state.workload_objects.autoscalers_by_workload()
     for each in forecast.gated:
         pod, autoscaler = each.pod, autoscalers.get(each.pod.workload_key)
@@ -36,7 +39,9 @@ def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
+@FINDINGS.note("surge-obstacle", is_abridged=True)
 def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
+    """A quota, a scheduling constraint or an owner can keep surge from starting a second pod."""
     obstacles = forecast.surge_obstacles
     pods = [
         each for each in forecast.gated if each.has_surge and each.pod.workload_key in obstacles
@@ -60,7 +65,9 @@ def _old_karpenter_version(forecast: Forecast) -> str:
     return ""
 
 
+@FINDINGS.note("old-karpenter")
 def _ignored_marks(forecast: Forecast) -> Iterator[Occurrence]:
+    """A Karpenter older than 1.12 launches extra nodes during a surge."""
     if not (version := _old_karpenter_version(forecast)):
         return
     message = (
@@ -71,25 +78,3 @@ def _ignored_marks(forecast: Forecast) -> Iterator[Occurrence]:
     for each in forecast.gated:
         if each.has_surge and KARPENTER in forecast.platforms.get(each.pod.spec.node_name, ()):
             yield Occurrence(each.subject, message, remedy)
-
-
-FINDINGS: Final = (
-    Finding(
-        "owned-autoscaler",
-        "Surge hands over, because a controller other than KEDA owns the HPA.",
-        find=_owned_autoscalers,
-    ),
-    Finding(
-        "surge-obstacle",
-        "A quota, a scheduling constraint or an owner can keep surge from starting a second pod.",
-        find=_missing_replacements,
-        is_note=True,
-        is_abridged=True,
-    ),
-    Finding(
-        "old-karpenter",
-        "A Karpenter older than 1.12 launches extra nodes during a surge.",
-        find=_ignored_marks,
-        is_note=True,
-    ),
-)

@@ -4,10 +4,14 @@ from collections.abc import Iterator
 from typing import Final
 
 from cli._check.forecast import Forecast
-from cli._finding import Finding, Occurrence
+from cli._finding import Findings, Occurrence
+
+FINDINGS: Final = Findings()
 
 
+@FINDINGS.problem("self-blocking-webhook")
 def _deadlocks(forecast: Forecast) -> Iterator[Occurrence]:
+    """The drain evicts all pods of a webhook that must admit their replacements."""
     for each in forecast.deadlocks:
         yield Occurrence(
             each.webhook,
@@ -17,25 +21,12 @@ def _deadlocks(forecast: Forecast) -> Iterator[Occurrence]:
         )
 
 
+@FINDINGS.note("other-webhook")
 def _on_evictions(forecast: Forecast) -> Iterator[Occurrence]:
+    """A webhook besides Usher's can deny evictions."""
     for each in forecast.webhooks:
         if each.is_general:
             message = "sees evictions among many other requests"
             yield Occurrence(each.subject, message, "make sure that none of its rules denies them")
         else:
             yield Occurrence(each.subject, "can deny evictions", "look up what it waits for")
-
-
-FINDINGS: Final = (
-    Finding(
-        "self-blocking-webhook",
-        "The drain evicts all pods of a webhook that must admit their replacements.",
-        find=_deadlocks,
-    ),
-    Finding(
-        "other-webhook",
-        "A webhook besides Usher's can deny evictions.",
-        find=_on_evictions,
-        is_note=True,
-    ),
-)
