@@ -31,7 +31,8 @@ EFFECTIVE_POLICY: Final = "effective-policy"
 EFFECTIVE_RESPONDERS: Final = "effective-responders"
 """The names under which warnings about policies, and about workloads, are reported."""
 SWITCH_VALUES: Final = ("true", "false")
-NOT_A_SWITCH_VALUE: Final = "has no effect with this value; write the string 'true' or 'false'"
+_NOT_A_SWITCH: Final = ("has no effect with this value", "write the string 'true' or 'false'")
+NOT_A_SWITCH_VALUE: Final = "; ".join(_NOT_A_SWITCH)
 
 _BUILT_IN_RESPONDERS: Final = (SURGE_RESPONDER, WAIT_RESPONDER)
 _TYPO_SIMILARITY: Final = 0.9
@@ -42,22 +43,30 @@ _KEEP_AVAILABLE: Final = WAIT_FIELD.child("keepAvailable")
 _NO_SURGE: Final = "does not protect Deployments with one replica"
 _NAME_LABEL: Final = "kubernetes.io/metadata.name"
 _REQUESTS: Final = "'usher drain' and other EvictionRequests, not 'kubectl drain'"
+_ASK_TO_SET: Final = "ask the administrator to set the chart"
 _UNKNOWN: Final = Installation()
 
 
 class FieldWarning(FieldError, frozen=True, gc=False):  # noqa: N818 - not an exception
-    """A problem with a valid field. ``detail`` gives the consequence and the remedy."""
+    """A problem with a valid field. ``detail`` joins the consequence and the remedy."""
 
     reason: str = ""
     """A CamelCase name for the problem, as in a condition."""
+    consequence: str = ""
+    remedy: str = ""
 
     @property
     def message(self) -> str:
         return self.detail
 
 
-def _warning(reason: str, field: Path, detail: str) -> FieldWarning:
-    return FieldWarning(ErrorType.INVALID, field, detail, reason=reason)
+def _warning(
+    reason: str, field: Path, consequence: str, remedy: str, separator: str = "; "
+) -> FieldWarning:
+    detail = consequence + separator + remedy
+    return FieldWarning(
+        ErrorType.INVALID, field, detail, reason=reason, consequence=consequence, remedy=remedy
+    )
 
 
 def policy_warnings(
@@ -69,18 +78,16 @@ def policy_warnings(
     """
     spec = policy.spec
     if not spec.responders and spec.wait is None:
-        yield _warning("NothingToDo", Path("spec"), "has no effect: set wait or responders")
+        yield _warning("NothingToDo", Path("spec"), "has no effect", "set wait or responders", ": ")
         return
     yield from (_warning(*slip) for slip in find_slips(spec, empty_fields))
     for namespace in _named_namespaces(policy):
         if namespace in installation.excluded_namespaces:
             yield excluded_namespace_warning(policy, namespace)
     if spec.responders and not installation.pod_policies:
-        detail = (
-            "has no effect: the webhook that adds responders to pods is off; ask the "
-            "administrator to set the chart value registration.pods.policies=true"
-        )
-        yield _warning("PodWebhookOff", _RESPONDERS, detail)
+        consequence = "has no effect: the webhook that adds responders to pods is off"
+        remedy = f"{_ASK_TO_SET} value registration.pods.policies=true"
+        yield _warning("PodWebhookOff", _RESPONDERS, consequence, remedy)
     yield from responder_warnings(spec.responders, _RESPONDERS)
     if spec.wait is not None:
         yield from _disabled_feature_warnings(spec.wait, installation)
@@ -89,12 +96,12 @@ def policy_warnings(
 
 def excluded_namespace_warning(policy: AnyPolicy, namespace: str) -> FieldWarning:
     """Say that ``kubectl drain`` ignores ``policy`` in one of the gate's excluded namespaces."""
-    detail = f"the gate excludes namespace '{namespace}', so the policy holds only {_REQUESTS}"
+    effect = f"the gate excludes namespace '{namespace}', so the policy holds only {_REQUESTS}"
     if isinstance(policy, ClusterResponderPolicy):
-        detail += "; leave it out of this selector"
-        return _warning("NamespaceExcluded", Path("spec.namespaceSelector"), detail)
-    detail += "; move the workload to another namespace"
-    return _warning("NamespaceExcluded", Path("metadata.namespace"), detail)
+        field, remedy = "spec.namespaceSelector", "leave it out of this selector"
+    else:
+        field, remedy = "metadata.namespace", "move the workload to another namespace"
+    return _warning("NamespaceExcluded", Path(field), effect, remedy)
 
 
 def _named_namespaces(policy: AnyPolicy) -> list[str]:
@@ -115,29 +122,20 @@ def _disabled_feature_warnings(
 ) -> Iterator[FieldWarning]:
     if installation.gate != "hold":
         is_off = installation.gate == "off"
-        detail = (
-            f"holds only {_REQUESTS}: the gate {'is off' if is_off else 'only warns'}; "
-            "ask the administrator to set the chart values gate=hold and audit=false"
-        )
-        yield _warning("GateOff" if is_off else "GateOnlyWarns", WAIT_FIELD, detail)
+        consequence = f"holds only {_REQUESTS}: the gate {'is off' if is_off else 'only warns'}"
+        remedy = f"{_ASK_TO_SET} values gate=hold and audit=false"
+        yield _warning("GateOff" if is_off else "GateOnlyWarns", WAIT_FIELD, consequence, remedy)
     if wait.until is not None and not installation.probes:
-        detail = (
-            "is never called: probes are off; ask the administrator to set the chart value "
-            "controller.waitProbes=true"
-        )
-        yield _warning("ProbesOff", WAIT_FIELD.child("until.httpGet"), detail)
+        path = WAIT_FIELD.child("until.httpGet")
+        remedy = f"{_ASK_TO_SET} value controller.waitProbes=true"
+        yield _warning("ProbesOff", path, "is never called: probes are off", remedy)
     if wait.keep_available and installation.has_upstream_controller:
-        detail = (
-            f"{_NO_SURGE}: Kubernetes' own eviction controller adds no responder to a pod; give "
-            "them the surge responder, or a second replica"
-        )
-        yield _warning("UpstreamController", _KEEP_AVAILABLE, detail)
+        consequence = f"{_NO_SURGE}: Kubernetes' own eviction controller adds no responder to a pod"
+        remedy = "give them the surge responder, or a second replica"
+        yield _warning("UpstreamController", _KEEP_AVAILABLE, consequence, remedy)
     elif wait.keep_available and not installation.surge:
-        detail = (
-            f"{_NO_SURGE}: surge is off; ask the administrator to set the chart value "
-            "surge.enabled=true"
-        )
-        yield _warning("SurgeOff", _KEEP_AVAILABLE, detail)
+        remedy = f"{_ASK_TO_SET} value surge.enabled=true"
+        yield _warning("SurgeOff", _KEEP_AVAILABLE, f"{_NO_SURGE}: surge is off", remedy)
 
 
 def _limit_warnings(wait: WaitSpec, cap: timedelta | None) -> Iterator[FieldWarning]:
@@ -146,17 +144,15 @@ def _limit_warnings(wait: WaitSpec, cap: timedelta | None) -> Iterator[FieldWarn
         return  # the rules report it
     path, at_most = WAIT_FIELD.child("atMost"), policy_duration(wait.at_most)
     if cap is not None and at_most > cap:
-        detail = (
-            f"is cut to the cluster's limit of {format_duration(cap)}; lower it, or ask the "
-            "administrator to raise the chart value controller.waitLimit"
-        )
-        yield _warning("WaitAboveLimit", path, detail)
+        consequence = f"is cut to the cluster's limit of {format_duration(cap)}"
+        remedy = "lower it, or ask the administrator to raise the chart value controller.waitLimit"
+        yield _warning("WaitAboveLimit", path, consequence, remedy)
     if at_most < (gap := longest_gap(wait.windows)):
-        detail = (
+        consequence = (
             f"is shorter than the gap of {_format_exactly(gap)} between windows, so pods can be "
-            "evicted outside a window; raise it, or add a window"
+            "evicted outside a window"
         )
-        yield _warning("WaitShorterThanGap", path, detail)
+        yield _warning("WaitShorterThanGap", path, consequence, "raise it, or add a window")
 
 
 def _format_exactly(span: timedelta) -> str:
@@ -173,23 +169,20 @@ def responder_warnings(
     names = [responder.name for responder in responders]
     for position, name in enumerate(names):
         if meant := _intended_built_in(name):
-            detail = (
+            consequence = (
                 f"Usher has no responder {format_value(name)}, so evictions wait for it until it "
-                f"times out; did you mean '{meant}'?"
+                "times out"
             )
-            yield _warning("UnknownResponder", path.at(position).child("name"), detail)
+            field = path.at(position).child("name")
+            yield _warning("UnknownResponder", field, consequence, f"did you mean '{meant}'?")
     if SURGE_RESPONDER not in names:
         return
     ranked = (TargetResponder(name=each.name, priority=each.priority) for each in responders)
     order = [responder.name for responder in sort_responders(ranked)]
     if skipped := order[order.index(SURGE_RESPONDER) + 1 :]:
-        detail = (
-            f"surge removes the pod before {format_value(skipped[0])} gets its turn; give surge "
-            "the lowest priority"
-        )
-        yield _warning(
-            "SurgeNotLast", path.at(names.index(SURGE_RESPONDER)).child("priority"), detail
-        )
+        consequence = f"surge removes the pod before {format_value(skipped[0])} gets its turn"
+        field = path.at(names.index(SURGE_RESPONDER)).child("priority")
+        yield _warning("SurgeNotLast", field, consequence, "give surge the lowest priority")
 
 
 def _intended_built_in(name: str) -> str | None:
@@ -209,12 +202,14 @@ def surge_label_warnings(
         deployment_labels.get(SURGE_LABEL, "false") != "false"
         and SURGE_LABEL not in template_labels
     ):
-        detail = "has no effect here: surge selects pods; move it to spec.template.metadata.labels"
-        yield _warning("SurgeLabelMisplaced", Path("metadata.labels").key(SURGE_LABEL), detail)
+        path = Path("metadata.labels").key(SURGE_LABEL)
+        consequence = "has no effect here: surge selects pods"
+        remedy = "move it to spec.template.metadata.labels"
+        yield _warning("SurgeLabelMisplaced", path, consequence, remedy)
 
 
 def surge_value_warnings(labels: Mapping[str, str], root: Path) -> Iterator[FieldWarning]:
     """Warn if the surge label of the pod or template at ``root`` is neither true nor false."""
     if labels.get(SURGE_LABEL, "false") not in SWITCH_VALUES:
         path = root.child("metadata.labels").key(SURGE_LABEL)
-        yield _warning("InvalidLabel", path, NOT_A_SWITCH_VALUE)
+        yield _warning("InvalidLabel", path, *_NOT_A_SWITCH)

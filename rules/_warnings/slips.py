@@ -14,7 +14,7 @@ from rules.field_validation import fields_of
 from rules.policies import LabelSelector, ResponderPolicySpec, WaitSpec
 from rules.policy.wait import WAIT_FIELD
 
-_Slip: TypeAlias = tuple[str, Path, str]
+_Slip: TypeAlias = tuple[str, Path, str, str]
 _EMPTY: Final = "EmptyField"
 HOLDS_ALL: Final = "every selected pod is held until it ends"
 SELECTOR_PARTS: Final = ("matchLabels", "matchExpressions")
@@ -27,7 +27,7 @@ _WHEN_EMPTY: Final = {name: text for each in CONDITIONS for name, text in each.w
 
 
 def find_slips(spec: ResponderPolicySpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
-    """Yield the reason, field and detail of each misleading empty field and missing unit."""
+    """Yield the reason, field, consequence and remedy of each empty field and missing unit."""
     selectors = {
         Path("spec.podSelector"): spec.pod_selector,
         Path("spec.namespaceSelector"): getattr(spec, "namespace_selector", None),
@@ -46,7 +46,7 @@ def _empty_selector(
     has_empty_part = any(path.child(part) in empty_fields for part in SELECTOR_PARTS)
     if selector == LabelSelector() and has_empty_part:
         remedy = "give each label a value, or write the selector as {} if that is intended"
-        yield _EMPTY, path, f"is empty, so {EMPTY_SELECTOR_EFFECTS[path]}; {remedy}"
+        yield _EMPTY, path, f"is empty, so {EMPTY_SELECTOR_EFFECTS[path]}", remedy
 
 
 def _empty_conditions(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
@@ -55,25 +55,25 @@ def _empty_conditions(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterato
     if not has_others:
         yield from _empty_selector(path, wait.while_, empty_fields)
     elif wait.while_ == LabelSelector():
-        yield _EMPTY, path, f"is empty, so {HOLDS_ALL}, whatever the other conditions; remove it"
+        yield _EMPTY, path, f"is empty, so {HOLDS_ALL}, whatever the other conditions", "remove it"
     for name, value in others.items():
         if WAIT_FIELD.child(name) in empty_fields and wait.while_ is None and not has_others:
             cause = f"is {'false' if value is False else 'empty'} and there is no other condition"
             remedy = "remove it if that is intended, or remove spec.wait to hold no pod"
-            yield _EMPTY, WAIT_FIELD.child(name), f"{cause}, so {HOLDS_ALL}; {remedy}"
+            yield _EMPTY, WAIT_FIELD.child(name), f"{cause}, so {HOLDS_ALL}", remedy
 
 
 def _empty_options(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
     for path, _ in _walk(WAIT_FIELD, wait):
         if path in empty_fields and (effect := _WHEN_EMPTY.get(field_name(path))):
-            yield _EMPTY, path, f"is empty, so {effect}; set it, or remove it if that is intended"
+            yield _EMPTY, path, f"is empty, so {effect}", "set it, or remove it if that is intended"
 
 
 def _missing_units(wait: WaitSpec) -> Iterator[_Slip]:
     for path, text in _walk(WAIT_FIELD, wait):
         if is_duration(path) and has_no_unit(text):
-            detail = f"has no unit, so it counts seconds; write '{text}s', '{text}m' or '{text}h'"
-            yield "MissingUnit", path, detail
+            remedy = f"write '{text}s', '{text}m' or '{text}h'"
+            yield "MissingUnit", path, "has no unit, so it counts seconds", remedy
 
 
 def _walk(path: Path, value: Any) -> Iterator[tuple[Path, Any]]:

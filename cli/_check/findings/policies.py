@@ -27,10 +27,9 @@ FINDINGS: Final = Findings()
 
 
 def _warnings(name: str, forecast: Forecast) -> Iterator[Occurrence]:
-    for each in (each for each in forecast.warnings if each.name == name):
-        detail = each.warning.detail
-        consequence, _, remedy = detail.rpartition("; " if "; " in detail else ": ")
-        yield Occurrence(each.subject, f"({each.warning.field}) {consequence}", remedy)
+    for subject, own_name, warning in forecast.warnings:
+        if own_name == name:
+            yield Occurrence(subject, f"({warning.field}) {warning.consequence}", warning.remedy)
 
 
 @FINDINGS.problem("invalid-policy")
