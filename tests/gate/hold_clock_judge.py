@@ -9,6 +9,9 @@ from tests.gate.hold_usher import LEASE_RETRY
 REQUEST_RETRY = 50
 """The controller's longest retry interval, with the wait responder's recheck before it."""
 
+UNRECORDED = 300
+"""Retries are recorded this rarely, so Usher may give up a drain this much after ``PATIENCE``."""
+
 
 class ScheduleJudge(ClockJudge):
     """Follows one schedule with both readings of the rule, and collects what breaks either."""
@@ -38,9 +41,9 @@ class ScheduleJudge(ClockJudge):
         if time - self.latest.last_call > 25:  # the record may have been deleted
             self.latest.is_overridden = False
             self.free_since = math.inf
-        if time - self.latest.last_call > PATIENCE - 300 - SLACK:
+        if time - self.latest.last_call > PATIENCE - UNRECORDED - SLACK:
             self.latest.give_up()
-        if time - self.earliest.last_call > PATIENCE + REVIEW + SLACK + self.delay:
+        if time - self.earliest.last_call > PATIENCE + UNRECORDED + REVIEW + SLACK + self.delay:
             self.earliest.give_up()
         self.earliest.call(time, is_denied=is_held, may_defer=is_certain)
         is_held = is_held and bool(self.latest.holding(time))
