@@ -22,12 +22,7 @@ from cluster.server_time import ServerTime
 from rules._disruption.availability import is_service
 from rules._disruption.readiness import PodCondition, is_ready
 from rules._hold.annotations import WAIT_ANNOTATIONS
-from rules._hold.conditions import (
-    ContainerSpec,
-    InitializingPod,
-    ServingPod,
-    StatusWithInitContainers,
-)
+from rules._hold.conditions import ContainerSpec, ObservedPod, StatusWithInitContainers
 from rules.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,
@@ -223,18 +218,10 @@ def _decode_live_pod(pod: _Pod) -> LivePod:
     )
 
 
-def _pod_class(pod: _Pod) -> type[PodToEvict]:
-    if pod.status.is_initializing(pod.spec.init_containers):
-        return InitializingPod
-    workload = workload_of(pod.metadata.owner_references, pod.metadata.labels)
-    is_replica = is_service(workload, pod.spec.restart_policy)
-    return ServingPod if is_replica and is_ready(pod.status.conditions) else PodToEvict
-
-
 def _decode_pod_to_evict(pod: _Pod) -> PodToEvict:
     text = pod.metadata.annotations.get(RESPONDERS_ANNOTATION)
     annotations = {} if text is None else {RESPONDERS_ANNOTATION: text}
-    return _pod_class(pod)(
+    target = PodToEvict(
         _decode_live_pod(pod),
         Pod(
             metadata=ObjectMeta(annotations=annotations),
@@ -248,6 +235,12 @@ def _decode_pod_to_evict(pod: _Pod) -> PodToEvict:
         annotations={k: v for k, v in pod.metadata.annotations.items() if k in WAIT_ANNOTATIONS},
         created=pod.metadata.creation_timestamp or ZERO,
         start_time=pod.status.start_time,
+    )
+    is_initializing = pod.status.is_initializing(pod.spec.init_containers)
+    workload = workload_of(pod.metadata.owner_references, pod.metadata.labels)
+    is_serving = is_service(workload, pod.spec.restart_policy) and is_ready(pod.status.conditions)
+    return ObservedPod.extend(
+        target, is_initializing=is_initializing, is_serving=is_serving and not is_initializing
     )
 
 

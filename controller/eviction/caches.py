@@ -27,6 +27,7 @@ from controller.eviction.planning.snapshot import (
 )
 from rules._disruption.availability import is_service
 from rules._disruption.readiness import PodCondition, is_ready
+from rules._extended_tuple import ExtendedTuple
 from rules._hold.requests import has_old_hold
 from rules.api import (
     MAX_REQUESTERS,
@@ -72,17 +73,17 @@ class PodHealth(NamedTuple):
     @property
     def is_service(self) -> bool:
         """Whether the pod is a replica of a workload that ``keepAvailable`` protects."""
-        return not isinstance(self, _TaskHealth)
+        return True
 
 
-class _TaskHealth(PodHealth):
-    """Marks a pod that is no replica of a service. The released tuple has no field for it."""
-
-    __slots__ = ()
+class _ObservedHealth(ExtendedTuple, PodHealth):
+    is_service: bool = True
 
 
-_shared_health: Final = lru_cache(maxsize=4096)(PodHealth)
-_shared_task_health: Final = lru_cache(maxsize=4096)(_TaskHealth)
+@lru_cache(maxsize=4096)
+def _shared_health(health: PodHealth, *, is_service: bool) -> PodHealth:
+    # Most pods are replicas, and the plain tuple takes less memory.
+    return health if is_service else _ObservedHealth.extend(health, is_service=False)
 
 
 class PodCacheEntry(NamedTuple):
@@ -284,16 +285,14 @@ def read_pod(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:
     pod = decode(_WatchedPod, document)
     metadata = pod.metadata
     workload = workload_of(metadata.owner_references, metadata.labels)
-    shared = (
-        _shared_health if is_service(workload, pod.spec.restart_policy) else _shared_task_health
-    )
-    health = shared(
+    health = PodHealth(
         sys.intern(pod.spec.node_name),
         sys.intern(workload),
         sys.intern(pod.status.phase),
         is_ready(pod.status.conditions),
         metadata.deletion_timestamp is not None,
     )
+    health = _shared_health(health, is_service=is_service(workload, pod.spec.restart_policy))
     labels = _intern_labels(tuple(sorted(metadata.labels.items())))
     return PodCacheEntry(pack_pod(pod, mode), labels=labels, health=health)
 

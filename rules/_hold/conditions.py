@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from cachetools import LRUCache, cached
 
 from rules._durations import policy_duration
+from rules._extended_tuple import ExtendedTuple
 from rules._hold.record import ConditionKind
 from rules._wait.condition import Unmet, WaitingPod
 from rules._wait.table import UNTIL_IT_ENDS, conditions_of, kinds_of
@@ -55,20 +56,18 @@ class StatusWithInitContainers(StatusWithPhase):
         return any(each != _ContainerState() for each in states)
 
 
-class InitializingPod(PodToEvict):
-    """Marks a Pending pod that has started its work. The released tuple has no field for it."""
+class ObservedPod(ExtendedTuple, PodToEvict):
+    """A pod to evict, with what else a policy's ``wait`` must know."""
 
-    __slots__ = ()
-
-
-class ServingPod(PodToEvict):
-    """Marks a ready pod of a workload that ``keepAvailable`` can protect."""
-
-    __slots__ = ()
+    is_initializing: bool = False
+    """Whether it is Pending, but has started its work."""
+    is_serving: bool = False
+    """Whether it is a ready pod of a workload that ``keepAvailable`` can protect."""
 
 
 def is_at_work(pod: PodToEvict) -> bool:
-    return pod.is_running or (isinstance(pod, InitializingPod) and not pod.is_terminating)
+    is_initializing = isinstance(pod, ObservedPod) and pod.is_initializing
+    return pod.is_running or (is_initializing and not pod.is_terminating)
 
 
 def waiting_pod(pod: PodToEvict, policies: Sequence[AnyPolicy]) -> WaitingPod | None:
@@ -81,7 +80,7 @@ def waiting_pod(pod: PodToEvict, policies: Sequence[AnyPolicy]) -> WaitingPod | 
         policies,
         annotations=pod.annotations,
         start_time=pod.start_time,
-        workload="its workload" if isinstance(pod, ServingPod) else "",
+        workload="its workload" if isinstance(pod, ObservedPod) and pod.is_serving else "",
     )
 
 

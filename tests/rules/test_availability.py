@@ -20,7 +20,7 @@ from rules._hold.availability import (
     record_replacement,
     wants_turn,
 )
-from rules._hold.conditions import ServingPod, waiting_pod
+from rules._hold.conditions import ObservedPod, waiting_pod
 from rules._hold.node import DELETED_NODE
 from rules._hold.phases import Attempt, Step, decide_hold, record_attempt
 from rules._hold.record import Phase, WorkloadStatus
@@ -95,9 +95,10 @@ def test_terminating_pod_counts_only_where_its_successor_waits_for_its_end():
     assert not counts_as_replica(WEB, is_terminating=False, has_ended=True)
 
 
-@pytest.mark.parametrize(("kind", "is_held"), [(ServingPod, True), (PodToEvict, False)])
-def test_only_a_serving_pod_is_held(kind, is_held):
-    seen = inputs()._replace(pod=waiting_pod(kind(LivePod(uid="uid"), Pod()), [KEEP]))
+@pytest.mark.parametrize("is_held", [True, False])
+def test_only_a_serving_pod_is_held(is_held):
+    pod = ObservedPod.extend(PodToEvict(LivePod(uid="uid"), Pod()), is_serving=is_held)
+    seen = inputs()._replace(pod=waiting_pod(pod, [KEEP]))
     assert decide_hold(NEW, seen, at(0)).holds is is_held
     assert concerns_workload(called(seen)) is is_held
 

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from rules._hold.conditions import (
     ContainerSpec,
-    InitializingPod,
+    ObservedPod,
     StatusWithInitContainers,
     unmet_conditions,
     waiting_pod,
@@ -441,7 +441,7 @@ def test_native_sidecar_is_not_work(started, history, expected):
 
 def test_only_a_pod_with_work_in_progress_can_wait():
     pod = PodToEvict(LivePod("uid"), Pod(), labels={"busy": "true"})
-    initializing = InitializingPod(*pod._replace(is_pending=True))
+    initializing = ObservedPod.extend(pod._replace(is_pending=True), is_initializing=True)
     assert waiting_pod(pod, ()).labels == waiting_pod(initializing, ()).labels == {"busy": "true"}
     for other in (
         pod._replace(is_pending=True),
