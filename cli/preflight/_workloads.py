@@ -3,8 +3,8 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
-from typing import Final, NamedTuple
+from datetime import datetime
+from typing import NamedTuple
 
 from msgspec import to_builtins
 
@@ -25,12 +25,15 @@ from controller.surge.deployments import (
 from controller.surge.model import Deployment, PodToReplace
 from controller.surge.plan import plan
 from rules._disruption.availability import can_surge, opts_out_of_surge
-from rules._disruption.surge import Claim, SurgeFacts, find_surge_obstacle
+from rules._disruption.surge import (
+    DEFAULT_SURGE_TIMEOUT,
+    Claim,
+    SurgeFacts,
+    find_surge_obstacle,
+    is_exclusive,
+)
 from rules.api import ObjectMeta
 from rules.decode import decode_model
-
-_PATIENCE: Final = timedelta(minutes=10)
-"""The default of ``--surge-timeout``."""
 
 
 class WorkloadObjects(NamedTuple):
@@ -94,7 +97,7 @@ def with_workloads(
             own[0].metadata.labels
         )
         is_singleton = runs_alone and found.spec.replicas == 1
-        exclusive = find_surge_obstacle(SurgeFacts(claims=claims, must_try=True))
+        exclusive = any(is_exclusive(claim, must_try=True) for claim in claims)
         scalable[key] = all(volumes.values()) and not (exclusive or is_singleton)
     sources = {key: _source_of_minimum(each) for key, each in autoscalers.items()}
     return replace(
@@ -142,8 +145,8 @@ def _why_surge_gives_up(facts: SurgeFacts, deployment: Deployment, now: datetime
     if (obstacle := find_surge_obstacle(facts)) and obstacle.is_certain:
         return obstacle.message
     uid = next(pod.uid for pod in deployment.pods if pod.is_ready)
-    turn = PodToReplace(uid, since=now - _PATIENCE)
-    planned = plan(None, deployment, [turn], now, _PATIENCE)
+    turn = PodToReplace(uid, since=now - DEFAULT_SURGE_TIMEOUT)
+    planned = plan(None, deployment, [turn], now, DEFAULT_SURGE_TIMEOUT)
     problem = planned.given_up.get(uid) or deployment.trouble
     return problem.message if problem else ""
 

@@ -25,6 +25,8 @@ from controller.surge.model import (
     Replica,
     Surge,
 )
+from rules._disruption.surge import describe_exclusive_claim
+from rules._hold.limits import WaitDecision
 from rules.times import format_duration
 
 _CONFLICTS: Final = (
@@ -42,6 +44,8 @@ _TERMINATION_TIME: Final = timedelta(minutes=1)
 """How long terminating pods may keep a new one from being created or scheduled."""
 _PDB_SETTLE_TIME: Final = timedelta(seconds=10)
 """How long a PDB must refuse before surge tries against the odds. Its status lags behind."""
+_LAST_POD_TIME: Final = timedelta(seconds=2)
+"""How soon surge hands over a pod that is past ``atMost``, once its neighbors have left."""
 _MAX_FAILED_PODS: Final = 3
 _UNREADY: Final = ReplacementProblem(
     FailureReason.NOT_READY, "the pod is not ready, so a replacement would protect nothing"
@@ -138,8 +142,7 @@ def _autoscaler_problem(surge: Surge, deployment: Deployment) -> ReplacementProb
 def _likely_failure(deployment: Deployment) -> ReplacementProblem | None:
     """Predict a failure that would take long, or cost pods, to confirm."""
     if claim := deployment.exclusive_claim:
-        message = f"PersistentVolumeClaim {claim} cannot be mounted on a second node"
-        return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
+        return ReplacementProblem(FailureReason.UNSCHEDULABLE, describe_exclusive_claim(claim))
     last = deployment.last_failure
     if last and last.reason in (FailureReason.NOT_READY, FailureReason.AUTOSCALER):
         return replace(last, message=f"an earlier replacement failed: {last.message}")
@@ -193,6 +196,22 @@ def find_failures(
             costly = costly or trouble
     causes |= {each.pod: cause for each, cause in zip(reversed(limited), failures, strict=False)}
     return Failures(causes, costly)
+
+
+def find_expired_limit(turn: PodToReplace, decision: WaitDecision) -> ReplacementProblem | None:
+    """Return a problem if ``keepAvailable`` has asked for the turn, and no longer waits for it."""
+    if turn.keeps_turn or decision.holds or decision.surge_until or not decision.reason:
+        return None
+    return ReplacementProblem(FailureReason.NOT_READY, decision.message)
+
+
+def time_to_limit(turn: PodToReplace, decision: WaitDecision, now: datetime) -> timedelta | None:
+    """Return when to call :func:`find_expired_limit` again, or None if no limit is running."""
+    if turn.keeps_turn or decision.holds:
+        return None
+    if decision.goes_last:
+        return _LAST_POD_TIME
+    return decision.surge_until - now if decision.surge_until else None
 
 
 def _has_conflict(pod: Replica) -> bool:

@@ -36,7 +36,7 @@ from controller.surge.deployments import (
     unsupported_owner_problem,
 )
 from controller.surge.model import ReplacementProblem
-from rules._disruption.surge import Claim, SurgeFacts, find_surge_obstacle
+from rules._disruption.surge import Claim, is_exclusive
 from rules.api import OwnerReference
 from rules.decode import decode
 from rules.node_drain import NodeDrainState, node_drain_state
@@ -229,8 +229,8 @@ class Reader:
         return ""
 
     async def _is_exclusive(self, claim: Key) -> bool:
-        is_exclusive = self._claims.get(claim)
-        if is_exclusive is None:
+        verdict = self._claims.get(claim)
+        if verdict is None:
             found: Document = {}
             try:
                 found = await self._cluster.get(_CLAIMS, claim)
@@ -241,9 +241,8 @@ class Reader:
             # The status has the modes of the bound volume, which may exceed the requested ones.
             modes = found.get("status", {}).get("accessModes")
             modes = modes or found.get("spec", {}).get("accessModes")
-            facts = SurgeFacts(claims=[Claim(claim.name, modes or ())])
-            is_exclusive = self._claims[claim] = find_surge_obstacle(facts) is not None
-        return is_exclusive
+            verdict = self._claims[claim] = is_exclusive(Claim(claim.name, modes or ()))
+        return verdict
 
     async def _spread_constraints(
         self, pods: Sequence[ReplicaPod]

@@ -26,6 +26,7 @@ from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
+from controller.surge._causes import find_expired_limit, time_to_limit
 from controller.surge._field_owners import field_owners
 from controller.surge._interference import Interference
 from controller.surge._karpenter.marker import KarpenterMarker
@@ -59,6 +60,7 @@ from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.registration import SurgePolicyManager
 from controller.surge.store import SurgeStore
 from controller.surge.writer import SurgeWriter
+from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules.decode import DecodeError, Encoded, decode
 from rules.pdbs import DisruptionBudget, find_pdb_denial, pdbs_for_pod
 from rules.states import HEARTBEAT_DEADLINE
@@ -67,8 +69,6 @@ RESYNC_INTERVAL: Final = timedelta(seconds=10)
 """The resync interval, which catches timeouts and the changes that no watch reports."""
 _DEBOUNCE_SECONDS: Final = 0.2
 _PDB_DEBOUNCE_SECONDS: Final = 2.0
-_LAST_POD_SECONDS: Final = 2.0
-"""How soon surge hands over a pod that is past ``atMost``, once its neighbors have left."""
 _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
 _QUOTA_RELEASE_SECONDS: Final = 60.0
 """How long after a pod's deletion a quota may still make room for a replacement."""
@@ -89,7 +89,7 @@ class SurgeSettings:
     """The ConfigMap that stores the surges. The ClusterResponderPolicy has the same name."""
     respond: "Respond | None" = None
     """Runs the responder. None only restores the Deployments of unfinished surges."""
-    patience: timedelta = timedelta(minutes=10)
+    patience: timedelta = DEFAULT_SURGE_TIMEOUT
     """How long a replacement may take to be available."""
     has_autoscalers: bool = True
     """Whether to raise the minimum of HorizontalPodAutoscalers and their KEDA ScaledObjects."""
@@ -552,16 +552,11 @@ class SurgeReconciler:
         if decision is None or waiter is None:
             return False
         waiter.limit_text = "" if turn.keeps_turn else decision.surge_limit_text
-        if decision.holds or turn.keeps_turn:
-            return False
-        if decision.goes_last:
-            self._enqueue(item, _LAST_POD_SECONDS)
-        elif decision.surge_until is not None:
-            self._enqueue(item, (decision.surge_until - self._cluster.time.now()).total_seconds())
-        if decision.surge_until is not None or not decision.reason:
-            return False
-        waiter.finish(ReplacementProblem(model.FailureReason.NOT_READY, decision.message))
-        return True
+        if (delay := time_to_limit(turn, decision, self._cluster.time.now())) is not None:
+            self._enqueue(item, delay.total_seconds())
+        if problem := find_expired_limit(turn, decision):
+            waiter.finish(problem)
+        return problem is not None
 
     async def _read_margins(self, item: WorkItem, observed: ObservedDeployment) -> list[PdbMargin]:
         """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""

@@ -5,11 +5,13 @@ about quotas, nodes and the Deployment's owner by trying, so only the forecast p
 """
 
 from collections.abc import Collection, Iterator, Sequence
+from datetime import timedelta
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from rules.api import ObjectMeta, OwnerReference
 
+DEFAULT_SURGE_TIMEOUT: Final = timedelta(minutes=10)
 _SINGLE_NODE_MODES: Final = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
 
 
@@ -81,9 +83,8 @@ def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
                 f"{owner.kind} {owner.name}, which would revert a higher minReplicas",
             )
     for claim in facts.claims:
-        if _is_exclusive(claim, must_try=facts.must_try):
-            message = f"PersistentVolumeClaim {claim.name} cannot be mounted on a second node"
-            yield SurgeObstacle(ObstacleReason.VOLUME, message)
+        if is_exclusive(claim, must_try=facts.must_try):
+            yield SurgeObstacle(ObstacleReason.VOLUME, describe_exclusive_claim(claim.name))
     if facts.quota:
         yield SurgeObstacle(ObstacleReason.QUOTA, *facts.quota)
     if facts.placement:
@@ -108,7 +109,11 @@ def _obstacles_in_deployment(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
         yield SurgeObstacle(ObstacleReason.ROLLOUT, message)
 
 
-def _is_exclusive(claim: Claim, *, must_try: bool) -> bool:
+def describe_exclusive_claim(name: str) -> str:
+    return f"PersistentVolumeClaim {name} cannot be mounted on a second node"
+
+
+def is_exclusive(claim: Claim, *, must_try: bool = False) -> bool:
     modes = set(claim.access_modes)
     if must_try and not claim.is_attached:
         return "ReadWriteOncePod" in modes

@@ -5,16 +5,19 @@ from datetime import timedelta
 
 import pytest
 
+from controller.surge._causes import find_expired_limit, time_to_limit
 from controller.surge._pdbs import without_surge
 from controller.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
     Deployment,
     FailureReason,
+    PodToReplace,
     ReplacementProblem,
     Replica,
     SetReplicas,
 )
+from rules._hold.limits import WaitDecision
 from rules.decode import decode_model
 from rules.pdbs import DisruptionBudget
 from tests.surge.test_handover import break_pod, converge, surging
@@ -312,3 +315,28 @@ def test_pdb_is_judged_without_the_added_replica(spec, allowed, ready, expected)
     pdbs = [decode_model(DisruptionBudget, {"spec": spec, "status": status})]
     (pdb,) = without_surge(pdbs, Deployment(4, 1, pods), original=3)
     assert pdb.status.disruptions_allowed == allowed
+
+
+EXPIRED = WaitDecision("stopped waiting at the limit", limit=START, reason="keepAvailable")
+RUNNING = WaitDecision("asks for a replacement", surge_until=START + MINUTE)
+
+
+@pytest.mark.parametrize(
+    ("decision", "changes", "is_expired", "seconds"),
+    [
+        (EXPIRED, {}, True, None),
+        (EXPIRED, REFUSED, False, None),
+        (EXPIRED._replace(until=START + MINUTE), {}, False, None),
+        (WaitDecision("no policy holds the pod"), {}, False, None),
+        (RUNNING, {}, False, 60),
+        (RUNNING, REFUSED, False, None),
+        (RUNNING._replace(goes_last=True), {}, False, 2),
+    ],
+)
+def test_turn_ends_at_the_limit_unless_a_pdb_or_policy_keeps_the_pod(
+    decision, changes, is_expired, seconds
+):
+    turn = PodToReplace("web-1", START - MINUTE, **changes)
+    problem = ReplacementProblem(FailureReason.NOT_READY, decision.message)
+    assert find_expired_limit(turn, decision) == (problem if is_expired else None)
+    assert time_to_limit(turn, decision, START) == (seconds and timedelta(seconds=seconds))
