@@ -18,7 +18,7 @@ from prometheus_client import CollectorRegistry
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
 from cluster.key import Key
 from cluster.recorder import Record
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
@@ -28,19 +28,17 @@ from controller.eviction.writer import NotLeadingError
 from controller.surge import model
 from controller.surge._causes import find_expired_limit, time_to_limit
 from controller.surge._field_owners import field_owners
-from controller.surge._interference import Interference
 from controller.surge._karpenter.marker import KarpenterMarker
-from controller.surge._keda import SetMinReplicaCount, minimum_not_restored_event
 from controller.surge._messages import REPLACED_MESSAGE
 from controller.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
-from controller.surge._pdbs import PdbMargin, without_surge
 from controller.surge._pod_states import PodStates
-from controller.surge._rejected_minimum import RETRY_TIME, RaisedMinimum, minimum_restored_by
-from controller.surge.deployments import MetadataOnlyObject, ReplicaPod
+from controller.surge._protection import ProtectionReader
+from controller.surge._scaler import Scaler, WorkloadWrite, deployment_reference
+from controller.surge._turn import ReportProgress, WaitingTurn, describe_failure
+from controller.surge.deployments import MetadataOnlyObject
 from controller.surge.events import (
     no_replacement_event,
     replacement_events,
-    replicas_ownership_event,
 )
 from controller.surge.metrics import SurgeMetrics
 from controller.surge.model import (
@@ -48,13 +46,9 @@ from controller.surge.model import (
     ReplacementPhase,
     ReplacementProblem,
     SaveSurgeState,
-    SetDeletionCost,
-    SetMinReplicas,
-    SetReplicas,
     Surge,
     SurgePlan,
 )
-from controller.surge.ownership import replicas_field_manager
 from controller.surge.plan import plan
 from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.registration import SurgePolicyManager
@@ -62,23 +56,17 @@ from controller.surge.store import SurgeStore
 from controller.surge.writer import SurgeWriter
 from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules.decode import DecodeError, Encoded, decode
-from rules.pdbs import DisruptionBudget, find_pdb_denial, pdbs_for_pod
-from rules.states import HEARTBEAT_DEADLINE
+from rules.pdbs import DisruptionBudget
 
 RESYNC_INTERVAL: Final = timedelta(seconds=10)
 """The resync interval, which catches timeouts and the changes that no watch reports."""
 _DEBOUNCE_SECONDS: Final = 0.2
 _PDB_DEBOUNCE_SECONDS: Final = 2.0
-_HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
+
 _QUOTA_RELEASE_SECONDS: Final = 60.0
 """How long after a pod's deletion a quota may still make room for a replacement."""
 _MAX_NAMESPACES: Final = 1024
 _MAX_DEPARTING_PODS: Final = 4096
-_ABANDONED: Final = "cluster-autoscaler has given up on the node, so a replacement could land on it"
-
-ReportProgress: TypeAlias = Callable[[str], Awaitable[None]]
-"""Reports a progress message in the Eviction's status."""
-_WorkloadWrite: TypeAlias = SetReplicas | SetMinReplicas | SetMinReplicaCount | SetDeletionCost
 
 _log = structlog.get_logger()
 
@@ -97,46 +85,6 @@ class SurgeSettings:
     """The labels of the pods to register the responder for. None creates no policy."""
     releases_replicas: bool = False
     """Whether to give up field ownership of ``spec.replicas``. Needs ``patch`` on Deployments."""
-
-
-@dataclass(eq=False)
-class _WaitingTurn:
-    """A responder turn that waits for its pod's replacement."""
-
-    pod: str
-    """The pod's UID."""
-    since: datetime
-    send_report: ReportProgress
-    result: asyncio.Future[ReplacementProblem | None]
-    item: WorkItem | None = None
-    """The Deployment's work queue item, once it is known."""
-    last_message: str = ""
-    last_heartbeat: datetime | None = None
-    refused_since: datetime | None = None
-    """Since when a PDB would refuse the pod's eviction."""
-    abandoned_since: datetime | None = None
-    """Since when cluster-autoscaler no longer drains the pod's node."""
-    limit_text: str = ""
-    """Names the limit of a policy that has asked for the replacement."""
-    is_replaced: bool = False
-
-    async def report_progress(self, message: str) -> None:
-        """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
-        if message != self.last_message:
-            self.last_message = message
-            await self.send_report(message)
-
-    async def send_heartbeat(self, message: str, now: datetime) -> None:
-        """Report a planned wait, and repeat it often enough to keep the turn."""
-        message += self.limit_text
-        is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
-        if is_due or message != self.last_message:
-            self.last_message, self.last_heartbeat = message, now
-            await self.send_report(message)
-
-    def finish(self, problem: ReplacementProblem | None = None) -> None:
-        if not self.result.done():
-            self.result.set_result(problem)
 
 
 class SurgeReconciler:
@@ -161,7 +109,6 @@ class SurgeReconciler:
         that the caller reports all events of pods and PDBs. Otherwise, every pass reads them.
         """
         self._has_watch = has_watch
-        self._find_hold = find_hold
         self._states = states
         self._settings = settings
         self._cluster = cluster
@@ -174,16 +121,27 @@ class SurgeReconciler:
         self._observer = DeploymentObserver(
             cluster, self._reader, has_autoscalers=settings.has_autoscalers
         )
-        self._writer = SurgeWriter(cluster, self._observer.note_written_pod)
+        writer = SurgeWriter(cluster, self._observer.note_written_pod)
+        self._scaler = Scaler(
+            cluster,
+            self._reader,
+            self._observer,
+            writer,
+            self._store,
+            record,
+            settings.releases_replicas,
+        )
         self._karpenter = KarpenterMarker(
             cluster, lead, states, add, self._observer.note_written_pod
         )
         self._registration = SurgePolicyManager(cluster, settings.memory.name, settings.pods)
-        self._waiters: dict[str, _WaitingTurn] = {}
+        self._waiters: dict[str, WaitingTurn] = {}
         """By the UID of the pod."""
         self._items: set[WorkItem] = set()
         """The work queue items of the surging Deployments."""
-        self._interference: dict[WorkItem, Interference] = {}
+        self._protection = ProtectionReader(
+            cluster, self._reader, self._store, self._waiters, states, find_hold
+        )
         self._deletions: TTLCache[str, bool] = TTLCache(_MAX_NAMESPACES, _QUOTA_RELEASE_SECONDS)
         """The namespaces in which a pod was terminating a moment ago."""
         self._departing: LRUCache[str, WorkItem] = LRUCache(_MAX_DEPARTING_PODS)
@@ -232,7 +190,7 @@ class SurgeReconciler:
         """Stop tracking Deployments after a pause or the loss of the Lease."""
         self._items.clear()
         self._observer.clear()
-        self._interference.clear()
+        self._scaler.interference.clear()
         self._metrics.running.set(0)
 
     def on_pod_event(self, document: Encoded) -> None:
@@ -273,7 +231,7 @@ class SurgeReconciler:
         """
         if self._states and await self._states.is_unneeded(pod, uid):
             return None
-        waiter = _WaitingTurn(uid, since, tell, asyncio.get_running_loop().create_future())
+        waiter = WaitingTurn(uid, since, tell, asyncio.get_running_loop().create_future())
         self._waiters[uid] = waiter
         try:
             problem = await self._wait_for_replacement(pod, waiter)
@@ -291,7 +249,7 @@ class SurgeReconciler:
         return problem
 
     async def _wait_for_replacement(
-        self, pod: Key, waiter: _WaitingTurn
+        self, pod: Key, waiter: WaitingTurn
     ) -> ReplacementProblem | None:
         for wait in backoff_delays():
             try:
@@ -299,7 +257,7 @@ class SurgeReconciler:
             except NotFound:
                 return None  # the pod or its Deployment was deleted
             except ClusterFailure as failure:
-                await waiter.report_progress(_describe_failure(failure))
+                await waiter.report_progress(describe_failure(failure))
                 await asyncio.sleep(retry_delay(failure, wait))
             else:
                 break
@@ -324,16 +282,16 @@ class SurgeReconciler:
         except ClusterFailure as failure:
             if not isinstance(failure, Conflict):
                 for waiter in self._waiting_turns(item):
-                    await waiter.report_progress(_describe_failure(failure))
+                    await waiter.report_progress(describe_failure(failure))
             raise
         if self._store.get(item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL
         self._items.discard(item)
         self._observer.forget(item)
-        self._interference.pop(item, None)
+        self._scaler.interference.pop(item, None)
         return None
 
-    def _waiting_turns(self, item: WorkItem) -> Iterator[_WaitingTurn]:
+    def _waiting_turns(self, item: WorkItem) -> Iterator[WaitingTurn]:
         return (waiter for waiter in tuple(self._waiters.values()) if waiter.item == item)
 
     async def _apply_next_write(self, item: WorkItem) -> bool:
@@ -360,14 +318,14 @@ class SurgeReconciler:
             )
             if write is not None and not self._leader.leads():
                 raise NotLeadingError
-            if isinstance(write, _WorkloadWrite):
-                await self._change_workload(item, surge, write, seen)
+            if isinstance(write, WorkloadWrite):
+                await self._scaler.apply(item, surge, write, seen)
         except ClusterFailure:
             self._observer.invalidate(item)
             raise
         if isinstance(write, SaveSurgeState):
             if after is None:
-                await self._release_field_ownership(item, surge, seen)
+                await self._scaler.release_field_ownership(item, surge, seen)
             await self._save_surge(item, surge, after and _with_hpa_owners(after, seen.observed))
         return write is not None
 
@@ -377,96 +335,6 @@ class SurgeReconciler:
         for uid in observed.pods:
             self._departing.pop(uid, None)
         self._departing.update(dict.fromkeys(surge.departing_pods if surge else (), item))
-
-    async def _change_workload(
-        self, item: WorkItem, surge: Surge | None, write: _WorkloadWrite, seen: Observation
-    ) -> None:
-        try:
-            await self._write(item, surge, write, seen.observed)
-        except Rejected as failure:
-            minimum = surge and minimum_restored_by(
-                write, surge, seen.observed.deployment.autoscaler, seen.owner.scaled_object
-            )
-            if not minimum:
-                raise
-            await self._keep_raised_minimum(item, minimum, failure)
-
-    async def _release_field_ownership(
-        self, item: WorkItem, surge: Surge | None, seen: Observation
-    ) -> None:
-        observed, scaled_object = seen.observed, seen.owner.scaled_object
-        if self._settings.releases_replicas and seen.basis is not Basis.NEW_READ:
-            observed = observed._replace(
-                document=await self._reader.read_document(item.key, item.target)
-            )
-        await self._writer.release_field_ownership(
-            item.key,
-            observed,
-            replicas=self._settings.releases_replicas,
-            scaled_object=scaled_object.name if scaled_object else "",
-            minimum_owners=surge.min_replica_count_owners if surge else (),
-            min_replicas_owners=surge.min_replicas_owners if surge else (),
-        )
-
-    async def _write(
-        self,
-        item: WorkItem,
-        surge: Surge | None,
-        write: _WorkloadWrite,
-        observed: ObservedDeployment,
-    ) -> None:
-        """Apply a write. If one that a replacement needs is rejected, let the next plan know."""
-        interference = self._interference.setdefault(item, Interference())
-        if isinstance(write, SetMinReplicas | SetMinReplicaCount):
-            self._observer.invalidate(item)
-        try:
-            await self._writer.write(item.key, write, observed, surge)
-        except (Forbidden, Rejected) as failure:
-            if isinstance(write, SetMinReplicaCount) and write.replicas < 1:
-                await self._keep_one_replica(item, write, observed, _describe_failure(failure))
-                return
-            is_replacing = surge and surge.pod_uids(ReplacementPhase.ADDING)
-            if is_replacing and interference.record_rejection(write, _describe_failure(failure)):
-                return
-            raise
-        interference.record_write(write)
-        if isinstance(write, SetReplicas):
-            self._observer.note_replicas(item, write.replicas)
-            if not self._settings.releases_replicas:
-                self._warn_of_apply_conflict(item, observed)
-
-    async def _keep_one_replica(
-        self, item: WorkItem, write: SetMinReplicaCount, observed: ObservedDeployment, error: str
-    ) -> None:
-        """Set ``minReplicaCount`` to 1, because an unset field or 0 cannot be restored.
-
-        KEDA's webhook rejects those with only cpu or memory triggers. Its HPA gets the same minimum
-        from 1, which the next plan adopts as the value to restore.
-        """
-        substitute = write._replace(replicas=1)
-        await self._writer.write(item.key, substitute, observed)
-        self._interference[item].record_write(substitute)
-        deployment = object_reference("apps/v1", "Deployment", item.key, item.target)
-        self._record(minimum_not_restored_event(write.name, error), [deployment])
-
-    async def _keep_raised_minimum(
-        self, item: WorkItem, minimum: RaisedMinimum, failure: Rejected
-    ) -> None:
-        """Stop restoring ``minimum`` if the rejection has lasted. Until then, raise ``failure``."""
-        interference = self._interference.setdefault(item, Interference())
-        now = self._cluster.time.now()
-        interference.restore_rejected_since = interference.restore_rejected_since or now
-        if now - interference.restore_rejected_since < RETRY_TIME:
-            raise failure
-        await self._store.save(item.target, item.key, minimum.surge)
-        interference.restore_rejected_since = None
-        deployment = object_reference("apps/v1", "Deployment", item.key, item.target)
-        self._record(minimum.event(str(failure)), [deployment])
-
-    def _warn_of_apply_conflict(self, item: WorkItem, observed: ObservedDeployment) -> None:
-        if observed.document and (manager := replicas_field_manager(observed.document)):
-            deployment = object_reference("apps/v1", "Deployment", item.key, item.target)
-            self._record(replicas_ownership_event(manager), [deployment])
 
     async def _plan(self, item: WorkItem, surge: Surge | None, seen: Observation) -> SurgePlan:
         """Plan the Deployment's next write, and end the turns that are over."""
@@ -478,10 +346,14 @@ class SurgeReconciler:
         waiters = [self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()]
         # What protects a pod from a scale-down is read together with the Deployment.
         is_uncached = seen.basis is Basis.NEW_READ and _has_pod_to_remove(surge, observed)
-        margins = await self._read_margins(item, observed) if is_uncached else []
-        held = await self._find_held_new_pods(surge, observed, is_cache_enough=not is_uncached)
+        margins = await self._protection.read_margins(item, observed) if is_uncached else []
+        held = await self._protection.find_held_new_pods(
+            surge, observed, is_cache_enough=not is_uncached
+        )
         turns = [
-            await self._describe_turn(each, surge, observed, is_cache_enough=not is_uncached)
+            await self._protection.describe_turn(
+                each, surge, observed, is_cache_enough=not is_uncached
+            )
             for each in waiters
         ]
         is_protected = has_pdb(observed.pods.values(), observed.pdbs) or held
@@ -490,11 +362,14 @@ class SurgeReconciler:
             self._observer.allow_reuse(item)
         turns = [each for each in turns if not await self._stop_at_limit(item, each, observed)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
-        interference = self._interference.setdefault(item, Interference())
-        deployment = interference.observe(observed, owner.scaled_object)._replace(
-            obstacle=observed.deployment.obstacle or owner.obstacle,
-            last_failure=self._store.last_failure(item.target, observed.revision),
-            is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
+        deployment = (
+            self._scaler.interference[item]
+            .observe(observed, owner.scaled_object)
+            ._replace(
+                obstacle=observed.deployment.obstacle or owner.obstacle,
+                last_failure=self._store.last_failure(item.target, observed.revision),
+                is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
+            )
         )
         now = self._cluster.time.now()
         # No await until the departures are noted, or two Deployments could use the same margin.
@@ -510,7 +385,7 @@ class SurgeReconciler:
             held=held,
             margins=margins,
             scaled_object=owner.scaled_object,
-            evictable=set(self._evictable_pods(surge, observed)),
+            evictable=set(self._protection.evictable_pods(surge, observed)),
         )
 
     async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:
@@ -532,16 +407,6 @@ class SurgeReconciler:
             elif not await self._reader.is_pdb_stale(observed.pods[uid], observed.pdbs):
                 waiter.finish(problem)
 
-    def _evictable_pods(self, surge: Surge | None, observed: ObservedDeployment) -> Iterator[str]:
-        """Yield the requested pods that their PDBs let go while the extra replicas are there."""
-        if not (surge and self._states):
-            return
-        for uid in surge.pod_uids(ReplacementPhase.ADDING) & observed.pods.keys():
-            pod = observed.pods[uid].for_pdb_check()
-            denial = find_pdb_denial(pod, pdbs_for_pod(pod, observed.pdbs))
-            if denial is None and self._states.is_requested(pod.namespace, uid):
-                yield uid
-
     async def _stop_at_limit(
         self, item: WorkItem, turn: PodToReplace, observed: ObservedDeployment
     ) -> bool:
@@ -558,74 +423,6 @@ class SurgeReconciler:
             waiter.finish(problem)
         return problem is not None
 
-    async def _read_margins(self, item: WorkItem, observed: ObservedDeployment) -> list[PdbMargin]:
-        """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""
-
-        def stays(uid: str) -> bool:
-            states = self._states
-            return uid in self._waiters or not (states and states.has_slot(item.key.namespace, uid))
-
-        margins = self._reader.read_margins(observed, self._store.get)
-        return [each._replace(healthy=set(filter(stays, each.healthy))) async for each in margins]
-
-    async def _find_held_new_pods(
-        self, surge: Surge | None, observed: ObservedDeployment, *, is_cache_enough: bool
-    ) -> set[str]:
-        """Return the replacements that a policy holds. Its clock starts when they are surplus."""
-        if not (surge and self._states):
-            return set()
-        starts = {e.pod: e.since for e in surge.replacements_in_phases(ReplacementPhase.SURPLUS)}
-        held, now = set(), self._cluster.time.now()
-        for pod in filter(surge.is_new_pod, observed.deployment.pods):
-            key = Key(observed.pods[pod.uid].metadata.namespace, pod.name)
-            since = starts.get(pod.uid, now)
-            if await self._states.find_hold(key, pod.uid, since, is_cache_enough=is_cache_enough):
-                held.add(pod.uid)
-        return held
-
-    async def _is_abandoned(self, waiter: _WaitingTurn, pod: ReplicaPod) -> bool:
-        """Whether cluster-autoscaler has given up on the node, and nobody has called since."""
-        states = self._states
-        called = states and states.last_autoscaler_call(pod.metadata.namespace, waiter.pod)
-        if not called or await self._reader.is_node_draining(pod.spec.node_name):
-            waiter.abandoned_since = None
-            return False
-        waiter.abandoned_since = waiter.abandoned_since or self._cluster.time.now()
-        return called <= waiter.abandoned_since
-
-    async def _describe_turn(
-        self,
-        waiter: _WaitingTurn,
-        surge: Surge | None,
-        observed: ObservedDeployment,
-        *,
-        is_cache_enough: bool,
-    ) -> PodToReplace:
-        """Find out whether a wait policy holds the pod, and whether its PDB would."""
-        pod, deployment = observed.pods[waiter.pod], observed.deployment
-        key = Key(pod.metadata.namespace, pod.metadata.name)
-        if self._states and (is_cache_enough or await self._states.needs_only_a_replacement(pod)):
-            hold = await self._states.find_hold(key, waiter.pod, is_cache_enough=True)
-        else:
-            hold = await self._find_hold(key, waiter.pod) if self._find_hold else ""
-        needs_replacement = pod.is_out_of_service or (surge and waiter.pod in surge.marked_pods)
-        if await self._is_abandoned(waiter, pod) and not needs_replacement:
-            hold = hold or _ABANDONED
-        pdbs, checked = observed.pdbs, pod.for_pdb_check()
-        if surge:
-            original = surge.replicas.adopt_live_replicas(deployment.replicas).users
-            pdbs = without_surge(pdbs, deployment, original)
-        denial = find_pdb_denial(checked, pdbs_for_pod(checked, pdbs))
-        waiter.refused_since = denial and (waiter.refused_since or self._cluster.time.now())
-        return PodToReplace(
-            waiter.pod,
-            waiter.since,
-            hold,
-            ", ".join(each.metadata.name for each in denial.budgets) if denial else "",
-            waiter.refused_since,
-            pod.is_out_of_service,
-        )
-
     def _is_rejection_final(self, namespace: str, deployment: model.Deployment) -> bool:
         """Whether the API server will keep rejecting new pods, if it does now."""
         if deployment.trouble is None or "Internal error" in deployment.trouble.message:
@@ -639,14 +436,14 @@ class SurgeReconciler:
     async def _save_surge(self, item: WorkItem, before: Surge | None, after: Surge | None) -> None:
         await self._store.save(item.target, item.key, after)
         self._metrics.running.set(len(tuple(self._store)))
-        if item in self._interference and not (after and after.pod_uids(ReplacementPhase.ADDING)):
-            self._interference[item].problem = None
-        deployment = object_reference("apps/v1", "Deployment", item.key, item.target)
+        if not (after and after.pod_uids(ReplacementPhase.ADDING)):
+            self._scaler.interference[item].problem = None
+        deployment = deployment_reference(item)
         for replacement, event in replacement_events(before, after):
             pod = Key(item.key.namespace, replacement.name)
             self._record(event, [deployment, object_reference("v1", "Pod", pod, replacement.pod)])
             if replacement.phase is ReplacementPhase.LEAVING:
-                self._interference.pop(item, None)
+                self._scaler.interference.pop(item, None)
                 duration = self._cluster.time.now() - replacement.since
                 self._metrics.ready_seconds.observe(duration.total_seconds())
 
@@ -674,7 +471,3 @@ def _with_hpa_owners(surge: Surge, observed: ObservedDeployment) -> Surge:
     """Store the field managers of ``minReplicas``, before surge's own write takes the field."""
     owners = field_owners(observed.autoscaler, "minReplicas") if observed.autoscaler else ()
     return replace(surge, min_replicas_owners=owners) if owners else surge
-
-
-def _describe_failure(failure: ClusterFailure) -> str:
-    return failure.explanation if isinstance(failure, Forbidden) else str(failure)

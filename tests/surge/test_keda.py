@@ -313,7 +313,7 @@ async def test_minimum_that_cannot_be_restored_becomes_one(spec, is_withdrawn):
     world = StrictWorld(**spec)
     await crash_during_the_surge(world)
     leader, events = Leader(world), []
-    leader.reconciler._record = lambda event, _: events.append(event)
+    leader.reconciler._scaler._record = lambda event, _: events.append(event)
     await leader.lead([] if is_withdrawn else [POD])
     settled(world)
     assert world.scaled["spec"] == world.original | {"minReplicaCount": 1}
@@ -369,7 +369,7 @@ async def test_minimum_is_restored_after_a_brief_rejection():
 
 async def warnings_until_the_surge_ends(world, pods):
     leader, events = Leader(world), []
-    leader.reconciler._record = lambda event, _: events.append(event)
+    leader.reconciler._scaler._record = lambda event, _: events.append(event)
     await leader.lead(pods)
     assert not world.stored[CONFIG_MAPS, MEMORY].get("data")
     assert all(leader.turns[pod].result() for pod in pods), "the next responder takes over"

@@ -104,7 +104,9 @@ async def test_scale_down_reads_again_after_an_event_or_a_slow_write(world, news
 async def test_retry_does_not_reuse_a_read_whose_checks_have_failed(world):
     leader = await starting_replacement(world)
     leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
-    leader.reconciler._read_margins = AsyncMock(side_effect=Unreachable("connection refused"))
+    leader.reconciler._protection.read_margins = AsyncMock(
+        side_effect=Unreachable("connection refused")
+    )
     await leader.work()
     await leader.work()
     assert world.replicas("web") == 2

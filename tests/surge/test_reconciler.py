@@ -32,7 +32,7 @@ async def test_long_hold_sends_heartbeats():
         return "busy"
 
     leader = Leader(world := World(web=1))
-    leader.reconciler._find_hold = find_hold
+    leader.reconciler._protection._find_hold = find_hold
     turn = await start_turn(leader)
     await leader.work()
     assert leader.told["web-rs-1"] == ["busy"]

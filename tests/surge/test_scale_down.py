@@ -131,7 +131,7 @@ class States:
     """Stands in for the controller's caches."""
 
     def __init__(self, leader):
-        leader.reconciler._states = self
+        leader.reconciler._states = leader.reconciler._protection._states = self
         self.slots, self.autoscaler_call = set(), None
 
     async def find_hold(self, *_, **__):

@@ -1,0 +1,63 @@
+"""A responder turn that waits for a replacement, and what it reports."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final, TypeAlias
+
+from cluster.failures import ClusterFailure, Forbidden
+from controller.eviction.routing import WorkItem
+from controller.surge.model import (
+    ReplacementProblem,
+)
+from rules.states import HEARTBEAT_DEADLINE
+
+_HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
+
+ReportProgress: TypeAlias = Callable[[str], Awaitable[None]]
+"""Reports a progress message in the Eviction's status."""
+
+
+@dataclass(eq=False)
+class WaitingTurn:
+    """A responder turn that waits for its pod's replacement."""
+
+    pod: str
+    """The pod's UID."""
+    since: datetime
+    send_report: ReportProgress
+    result: asyncio.Future[ReplacementProblem | None]
+    item: WorkItem | None = None
+    """The Deployment's work queue item, once it is known."""
+    last_message: str = ""
+    last_heartbeat: datetime | None = None
+    refused_since: datetime | None = None
+    """Since when a PDB would refuse the pod's eviction."""
+    abandoned_since: datetime | None = None
+    """Since when cluster-autoscaler no longer drains the pod's node."""
+    limit_text: str = ""
+    """Names the limit of a policy that has asked for the replacement."""
+    is_replaced: bool = False
+
+    async def report_progress(self, message: str) -> None:
+        """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
+        if message != self.last_message:
+            self.last_message = message
+            await self.send_report(message)
+
+    async def send_heartbeat(self, message: str, now: datetime) -> None:
+        """Report a planned wait, and repeat it often enough to keep the turn."""
+        message += self.limit_text
+        is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
+        if is_due or message != self.last_message:
+            self.last_message, self.last_heartbeat = message, now
+            await self.send_report(message)
+
+    def finish(self, problem: ReplacementProblem | None = None) -> None:
+        if not self.result.done():
+            self.result.set_result(problem)
+
+
+def describe_failure(failure: ClusterFailure) -> str:
+    return failure.explanation if isinstance(failure, Forbidden) else str(failure)
