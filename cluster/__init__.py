@@ -1,3 +1,3 @@
-"""The Kubernetes API client, with informers, a work queue and leader election."""
+"""The Kubernetes client, and what is built on it: caches, lookups, queues, Leases and Events."""
 
 from cluster import _compat  # noqa: F401

@@ -1,7 +1,7 @@
-"""The admission rules of ``lifecycle.k8s.io/v1alpha1``, as pure functions.
+"""The API types, and the decisions that servers and commands share, as pure functions.
 
-Start at :func:`rules.evaluate.evaluate`, which takes a request and returns every violation. The
-caller supplies the time and any cluster state. :mod:`rules.catalog` lists all rules.
+For admission, start at :func:`rules.evaluate.evaluate`; :mod:`rules.catalog` lists all rules.
+The private packages decide on holds, waits, disruptions and warnings. Callers supply the time.
 """
 
 from rules import _compat  # noqa: F401

@@ -1,1 +1,1 @@
-"""The built-in wait responder: delays evictions as a policy's ``spec.wait`` asks."""
+"""Enforces a policy's ``wait``: the wait responder, probes, and turns under ``keepAvailable``."""

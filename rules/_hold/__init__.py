@@ -1,1 +1,1 @@
-"""Holds: their record, their phases and clocks, and the conditions of a policy's ``wait``."""
+"""Holds: their record, their phases and clocks, and how long policies hold a pod."""

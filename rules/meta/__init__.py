@@ -1,1 +1,1 @@
-"""Rules for object metadata and conditions."""
+"""Rules for object metadata, eviction deadlines and conditions."""

@@ -1,1 +1,1 @@
-"""Generators of documentation, chart files and new rules."""
+"""Generators of documentation, pictures, schemas, the chart and Kustomize files, and new rules."""
