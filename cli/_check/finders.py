@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from cli._check.forecast import Forecast
-from cli._check.pods import PodForecast, stays_on_node, subject_of
+from cli._check.pods import PodForecast, subject_of
 from cli._finding import Finding, Occurrence
 from cli.preflight.results import PreflightFinding
 
@@ -32,6 +32,6 @@ def reported_remarks(
 def _missing_flag(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:
     """Name the pods for which ``kubectl drain`` refuses to start without the finding's flag."""
     for pod in forecast.pods:
-        is_checked = not pod.has_ended and (finding.ends_look or not stays_on_node(pod))
+        is_checked = not pod.has_ended and (finding.ends_look or not pod.stays_on_node)
         if is_checked and (found := finding.look(pod, forecast.state.context)):
             yield Occurrence(subject_of(pod), found.text, found.remedy)

@@ -15,16 +15,12 @@ from cli._check.unready import Recoveries
 from cli.preflight._waits import gets_surge, selecting_policies
 from cli.preflight.check import DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
-from cli.preflight.reasons import daemon_set_pod, mirror_pod
 from cli.preflight.results import PreflightResult, check_pod
 from cluster._registration.probe import Probe
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy
-from rules.times import ZERO
 
 _DENIALS: Final = ("several-budgets", "spent-budget", "paused")
-_NO_CLUSTER: Final = PreflightContext(ZERO)
-"""For the reasons that read only the pod."""
 
 
 class PodForecast(NamedTuple):
@@ -134,11 +130,6 @@ def forecast_pod(
 
 def subject_of(pod: DrainedPod) -> str:
     return f"{pod.metadata.namespace}/{pod.workload or f'Pod/{pod.metadata.name}'}"
-
-
-def stays_on_node(pod: DrainedPod) -> bool:
-    """Whether a drain skips the pod, because it is a static pod or belongs to a DaemonSet."""
-    return any(each.REASON.look(pod, _NO_CLUSTER) for each in (daemon_set_pod, mirror_pod))
 
 
 def is_kept_by_pdb(pods: Iterable[PodForecast]) -> bool:

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from cli._check.pods import stays_on_node
 from cli._check.reading.state import ClusterState
 from cli._check.report.model import Outcome
 from cli.preflight.pods import DrainedPod
@@ -25,7 +24,7 @@ class Stop(NamedTuple):
 
 def find_stops(state: ClusterState, pods: Sequence[DrainedPod]) -> Iterator[Stop]:
     """Kubectl waits until each of ``pods`` is gone, which only its kubelet can confirm."""
-    leaving = [pod for pod in pods if not stays_on_node(pod)]
+    leaving = [pod for pod in pods if not pod.stays_on_node]
     busy_nodes = {pod.spec.node_name for pod in leaving if not pod.has_ended}
     not_ready = {
         node.metadata.name: condition["status"]

@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from cli._check.pods import stays_on_node, subject_of
+from cli._check.pods import subject_of
 from cli._check.reading.state import ClusterState
 from cli._check.report.model import Outcome
 from cli._check.room.estimate import Room, Victim
@@ -173,7 +173,7 @@ def _drains(
     drains: defaultdict[frozenset[str], list[DrainedPod]] = defaultdict(list)
     for pod in placement.pods:
         nodes = selection or frozenset({pod.spec.node_name})
-        if pod.spec.node_name in nodes and not stays_on_node(pod):
+        if pod.spec.node_name in nodes and not pod.stays_on_node:
             drains[nodes].append(pod)
     return drains
 

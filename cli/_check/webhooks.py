@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from cli._check.pods import PodForecast, is_kept_by_pdb, stays_on_node
+from cli._check.pods import PodForecast, is_kept_by_pdb
 from cli._check.reading.state import ClusterState
 from cli.preflight._availability import keeps_available
 from cli.preflight.pods import DrainedPod
@@ -31,7 +31,7 @@ def subject_of_webhook(webhook: Webhook) -> str:
 
 def eviction_webhooks(state: ClusterState, pods: Sequence[DrainedPod]) -> list[EvictionWebhook]:
     """Return the webhooks that are asked about the evictions of ``pods``."""
-    namespaces = {pod.metadata.namespace for pod in pods if not stays_on_node(pod)}
+    namespaces = {pod.metadata.namespace for pod in pods if not pod.stays_on_node}
     labels = [state.context.labels_of(each) for each in namespaces]
     found = (
         EvictionWebhook(subject_of_webhook(webhook), all(map(_is_general, rules)))

@@ -16,6 +16,7 @@ from cluster.key import Key
 from cluster.resources import PODS, Resource
 from rules.api import TERMINAL_PHASES, ApiType, ObjectMeta
 from rules.decode import decode
+from rules.pod_parts import StatusWithPhase
 from rules.texts import printable
 from rules.times import format_duration
 
@@ -55,14 +56,10 @@ class _PodSpec(ApiType):
     volumes: tuple[dict[str, Any], ...] = ()
 
 
-class _PodStatus(ApiType):
-    phase: str = ""
-
-
 class _Pod(ApiType):
     metadata: ObjectMeta = ObjectMeta()
     spec: _PodSpec = _PodSpec()
-    status: _PodStatus = _PodStatus()
+    status: StatusWithPhase = StatusWithPhase()
 
 
 class _VolumesInUse(NamedTuple):

@@ -8,6 +8,7 @@ from datetime import timedelta
 from itertools import islice
 from typing import Final
 
+from cli._preflight_inputs import list_decoded
 from cli.drain import _out_of_order
 from cli.drain._expiry import has_only_expired_request
 from cli.drain._slot_queue import SlotQueue
@@ -38,7 +39,6 @@ from cluster.failures import (
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from rules._hold.waiting import running_waits
-from rules.decode import decode
 from rules.texts import printable
 from rules.times import ZERO
 
@@ -206,8 +206,7 @@ class Drain:
             local = _out_of_order.pods_in_namespace(state, namespace)
             awaited = list(_out_of_order.unready_pods_that_block(local, protection))
             if standbys := _out_of_order.movable_standbys(local, protection):
-                pages = self._cluster.encoded_pages(PODS, namespace)
-                pods = [decode(DrainedPod, item) async for page in pages for item in page.items]
+                pods = await list_decoded(self._cluster, PODS, DrainedPod, namespace)
                 awaited += [
                     pod
                     for pod in standbys

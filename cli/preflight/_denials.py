@@ -11,7 +11,6 @@ from cluster._registration.webhooks import Webhook
 from cluster.key import Key
 from rules._admission.prediction import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
 from rules._disruption.selector_index import SelectorIndex
-from rules.api import MIRROR_ANNOTATION
 from rules.catalog import GUARDS
 from rules.mutation import ApiMode
 from rules.policies import policy_selects_pod, selector_matches
@@ -33,8 +32,7 @@ class Candidate(NamedTuple):
 
 def gets_replacement(pod: DrainedPod) -> bool:
     """Whether a drain evicts the pod, and a controller then creates another."""
-    stays = pod.is_daemon or MIRROR_ANNOTATION in pod.metadata.annotations
-    return pod.is_active and pod.controller is not None and not stays
+    return pod.is_active and pod.controller is not None and not pod.stays_on_node
 
 
 def find_candidates(

@@ -4,7 +4,15 @@ from typing import Any
 
 from cluster.key import Key
 from rules._hold.conditions import ContainerSpec, StatusWithInitContainers
-from rules.api import TERMINAL_PHASES, ApiType, Condition, OwnerReference, Pod, Time
+from rules.api import (
+    MIRROR_ANNOTATION,
+    TERMINAL_PHASES,
+    ApiType,
+    Condition,
+    OwnerReference,
+    Pod,
+    Time,
+)
 from rules.disruption_slots import workload_of
 from rules.pdbs import READY, PodForPdbCheck
 from rules.pod_parts import ScheduledPodSpec
@@ -96,6 +104,15 @@ class DrainedPod(Pod):
         """Whether a DaemonSet controls the pod."""
         owner = self.controller
         return owner is not None and (owner.kind, owner.api_version) == ("DaemonSet", "apps/v1")
+
+    @property
+    def is_static(self) -> bool:
+        return MIRROR_ANNOTATION in self.metadata.annotations
+
+    @property
+    def stays_on_node(self) -> bool:
+        """Whether a drain skips it, whatever its phase."""
+        return self.is_daemon or self.is_static
 
     @property
     def workload(self) -> str:

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from cli._check.forecast import Forecast
-from cli._check.pods import stays_on_node, subject_of
+from cli._check.pods import subject_of
 from cli._check.scheduling.replacements import Shortage
 from cli._check.strandings import has_default_scheduler
 from cli._check.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
@@ -90,7 +90,7 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
                 "check its responders if the guard response-budget or managing-priority denies",
             )
     for pod in forecast.pods:
-        if not (has_default_scheduler(pod) or pod.has_ended or stays_on_node(pod)):
+        if not (has_default_scheduler(pod) or pod.has_ended or pod.stays_on_node):
             message = f"uses the scheduler {pod.spec.scheduler_name}, whose rules are unknown"
             yield Occurrence(subject_of(pod), message, "make sure that it finds another node")
     for webhook in (each for each in required_pod_webhooks(state) if each.service is None):

@@ -3,7 +3,6 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from cli._check.pods import stays_on_node
 from cli._check.reading.state import ClusterState
 from cli._check.scheduling.quotas import ResourceQuota, usage
 from cli._check.strandings import Stranding
@@ -48,7 +47,7 @@ def _quota_shortfalls(
         quotas[quota.metadata.namespace].append(quota)
     drains: defaultdict[tuple[str, str], list[DrainedPod]] = defaultdict(list)
     for pod in pods:
-        if pod.metadata.namespace in quotas and not (pod.has_ended or stays_on_node(pod)):
+        if pod.metadata.namespace in quotas and not (pod.has_ended or pod.stays_on_node):
             drains[pod.metadata.namespace, "" if is_pool else pod.spec.node_name].append(pod)
     found = (
         each

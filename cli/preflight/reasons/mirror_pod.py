@@ -9,13 +9,10 @@ Refused: a pod with the annotation kubernetes.io/config.mirror, which is skipped
 from cli._finding import Finding
 from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
 from cli.preflight.pods import DrainedPod
-from rules.api import MIRROR_ANNOTATION
 
 
 def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
-    if MIRROR_ANNOTATION not in pod.metadata.annotations:
-        return None
-    return CheckFinding(DrainEffect.LEAVE, "is a static pod")
+    return CheckFinding(DrainEffect.LEAVE, "is a static pod") if pod.is_static else None
 
 
 REASON = Finding("mirror-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)
