@@ -25,7 +25,7 @@ async def work(turn: Turn) -> None:
 
 
 @pytest.fixture(autouse=True)
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
+def no_retry_delay(monkeypatch: pytest.MonkeyPatch) -> None:
     """No pause between attempts."""
 
     def pauses() -> Iterator[float]:

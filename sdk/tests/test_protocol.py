@@ -67,18 +67,24 @@ def ahead(**span: float) -> datetime:
     return START + timedelta(**span)
 
 
-def said(heartbeat: datetime) -> Document:
+def with_heartbeat(heartbeat: datetime) -> Document:
     return eviction(heartbeatTime=format_time(heartbeat), message="40 percent")
 
 
 SITUATIONS: Final = {
     "at the start": (eviction(), START),
     "with a clock that is behind": (eviction(), ahead(seconds=-20)),
-    "after a heartbeat of a moment ago": (said(ahead(minutes=1)), ahead(minutes=1, seconds=1)),
-    "after a heartbeat by a clock ahead": (said(ahead(minutes=1)), ahead(seconds=50)),
-    "after a heartbeat of 20 seconds ago": (said(ahead(minutes=1)), ahead(minutes=1, seconds=20)),
-    "when the estimate has just passed": (said(ahead(minutes=1)), ahead(minutes=2)),
-    "an hour later": (said(ahead(minutes=59)), ahead(hours=1)),
+    "after a heartbeat of a moment ago": (
+        with_heartbeat(ahead(minutes=1)),
+        ahead(minutes=1, seconds=1),
+    ),
+    "after a heartbeat by a clock ahead": (with_heartbeat(ahead(minutes=1)), ahead(seconds=50)),
+    "after a heartbeat of 20 seconds ago": (
+        with_heartbeat(ahead(minutes=1)),
+        ahead(minutes=1, seconds=20),
+    ),
+    "when the estimate has just passed": (with_heartbeat(ahead(minutes=1)), ahead(minutes=2)),
+    "an hour later": (with_heartbeat(ahead(minutes=59)), ahead(hours=1)),
 }
 
 
@@ -114,7 +120,7 @@ def _violations(stored: Document, report: Document, now: datetime) -> Any:
 
 
 def test_heartbeats_are_at_least_20_seconds_apart() -> None:
-    entry, told = responder_status(said(ahead(minutes=1)), NAME), Progress("50 percent")
+    entry, told = responder_status(with_heartbeat(ahead(minutes=1)), NAME), Progress("50 percent")
     soon = progress_entry(entry, told, ahead(minutes=1, seconds=19))
     assert soon["heartbeatTime"] == format_time(ahead(minutes=1))
     later = progress_entry(entry, told, ahead(minutes=1, seconds=20))

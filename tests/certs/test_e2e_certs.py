@@ -29,7 +29,7 @@ from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.e2e
 
-_LIVES: Final = ("--ca-life", "66s", "--leaf-life", "60s", "--wait", "5s")
+_LIFETIMES: Final = ("--ca-life", "66s", "--leaf-life", "60s", "--wait", "5s")
 """The CA is renewed after 44 s, the leaf after 40 s: 20 s and more are left for a slow machine."""
 
 
@@ -103,13 +103,13 @@ def test_broken_secret_is_repaired_without_failing_webhook_calls(
     eventually(lambda: site.write() == "", "the webhook answers")
     with site.writing() as answers:
         site.overwrite(**{name: b"broken"})
-        eventually(lambda: _is_sound(site), "the Secret is repaired")
+        eventually(lambda: _has_valid_certificates(site), "the Secret is repaired")
         seen = len(answers)
         eventually(lambda: len(answers) > seen + 20, "calls go on")
     assert set(answers) == {""}
 
 
-def _is_sound(site: Site) -> bool:
+def _has_valid_certificates(site: Site) -> bool:
     held = site.held()
     return not held.flaws and held.issuer == held.newest and site.agrees()
 
@@ -129,7 +129,7 @@ def test_expired_ca_is_replaced(site: Site, tmp_path: Path) -> None:
     site.agent("--dir", str(tmp_path), "--served", f"localhost:{port}")
     site.serve(tmp_path, port)
     eventually(lambda: site.write() == "", "the webhook answers")
-    assert _is_sound(site)
+    assert _has_valid_certificates(site)
     assert authority.certificate not in site.held().authorities
 
 
@@ -184,7 +184,7 @@ def test_deleted_secret_is_recreated_without_failing_webhook_calls(
     eventually(lambda: site.write() == "", "the webhook answers")
     with site.writing() as answers:
         site.call("DELETE", SECRET)
-        eventually(lambda: _is_sound(site), "the Secret is back")
+        eventually(lambda: _has_valid_certificates(site), "the Secret is back")
         seen = len(answers)
         eventually(lambda: len(answers) > seen + 20, "calls go on")
     assert set(answers) == {""}
@@ -195,7 +195,7 @@ def test_two_rotations_in_a_row_fail_no_call(site: Site, tmp_path: Path) -> None
     port = free_port()
     site.reset(port)
     served = ("--served", f"localhost:{port}")
-    agents = [site.agent("--dir", str(tmp_path), *_LIVES, *served), site.agent(*_LIVES)]
+    agents = [site.agent("--dir", str(tmp_path), *_LIFETIMES, *served), site.agent(*_LIFETIMES)]
     webhook = site.serve(tmp_path, port)
     eventually(lambda: site.write() == "", "the webhook answers")
     seen = [site.held().authorities[0]]
@@ -280,7 +280,7 @@ def test_leaked_key_is_untrusted_after_following_the_runbook(
         stolen = issue_serving(before.signer, ["localhost"], datetime.now(UTC))
     command = (*_runbook("A serving key has leaked"), *site.as_agent(), "--wait", "5s")
     with site.writing() as answers:
-        status, text = _run("certs", *_moved(command, port))
+        status, text = _run("certs", *_for_port(command, port))
         assert status == 0, text
         eventually(site.agrees, "the bundles follow")
         count = len(answers)
@@ -291,7 +291,7 @@ def test_leaked_key_is_untrusted_after_following_the_runbook(
     assert not is_issuer_of(trusted, x509.load_pem_x509_certificate(stolen.certificate))
 
 
-def _moved(command: tuple[str, ...], port: int) -> Iterator[str]:
+def _for_port(command: tuple[str, ...], port: int) -> Iterator[str]:
     """Adapt the command to a webhook at ``port``."""
     return (word.replace("localhost:9443", f"localhost:{port}") for word in command)
 

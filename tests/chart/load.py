@@ -15,7 +15,7 @@ from tests.controlplane.ports import HOST
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
 
-_SOME: Final = 100
+_ENOUGH_WRITES: Final = 100
 """Enough writes to reach every replica."""
 _BACKGROUND_SHARE: Final = 1 / 3
 """Share of the rate while a test waits for something else, which needs the CPU too."""
@@ -32,7 +32,7 @@ class Load:
         self._began = time.monotonic()
         self._target = 0
 
-    def go_on(self, number: int = _SOME) -> None:
+    def go_on(self, number: int = _ENOUGH_WRITES) -> None:
         """Return when some more writes have been made."""
         target = self._target = self.made + number
         eventually(lambda: self.made >= target, "writes go on")

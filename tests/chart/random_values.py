@@ -124,11 +124,13 @@ def _value(dice: random.Random, path: tuple[str, ...]) -> Any:
     return dice.choice(_TRIED[path]) if found is None else found
 
 
-def roll(dice: random.Random) -> Values:
+def draw_values(dice: random.Random) -> Values:
     """One set of values."""
     chosen = {path: _value(dice, path) for path in _paths() if dice.random() < _OFTEN}
     values: Values = {}
-    agreed = {tuple(path.split(".")): each for path, each in _agreed(dice, chosen).items()}
+    agreed = {
+        tuple(path.split(".")): each for path, each in _without_contradictions(dice, chosen).items()
+    }
     for path, value in (chosen | agreed).items():
         at = values
         for name in path[:-1]:
@@ -143,7 +145,9 @@ def _paths() -> Iterator[tuple[str, ...]]:
             yield each.path
 
 
-def _agreed(dice: random.Random, chosen: dict[tuple[str, ...], Any]) -> dict[str, Any]:
+def _without_contradictions(
+    dice: random.Random, chosen: dict[tuple[str, ...], Any]
+) -> dict[str, Any]:
     """Adjust the values so that they do not contradict each other."""
 
     def value(path: str) -> Any:

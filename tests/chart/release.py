@@ -32,8 +32,8 @@ QUICK: Final = {
 By default, a new CA waits two minutes if the old one is lost. A container that does not listen yet
 is probed again after 6 s, and a pod's containers start one after another.
 """
-_LIAR_USER: Final = "viewer"
-_LIAR: Final = {
+_FORGER: Final = "viewer"
+_FORGER_RBAC: Final = {
     "clusterroles": {
         "metadata": {"name": "liar"},
         "rules": [
@@ -51,7 +51,7 @@ _LIAR: Final = {
             "kind": "ClusterRole",
             "name": "liar",
         },
-        "subjects": [{"kind": "User", "apiGroup": "rbac.authorization.k8s.io", "name": _LIAR_USER}],
+        "subjects": [{"kind": "User", "apiGroup": "rbac.authorization.k8s.io", "name": _FORGER}],
     },
 }
 """A user who may create requests, but may use no requester name."""
@@ -159,11 +159,11 @@ class Release:
         Only the webhook denies this, not the CRDs or the native API.
         """
         plane = self.cluster.plane
-        for kind, body in _LIAR.items():
+        for kind, body in _FORGER_RBAC.items():
             plane.request("POST", f"/apis/rbac.authorization.k8s.io/v1/{kind}", body)
         run = plane.kubectl(
             *("create", "--dry-run=server", "-f", "-"),
-            identity=_LIAR_USER,
+            identity=_FORGER,
             stdin=json.dumps(request("lie")),
         )
         return Result(run.returncode, run.stdout, run.stderr)

@@ -15,7 +15,7 @@ SMALL: Final = {
     "webhook.drainSeconds": 1,
 }
 """Values for tests that are not about several replicas."""
-FAILS: Final = 'failed calling webhook "validate.usher.dev"'
+WEBHOOK_DOWN: Final = 'failed calling webhook "validate.usher.dev"'
 """The error of every write while the webhook is down."""
 
 

@@ -10,7 +10,7 @@ import pytest
 from certs.issue import Authority, issue_authority, issue_serving
 from tests.chart.cluster import NAMESPACE, RELEASE
 from tests.chart.release import MERGE_PATCH, SECRET, Release
-from tests.chart.shared_release import FAILS, SMALL, cluster, release
+from tests.chart.shared_release import SMALL, WEBHOOK_DOWN, cluster, release
 from tests.e2e.waiting import eventually, repeatedly
 
 __all__ = ["cluster", "release"]
@@ -31,7 +31,7 @@ def test_chart_works_with_an_existing_tls_secret(release: Release) -> None:
     cluster.call("POST", path, body)
     source = {"source": "secret", "existingSecret": {"name": "own-tls"}}
     release.install({**SMALL, "certificates": source}, "--wait")
-    assert FAILS in release.write()
+    assert WEBHOOK_DOWN in release.write()
     release.inject(authority.pem_key_pair.certificate, "somebody")
     release.await_verdicts()
     release.upgrade({"registration.validating.timeoutSeconds": 7}, "--wait")

@@ -7,7 +7,7 @@ import pytest
 
 from tests.chart.cluster import CHART, HELM_VERSIONS, NAMESPACE, RELEASE, documents
 from tests.chart.release import SECRET, Release, flags
-from tests.chart.shared_release import FAILS, SMALL, cluster, release
+from tests.chart.shared_release import SMALL, WEBHOOK_DOWN, cluster, release
 from tests.e2e.waiting import eventually
 
 __all__ = ["cluster", "release"]
@@ -94,7 +94,7 @@ def test_uninstall_without_running_pods_unblocks_writes(release: Release) -> Non
     with cluster.paused_kubelet():
         # The kubelet neither reports nor cleans up, as when nodes are lost.
         cluster.kill_containers()
-        eventually(lambda: FAILS in release.write(), "there is nobody to ask")
+        eventually(lambda: WEBHOOK_DOWN in release.write(), "there is nobody to ask")
         release.uninstall()
         assert release.configurations() == []
         eventually(release.is_free, "Evictions can be written")
@@ -108,7 +108,7 @@ def test_deleting_webhook_configurations_recovers_from_a_deleted_namespace(
     release.install(SMALL, "--wait")
     release.await_verdicts()
     cluster.plane.kubectl("delete", "namespace", NAMESPACE, "--wait=true", check=True)
-    assert FAILS in release.write()
+    assert WEBHOOK_DOWN in release.write()
     kinds = "validatingwebhookconfiguration,mutatingwebhookconfiguration"
     cluster.plane.kubectl("delete", kinds, RELEASE, check=True)
     eventually(release.is_free, "Evictions can be written")

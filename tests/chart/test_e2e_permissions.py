@@ -45,7 +45,7 @@ _MERGE: Final = "application/merge-patch+json"
 _NODE_HEALTH: Final = "/apis/lifecycle.k8s.io/v1alpha1/evictionrequests"
 
 
-class Right(NamedTuple):
+class Permission(NamedTuple):
     """One permission. ``name`` is "" if it applies to all objects."""
 
     account: str
@@ -61,12 +61,12 @@ class Right(NamedTuple):
 
 
 _LIFECYCLE: Final = "lifecycle.k8s.io"
-_UNSEEN: Final = {
+_UNUSED: Final = {
     # Guards ask whether the webhook's account may do what the gate does in its name.
-    Right(RELEASE, "request", _LIFECYCLE, "evictionrequesters", "gate.usher.dev/eviction"),
-    Right(RELEASE, "create", "", "pods/eviction", ""),
+    Permission(RELEASE, "request", _LIFECYCLE, "evictionrequesters", "gate.usher.dev/eviction"),
+    Permission(RELEASE, "create", "", "pods/eviction", ""),
     # After a conflict, when the watch is late.
-    Right(f"{RELEASE}-controller", "get", _LIFECYCLE, "evictions", ""),
+    Permission(f"{RELEASE}-controller", "get", _LIFECYCLE, "evictions", ""),
 }
 """Permissions that no request of this scenario uses."""
 _PROBE: Final = "usher-upstream-probe"
@@ -137,8 +137,8 @@ def test_every_granted_permission_is_used_and_none_is_missing(
         and (right.resource not in _LIMITS or right.name == f"{RELEASE}-only-bundles")
     }
     if topology == "separate":
-        assert granted >= _UNSEEN
-        granted -= _UNSEEN
+        assert granted >= _UNUSED
+        granted -= _UNUSED
     try:
         eventually(lambda: not granted - _used(cluster), "every right is used")
     except AssertionError:
@@ -182,7 +182,7 @@ def _check_with_the_checker_role(cluster: Cluster) -> None:
     assert refused == []
 
 
-def _granted(cluster: Cluster, account: str) -> set[Right]:
+def _granted(cluster: Cluster, account: str) -> set[Permission]:
     """Return each permission of a ServiceAccount's roles. The webhook alone has only one role."""
     paths = [f"{_RBAC}/{scope}/{account}" for scope in ("clusterroles", _ROLES)]
     limited = f"{RELEASE}-only-bundles"
@@ -190,7 +190,7 @@ def _granted(cluster: Cluster, account: str) -> set[Right]:
     if subject["name"] == account:
         paths.append(f"{_RBAC}/clusterroles/{limited}")
     return {
-        Right(account, verb, group, resource, name)
+        Permission(account, verb, group, resource, name)
         for role in (cluster.call("GET", path) for path in paths if cluster.exists(path))
         for rule in role["rules"]
         for group in rule["apiGroups"]
@@ -206,8 +206,8 @@ def _events(cluster: Cluster) -> list[dict[str, Any]]:
     return [event for event in events if event["user"]["username"].startswith(_USER)]
 
 
-def _used(cluster: Cluster) -> set[Right]:
-    used: set[Right] = set()
+def _used(cluster: Cluster) -> set[Permission]:
+    used: set[Permission] = set()
     for event in _events(cluster):
         account = event["user"]["username"].removeprefix(_USER)
         target = event.get("objectRef", {})
@@ -219,7 +219,7 @@ def _used(cluster: Cluster) -> set[Right]:
             verbs.append("create")  # an apply that creates needs both
         for verb in verbs:
             for name in ("", target.get("name", "")):
-                used.add(Right(account, verb, target.get("apiGroup", ""), resource, name))
+                used.add(Permission(account, verb, target.get("apiGroup", ""), resource, name))
     return used
 
 

@@ -37,7 +37,7 @@ from tests.skips import native_only
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
-_AWAY: Final = 'failed calling webhook "validate.usher.dev"'
+_WEBHOOK_DOWN: Final = 'failed calling webhook "validate.usher.dev"'
 _READABLE: Final = {RESPONDERS_ANNOTATION: json.dumps([{"name": FIRST, "priority": 10_000}])}
 _WATCH_NAMESPACES: Final = {
     "apiGroups": [""],
@@ -84,7 +84,7 @@ def _calls(webhook: Webhook) -> float:
 
 
 @contextmanager
-def _asked(webhook: Webhook, times: int) -> Iterator[None]:
+def _expect_calls(webhook: Webhook, times: int) -> Iterator[None]:
     before = _calls(webhook)
     yield
     assert _calls(webhook) - before == times
@@ -165,7 +165,7 @@ def test_request_can_be_withdrawn_while_the_webhook_is_down(
             # New requests for an eviction are denied meanwhile.
             document = request_for("drain-again", "db-0", pods["db-0"]["metadata"]["uid"])
             refused = users.cluster.api("POST", users.path("evictionrequests"), document)
-            assert _AWAY in refused.message
+            assert _WEBHOOK_DOWN in refused.message
 
             users.withdraw("drain-db-0")
             users.delete("evictionrequests", "drain-db-1")
@@ -181,7 +181,7 @@ def test_request_can_be_withdrawn_while_the_webhook_is_down(
             path = users.path("evictionrequests", "drain-db-0")
             again = {"spec": {"intent": "Eviction"}}
             answer = users.cluster.api("PATCH", path, again, content_type=MERGE_PATCH)
-            assert _AWAY in answer.message
+            assert _WEBHOOK_DOWN in answer.message
     for name in pods:
         left = users.get("pods", name)
         assert left is not None
@@ -213,16 +213,16 @@ def test_each_write_of_a_request_calls_the_webhook_once(users: Users, webhook: W
     path = users.path("evictionrequests", "drain")
 
     def patch(change: Object) -> None:
-        with _asked(webhook, 1):
+        with _expect_calls(webhook, 1):
             users.patch(path, change)
 
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         users.request(target, "drain")
     patch({"metadata": {"labels": {"acme.io/tier": "one"}}})
     patch({"spec": {"intent": "Withdrawn"}})
     patch({"metadata": {"labels": {"acme.io/tier": "two"}}})
     patch({"spec": {"intent": "Eviction"}})
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         users.call("DELETE", path)
 
 
@@ -252,16 +252,16 @@ def test_controller_managers_status_writes_are_validated_but_not_its_cleanup(
         "spec": {"target": _target(users.create_pod("db-0"))},
     }
     api = partial(users.cluster.api, identity=manager)
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         assert api("POST", users.path("evictions"), document).ok
     path = users.path("evictions", "pod-1-db-0")
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         lie = {"type": "TargetEvicted", "status": "True", "reason": "PodDeleted", "message": ""}
         lie["lastTransitionTime"] = "2026-07-01T12:00:00Z"
         body = {"status": {"conditions": [lie]}}
         answer = api("PATCH", f"{path}/status", body, content_type=MERGE_PATCH)
         assert "may not be True while pod" in answer.message
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         body = {"metadata": {"labels": {"acme.io/tier": "one"}}}
         assert api("PATCH", path, body, content_type=MERGE_PATCH).ok
         assert api("DELETE", path).ok
@@ -320,7 +320,7 @@ def test_pods_without_responders_never_reach_the_webhook(
 ) -> None:
     """This covers their creation, their updates and the kubelet's status writes."""
     path = users.path("pods", "web-0")
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         assert _create(users, _pod("web-0", annotations, nodeName=NODE)).ok
         users.wait_for("pods", "web-0", _runs)
         for change in ({"labels": {"app": "web"}}, {"annotations": {"acme.io/seen": "yes"}}):
@@ -348,21 +348,21 @@ def _write(users: Users, resource: str, body: Object) -> Answer:
 def test_responder_annotation_is_validated_on_creation_and_on_change(
     users: Users, webhook: Webhook
 ) -> None:
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         assert _create(users, _pod("web-0", _READABLE, nodeName=NODE)).ok
     path = users.path("pods", "web-0")
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         users.wait_for("pods", "web-0", _runs)
         for at in (path, f"{path}/status"):
             users.patch(at, {"metadata": {"annotations": {"acme.io/seen": at[-6:]}}})
     for at in (path, f"{path}/status"):
         for text in ("unreadable", "[]", None):
             change = {"metadata": {"annotations": {RESPONDERS_ANNOTATION: text}}}
-            with _asked(webhook, 1):
+            with _expect_calls(webhook, 1):
                 answer = users.cluster.api("PATCH", at, change, content_type=MERGE_PATCH)
             assert answer.code == 422, (at, text)
             assert "pods.validate.usher.dev" in answer.message
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         users.delete("pods", "web-0")
         users.wait_until_gone("pods", "web-0")
 
@@ -370,7 +370,7 @@ def test_responder_annotation_is_validated_on_creation_and_on_change(
 def test_pod_templates_with_responders_are_validated(users: Users, webhook: Webhook) -> None:
     for annotations, code in ((_READABLE, 201), (UNREADABLE, 422)):
         for resource, body in _workloads(_pod("web", annotations)):
-            with _asked(webhook, 1):
+            with _expect_calls(webhook, 1):
                 assert _write(users, resource, body).code == code, resource
 
 
@@ -382,7 +382,7 @@ def test_changed_responders_of_a_template_are_validated_again(
     )
     prefix, _, plural = resource.rpartition("/")
     path = f"/{prefix}/namespaces/{users.namespace}/{plural}"
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         users.call("POST", path, {"metadata": {"name": "web"}, **body})
 
     def annotate(text: str | None) -> Answer:
@@ -390,11 +390,11 @@ def test_changed_responders_of_a_template_are_validated_again(
         change = {"spec": {"template": template}}
         return users.cluster.api("PATCH", f"{path}/web", change, content_type=MERGE_PATCH)
 
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         users.patch(f"{path}/web", {"spec": {"replicas": 0}, "metadata": {"labels": {"a": "b"}}})
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         assert annotate("unreadable").code == 422
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         assert annotate(None).ok
 
 
@@ -403,12 +403,12 @@ def test_native_responder_field_reaches_the_webhook_like_the_annotation(
     users: Users, webhook: Webhook
 ) -> None:
     declared = {"evictionResponders": [{"name": FIRST, "priority": 10_000}]}
-    with _asked(webhook, 1):
+    with _expect_calls(webhook, 1):
         assert _create(users, _pod("web-0", **declared)).ok
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         users.patch(users.path("pods", "web-0"), {"metadata": {"labels": {"app": "web"}}})
     for resource, body in _workloads(_pod("web", **declared)):
-        with _asked(webhook, 1):
+        with _expect_calls(webhook, 1):
             assert _write(users, resource, body).ok
 
 
@@ -417,7 +417,7 @@ def test_pods_in_system_and_usher_namespaces_skip_the_webhook(
     namespace: str, users: Users, webhook: Webhook
 ) -> None:
     users.cluster.api("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         path = f"/api/v1/namespaces/{namespace}/pods?dryRun=All"
         answer = users.cluster.api("POST", path, _pod("web-0", UNREADABLE))
         assert answer.ok, answer.message
@@ -467,7 +467,7 @@ def test_service_account_s_write_is_admitted_with_the_stored_annotation(
             assert "kept the stored value" in warning
             # A new version would wake the operator, which would write again.
             assert write_as_operator(at, change).body == answer.body
-    with _asked(webhook, 0):
+    with _expect_calls(webhook, 0):
         assert write_as_operator("altered", {"metadata": {"labels": {"role": "primary"}}}).ok
 
     def reported() -> list[str]:
@@ -488,7 +488,7 @@ def test_service_account_s_write_is_admitted_with_the_stored_field(
         assert _create(users, _pod(name, evictionResponders=stored)).ok
         change = {"metadata": {"labels": {"a": "b"}}, "spec": {"evictionResponders": written}}
         assert write_as_operator(name, change, "admin").code == 422
-        with _asked(webhook, 0):
+        with _expect_calls(webhook, 0):
             assert write_as_operator(f"{name}/status", {"spec": change["spec"]}).ok
         answer = write_as_operator(name, change)
         assert answer.ok, answer.message

@@ -27,7 +27,7 @@ _SLICES: Final = (
     f"?labelSelector=kubernetes.io/service-name={RELEASE}"
 )
 _WRITERS: Final = 8
-_LIVES: Final = {"caLife": "66s", "leafLife": "60s", "wait": "5s"}
+_LIFETIMES: Final = {"caLife": "66s", "leafLife": "60s", "wait": "5s"}
 """The CA is renewed after 44 s, the leaf after 40 s: 20 s and more are left for a slow machine."""
 
 
@@ -139,7 +139,7 @@ def _held(cluster: Cluster) -> Holdings:
     return decode({name: base64.b64decode(value) for name, value in data.items()})
 
 
-def _is_sound(release: Release) -> bool:
+def _has_valid_certificates(release: Release) -> bool:
     held = _held(release.cluster)
     return (
         not held.flaws
@@ -152,7 +152,7 @@ def test_two_rotations_fail_no_write(cluster: Cluster) -> None:
     """The serving certificate and the CA are each renewed twice, as their lifetimes require."""
     release = Release(cluster)
     release.clear()
-    release.install({**_VALUES, "certificates.own": _LIVES})
+    release.install({**_VALUES, "certificates.own": _LIFETIMES})
     cluster.await_rollout()
     release.await_verdicts()
     scene = Scene(cluster, "rotation")
@@ -171,7 +171,7 @@ def test_two_rotations_fail_no_write(cluster: Cluster) -> None:
             eventually(has_rotated, "a new CA has signed a new certificate")
             seen.append(_held(cluster).authorities[0])
         eventually(lambda: first.authorities[0] not in _held(cluster).authorities, "one is dropped")
-        eventually(lambda: _is_sound(release), "the bundles follow")
+        eventually(lambda: _has_valid_certificates(release), "the bundles follow")
         writes.go_on()
     print(f"{len(seen)} CAs, {len(leaves)} leaves")
     assert writes.failures == []

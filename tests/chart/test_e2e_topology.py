@@ -23,7 +23,7 @@ _REPLICAS: Final = 3
 _CRASHES: Final = 3
 _PARTS: Final = {"controller": "controller", "certs": "certificates.own"}
 """Containers whose programs crash → their values."""
-_NO_FLAG: Final = "--no-such-flag"
+_UNKNOWN_FLAG: Final = "--no-such-flag"
 """An unknown flag, with which a program exits at every start."""
 
 
@@ -52,7 +52,7 @@ def _kill_programs(cluster: Cluster) -> int:
 def _crashes(cluster: Cluster, container: str) -> bool:
     """Whether the unknown flag has crashed this container's program repeatedly."""
     logs = (cluster.log(pod, container) for pod in _pods_with(cluster, container))
-    return any(log.count(f"No such option '{_NO_FLAG}'") >= _CRASHES for log in logs)
+    return any(log.count(f"No such option '{_UNKNOWN_FLAG}'") >= _CRASHES for log in logs)
 
 
 def _statuses(pod: dict[str, Any]) -> list[dict[str, Any]]:
@@ -76,7 +76,7 @@ def test_webhook_keeps_serving_while_controller_and_agent_crash(
             killed += _kill_programs(cluster)
             writes.go_on()
         for container, values in _PARTS.items():
-            release.upgrade({f"{values}.extraArgs": [_NO_FLAG]})
+            release.upgrade({f"{values}.extraArgs": [_UNKNOWN_FLAG]})
             eventually(lambda each=container: _crashes(cluster, each), f"{container} crashes")
         while writes.made < calls:
             writes.go_on()

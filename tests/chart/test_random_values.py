@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from tests.chart.parameters import LISTS, PARAMETERS, parsed
-from tests.chart.random_values import roll
+from tests.chart.random_values import draw_values
 from tests.chart.rendering import HELM_SECONDS, Loader, Object, containers, helm_path
 from tests.chart.sandbox import expand
 from tests.chart.values import CHART, DEFAULTS, Values
@@ -46,7 +46,7 @@ _Strict.add_constructor("tag:yaml.org,2002:map", _mapping)
 @pytest.mark.scaled
 def test_random_values_are_rendered_unchanged(tmp_path: Path, batch: int) -> None:
     dice = random.Random(f"{os.environ['USHER_TEST_SEED']}/{batch}")
-    sets = {f"u{number}": roll(dice) for number in range(_BATCH)}
+    sets = {f"u{number}": draw_values(dice) for number in range(_BATCH)}
     for name, objects in _rendered(tmp_path, sets, dice.choice(["usher", "20261201"])).items():
         try:
             _check_texts(objects)

@@ -10,7 +10,7 @@ from typing import Any, Final
 import pytest
 
 from tests.chart.matrix import MATRIX
-from tests.chart.random_values import roll
+from tests.chart.random_values import draw_values
 from tests.chart.rendering import NAMESPACE, Object, Rendered, render
 from tests.chart.schemas import RELEASES, foreign_definitions, problems
 from tests.controlplane import ControlPlane, Mode, NoToolchainError
@@ -191,7 +191,7 @@ def test_api_servers_accept_objects_rendered_from_random_values(
 ) -> None:
     dice = random.Random(os.environ["USHER_TEST_SEED"])
     for _ in range(_SAMPLE):
-        values = roll(dice)
+        values = draw_values(dice)
         for document in render(values, version).objects:
             answer = apply(document)
             assert answer.ok, f"{answer.message}\n{json.dumps(values)}"

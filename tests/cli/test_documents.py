@@ -312,7 +312,7 @@ def test_reader_gives_up_after_too_many_broken_documents() -> None:
     assert "gave up" in parts[-1].message
 
 
-def _laughs(levels: int) -> str:
+def _billion_laughs(levels: int) -> str:
     lines = ["a0: &a0 [x, x, x, x, x, x, x, x, x, x]"]
     for level in range(1, levels):
         below = ", ".join([f"*a{level - 1}"] * 10)
@@ -323,7 +323,7 @@ def _laughs(levels: int) -> str:
 @pytest.mark.parametrize(
     "text",
     [
-        _laughs(50),
+        _billion_laughs(50),
         "a: &a {b: c}\n"
         + "\n".join(f"k{i}: {{<<: [{', '.join(['*a'] * 50)}]}}" for i in range(50)),
         "[" * 1_000_000,
@@ -349,7 +349,7 @@ def test_hostile_yaml_produces_bounded_output(text: str) -> None:
 
 
 def test_exploding_aliases_are_refused() -> None:
-    (part,) = _read(_laughs(50))
+    (part,) = _read(_billion_laughs(50))
     assert isinstance(part, Document)
     assert part.value is None
     assert "aliases must not expand" in part.problems[0].message

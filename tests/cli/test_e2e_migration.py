@@ -21,8 +21,8 @@ from tests.controller.program import (
     Program,
     Users,
     is_evicted,
-    prepared,
-    present,
+    now_timestamp,
+    prepared_cluster,
     reasons,
     running,
     states,
@@ -39,7 +39,7 @@ from tests.e2e.waiting import eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 
-CARRIER: Final = WEBHOOK_USER
+BACKUP_USER: Final = WEBHOOK_USER
 """The user who exports and restores. It has no other useful permissions."""
 FAILOVER: Final = "db.acme.io/failover"
 DRAIN: Final = "mesh.example.com/drain"
@@ -53,20 +53,20 @@ def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
         encoding="utf-8"
     )
     rules = yaml.safe_load(page.partition("```yaml\n")[2].partition("```")[0])["rules"]
-    with prepared(getattr(request, "param", Mode.CRD)) as cluster:
-        rbac.grant_everywhere(cluster, CARRIER, *rules)
+    with prepared_cluster(getattr(request, "param", Mode.CRD)) as cluster:
+        rbac.grant_everywhere(cluster, BACKUP_USER, *rules)
         yield cluster
 
 
 def usher(cluster: Cluster, command: str, *arguments: str) -> Run:
     """Run a command with the documented permissions."""
     program: Any = SimpleNamespace(name="usher", main=main)
-    flags = ("--kubeconfig", str(cluster.plane.kubeconfig(CARRIER)))
+    flags = ("--kubeconfig", str(cluster.plane.kubeconfig(BACKUP_USER)))
     result = CliRunner().invoke(program, [command, *arguments, *flags])
     return Run(result.exit_code, result.stdout, result.stderr)
 
 
-def applied_to_nothing(users: Users) -> int:
+def apply_to_deleted_eviction(users: Users) -> int:
     """Apply to an Eviction that is already deleted, as a controller with a stale cache might.
 
     Return the status code. 201 would mean a new Eviction that has no request.
@@ -124,8 +124,10 @@ def test_evictions_survive_the_switch_to_the_native_api_and_back(
             # canceled.
             switch(cluster, controller, Mode.NATIVE)
             assert users.list("evictionrequests") == []
-            eventually(lambda: declares(cluster, namespace) == "field", "new pods have the field")
-            assert applied_to_nothing(users) == 409
+            eventually(
+                lambda: responder_location(cluster, namespace) == "field", "new pods have the field"
+            )
+            assert apply_to_deleted_eviction(users) == 409
             restore(cluster, users, file)
             compare(users, before)
             finish(users)
@@ -138,12 +140,12 @@ def test_evictions_survive_the_switch_to_the_native_api_and_back(
         cluster.api.close()
         with running(cluster, tmp_path) as controller:
             ready(cluster, controller)
-            assert applied_to_nothing(users) == 409
+            assert apply_to_deleted_eviction(users) == 409
             assert names(users, "evictionrequests") == set(pods)
             for name in ("fresh", "half"):
                 users.wait_for_reason("evictions", f"pod-1-{name}", "PodDeleted")
                 users.wait_for_reason("evictionrequests", name, "PodDeleted")
-            eventually(lambda: declares(cluster, namespace) == "annotation", "as before")
+            eventually(lambda: responder_location(cluster, namespace) == "annotation", "as before")
             assert usher(cluster, "restore", file).exit_code == 0
     assert max(users.evictions_called(201).values()) == 1
 
@@ -193,7 +195,9 @@ def mutating(cluster: Cluster, folder: Path) -> Iterator[str]:
         kubectl_apply(cluster, configuration(webhook))
         namespace = cluster.new_namespace({LABEL: "yes"})
         add_policy(cluster, "databases", (FAILOVER, 9000), namespace=namespace)
-        eventually(lambda: declares(cluster, namespace) == "annotation", "new pods are changed")
+        eventually(
+            lambda: responder_location(cluster, namespace) == "annotation", "new pods are changed"
+        )
         yield namespace
 
 
@@ -202,7 +206,7 @@ def kubectl_apply(cluster: Cluster, document: Object) -> None:
     assert run.returncode == 0, run.stderr
 
 
-def declares(cluster: Cluster, namespace: str) -> str:
+def responder_location(cluster: Cluster, namespace: str) -> str:
     """Where a new pod lists its responders; "" if nowhere."""
     answer = cluster.create(namespace, pod("probe"), "?dryRun=All")
     assert answer.ok, answer.message
@@ -231,7 +235,7 @@ def begin(users: Users) -> dict[str, Object]:
         wait_for_turn(users, name, FAILOVER)
     users.withdraw("calm")
     users.wait_for("evictions", "pod-1-calm", lambda e: "CanceledDueToNoRequesters" in reasons(e))
-    users.report("pod-1-half", FAILOVER, completionTime=present())
+    users.report("pod-1-half", FAILOVER, completionTime=now_timestamp())
     wait_for_turn(users, "half", DRAIN)
     return pods
 
@@ -277,7 +281,7 @@ def complete(users: Users, eviction: Object) -> None:
     for entry in eviction.get("status", {}).get("responders", []):
         name = entry["name"]
         if name in RESPONDERS and states(eviction)[name] == "Active":
-            entry["completionTime"] = present()
+            entry["completionTime"] = now_timestamp()
             path = users.path("evictions", eviction["metadata"]["name"], "status")
             users.cluster.api("PUT", path, eviction, identity=RESPONDERS[name])
 

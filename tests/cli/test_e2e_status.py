@@ -22,7 +22,7 @@ from tests.controller.program import (
     Users,
     cluster,
     controller,
-    present,
+    now_timestamp,
     states,
     users,
 )
@@ -40,13 +40,13 @@ FIRST, SECOND = "db.acme.io/failover", "mesh.example.com/drain"
 GUARDED: Final = {"app": "guarded"}
 
 
-def called(usher: Usher, users: Users, *arguments: str, identity: str = "admin") -> Run:
+def run_status(usher: Usher, users: Users, *arguments: str, identity: str = "admin") -> Run:
     kubeconfig = users.cluster.plane.kubeconfig(identity)
     return usher("status", *arguments, "-n", users.namespace, "--kubeconfig", kubeconfig)
 
 
 def shown(usher: Usher, users: Users, *arguments: str) -> Any:
-    run = called(usher, users, *arguments, "-o", "json")
+    run = run_status(usher, users, *arguments, "-o", "json")
     assert (run.exit_code, run.stderr) == (0, "")
     return json.loads(run.stdout)
 
@@ -59,7 +59,7 @@ def begin(users: Users, name: str = "db-0") -> None:
 
 def test_status_shows_the_active_and_next_responder(usher: Usher, users: Users) -> None:
     begin(users)
-    users.report("pod-1-db-0", FIRST, heartbeatTime=present(), message="syncing")
+    users.report("pod-1-db-0", FIRST, heartbeatTime=now_timestamp(), message="syncing")
     content = shown(usher, users)
     assert content["controller"]["leader"]
     (pod,) = content["pods"]
@@ -67,7 +67,7 @@ def test_status_shows_the_active_and_next_responder(usher: Usher, users: Users) 
     assert (pod["responder"]["name"], pod["responder"]["total"]) == (FIRST, 2)
     assert (pod["responder"]["message"], pod["nextResponder"]) == ("syncing", SECOND)
     assert [each["requester"] for each in pod["requests"]] == ["db-0.acme.io/drain"]
-    users.report("pod-1-db-0", FIRST, completionTime=present())
+    users.report("pod-1-db-0", FIRST, completionTime=now_timestamp())
     users.wait_for("evictions", "pod-1-db-0", lambda e: states(e)[SECOND] == "Active")
     (pod,) = shown(usher, users, "db-0")["pods"]
     assert (pod["responder"]["name"], pod["nextResponder"]) == (SECOND, EVICTOR)
@@ -83,7 +83,7 @@ def test_status_names_the_blocking_pdb(usher: Usher, users: Users) -> None:
         return pods and pods[0]["refusal"]
 
     assert eventually(refusal, "the budget refuses")["budget"] == "one-of-db"
-    run = called(usher, users)
+    run = run_status(usher, users)
     assert "db-0 on node-0: blocked by PDB one-of-db (" in run.stdout
 
 
@@ -93,7 +93,7 @@ def test_status_filters_by_node_or_pod_name(usher: Usher, users: Users) -> None:
     assert [pod["name"] for pod in shown(usher, users, NODE)["pods"]] == ["db-0", "db-1"]
     assert [pod["name"] for pod in shown(usher, users, "db-1")["pods"]] == ["db-1"]
     assert shown(usher, users, "node/none")["pods"] == []
-    run = called(usher, users, "none")
+    run = run_status(usher, users, "none")
     assert run.exit_code == 2
     assert f"there is no node 'none', and no pod {users.namespace}/none" in run.stderr
 
@@ -132,7 +132,7 @@ def test_watch_on_a_terminal_updates_the_table_live(users: Users) -> None:
         sees(f"No evictions in progress in namespace {users.namespace}")
         begin(users)
         sees(f"waiting for {FIRST} (1 of 2)")
-        users.report("pod-1-db-0", FIRST, heartbeatTime=present(), message="half done")
+        users.report("pod-1-db-0", FIRST, heartbeatTime=now_timestamp(), message="half done")
         sees("half done")
         process.send_signal(signal.SIGINT)
         sees("\x1b[?25h")  # the cursor is back
@@ -174,14 +174,14 @@ def test_missing_permission_is_named_and_the_rest_is_shown(
     begin(users)
     kept: list[Any] = []
     for rule in role["rules"]:
-        run = called(usher, users, identity=STRANGER)
+        run = run_status(usher, users, identity=STRANGER)
         for resource in {"evictions", "pods", "resourcequotas", "leases"} & set(rule["resources"]):
             assert f" {resource} of API group" in run.stderr
             assert run.exit_code == (3 if resource == "evictions" else 0)
         assert ("db-0" in run.stdout) == bool(kept)
         kept.append(rule)
         rbac.grant_everywhere(cluster, STRANGER, *kept)
-    run = called(usher, users, identity=STRANGER)
+    run = run_status(usher, users, identity=STRANGER)
     assert (run.exit_code, run.stderr) == (0, "")
     assert f"db-0 on {NODE}" in run.stdout
 
@@ -201,7 +201,7 @@ def test_pause_stops_evictions_and_resume_continues_them(
         content = shown(usher, users)
         assert content["controller"]["paused"] == since
         assert [pod["state"] for pod in content["pods"]] == ["pending"]
-        assert " ago: a storm" in called(usher, users).stdout
+        assert " ago: a storm" in run_status(usher, users).stdout
     finally:
         run = usher("resume", *kubeconfig)
     assert run.stdout.endswith("resumed\n")

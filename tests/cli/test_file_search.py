@@ -14,7 +14,7 @@ from tests.cli.test_validate import REQUEST
 
 BROKEN = REQUEST.replace("intent: Eviction", "intent: x")
 # Root can read everything unless it drops its capabilities.
-AS_SOMEBODY = (
+WITHOUT_PRIVILEGES = (
     "setpriv",
     "--bounding-set=-dac_override,-dac_read_search",
     "--inh-caps=-dac_override,-dac_read_search",
@@ -27,8 +27,8 @@ def _write(*names: str, text: str = REQUEST) -> None:
         Path(name).write_text(text, encoding="utf-8")
 
 
-def _as_somebody(directory: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    who = AS_SOMEBODY if os.geteuid() == 0 else ()
+def _run_unprivileged(directory: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    who = WITHOUT_PRIVILEGES if os.geteuid() == 0 else ()
     return subprocess.run(
         [*who, sys.executable, "-m", "cli.main", "validate", *arguments],
         cwd=directory,
@@ -51,17 +51,17 @@ def closed(tmp_path: Path, usher: Usher) -> Iterator[Path]:
 
 
 def test_a_directory_that_cannot_be_read_is_an_error(closed: Path) -> None:
-    run = _as_somebody(closed, "all")
+    run = _run_unprivileged(closed, "all")
     assert run.returncode == 2
     assert "all/closed:1:1: error: could not be read: Permission denied" in run.stdout
     for flag in ("--old", "--rbac"):
-        run = _as_somebody(closed, "--as", "jane", flag, "all", "all/a.yaml")
+        run = _run_unprivileged(closed, "--as", "jane", flag, "all", "all/a.yaml")
         assert run.returncode == 2, flag
         assert "all/closed:1:1: error: could not be read" in run.stdout
 
 
 def test_unreadable_old_directory_is_an_error(closed: Path) -> None:
-    run = _as_somebody(closed, "--old", "all/closed/stored", "all")
+    run = _run_unprivileged(closed, "--old", "all/closed/stored", "all")
     assert (run.returncode, run.stderr) == (2, "Error: all/closed/stored: Permission denied\n")
 
 
@@ -80,7 +80,7 @@ def test_a_link_to_a_directory_is_left_out_and_counted(usher: Usher) -> None:
 
 
 def test_file_in_an_unreadable_directory_gives_a_one_line_error(closed: Path) -> None:
-    run = _as_somebody(closed, "all/closed/b.yaml")
+    run = _run_unprivileged(closed, "all/closed/b.yaml")
     assert (run.returncode, run.stderr) == (2, "Error: all/closed/b.yaml: Permission denied\n")
 
 

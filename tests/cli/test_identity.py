@@ -200,7 +200,7 @@ def _refusal(guard: str) -> str:
     return " ".join(line.removeprefix("# ") for line in lines if line.startswith("# "))
 
 
-def _told(run: Run) -> dict[str, str]:
+def _messages_by_rule(run: Run) -> dict[str, str]:
     """Rule → field and message."""
     findings = json.loads(run.stdout)["findings"]
     return {found["rule"]: f"{found['field']}: {found['message']}" for found in findings}
@@ -213,9 +213,12 @@ def test_responder_identity_example_fixes_its_denial(usher: Usher) -> None:
     user = ("--as", "system:serviceaccount:db:operator")
     guard = "responder-identity"
     refused = usher("validate", *change, *user, "--rbac", _write(RBAC, "rbac.yaml"), "new.yaml")
-    assert _told(refused) == {guard: _refusal(guard)}
+    assert _messages_by_rule(refused) == {guard: _refusal(guard)}
     _write(rule_docs()[guard].example, "rbac.yaml")
-    assert _told(usher("validate", *change, *user, "--rbac", "rbac.yaml", "new.yaml")) == {}
+    assert (
+        _messages_by_rule(usher("validate", *change, *user, "--rbac", "rbac.yaml", "new.yaml"))
+        == {}
+    )
 
 
 def test_requester_guard_examples_fix_their_denials(usher: Usher) -> None:
@@ -225,20 +228,20 @@ def test_requester_guard_examples_fix_their_denials(usher: Usher) -> None:
     _write(RBAC, "rbac/other.yaml")
     guards = ("requester-identity", "eviction-right")
     refused = usher("validate", *flags, "request.yaml")
-    assert _told(refused) == {guard: _refusal(guard) for guard in guards}
+    assert _messages_by_rule(refused) == {guard: _refusal(guard) for guard in guards}
     for guard in guards:
         _write(rule_docs()[guard].example, f"rbac/{guard}.yaml")
-    assert _told(usher("validate", *flags, "request.yaml")) == {}
+    assert _messages_by_rule(usher("validate", *flags, "request.yaml")) == {}
 
 
 def test_controller_fields_example_fixes_its_denial(usher: Usher) -> None:
     guard, user = "controller-fields", ("--as", "system:serviceaccount:db:operator")
-    assert _told(_heartbeat(usher, *user, new=FORGED))[guard] == _refusal(guard)
+    assert _messages_by_rule(_heartbeat(usher, *user, new=FORGED))[guard] == _refusal(guard)
     config = _write(rule_docs()[guard].example, "usher.yaml")
-    assert guard not in _told(_heartbeat(usher, *user, "--config", config, new=FORGED))
+    assert guard not in _messages_by_rule(_heartbeat(usher, *user, "--config", config, new=FORGED))
 
 
-def _judged(new: str, old: str | None, **pods: LivePod) -> list[str]:
+def _violations(new: str, old: str | None, **pods: LivePod) -> list[str]:
     """Return the violations of a write in a cluster with these ``pods``, by name."""
     objects = [
         decode_object(KIND_SCHEMAS["lifecycle.k8s.io", "v1alpha1", text["kind"]], text)
@@ -266,14 +269,14 @@ def test_target_guard_examples_fix_their_denials() -> None:
     (truth,) = _loaded(rule_docs()["target-truth"].example)
     (condition,) = truth["status"]["conditions"]
     assert (condition["type"], condition["status"]) == ("TargetEvicted", "False")
-    assert _refusal("target-truth") in _judged(FORGED, EVICTION, **{"db-0": LivePod(uid)})
+    assert _refusal("target-truth") in _violations(FORGED, EVICTION, **{"db-0": LivePod(uid)})
     guard = "target-pair"
     live = {"db-0": LivePod(LIVE)}
-    assert _judged(REQUEST, None, **live) == [_refusal(guard)]
-    assert _judged(rule_docs()[guard].example, None, **live) == []
+    assert _violations(REQUEST, None, **live) == [_refusal(guard)]
+    assert _violations(rule_docs()[guard].example, None, **live) == []
     guard = "target-exists"
-    assert _judged(REQUEST, None) == [_refusal(guard)]
-    assert _judged(rule_docs()[guard].example, None, **{"db-0": LivePod(uid)}) == []
+    assert _violations(REQUEST, None) == [_refusal(guard)]
+    assert _violations(rule_docs()[guard].example, None, **{"db-0": LivePod(uid)}) == []
 
 
 # --- what is left out ---------------------------------------------------------------------------

@@ -25,7 +25,7 @@ pytestmark = pytest.mark.e2e
 PAGE_OF_DOCS: Final = page("node-health.md")
 READER: Final = "viewer"
 """The user with the documented permissions."""
-LACKING: Final = {
+USER_WITHOUT: Final = {
     "nodes": "responder-a",
     "pods": "responder-b",
     "evictionrequests": "drainer",
@@ -58,12 +58,12 @@ def bed(cluster: Cluster) -> Iterator[Bed]:
 
 
 def shown(usher: Usher, cluster: Cluster, *arguments: str, identity: str = "admin") -> Any:
-    run = called(usher, cluster, *arguments, "-o", "json", identity=identity)
+    run = run_nodes(usher, cluster, *arguments, "-o", "json", identity=identity)
     assert run.exit_code == 0, run.stderr
     return json.loads(run.stdout)
 
 
-def called(usher: Usher, cluster: Cluster, *arguments: str, identity: str = "admin") -> Run:
+def run_nodes(usher: Usher, cluster: Cluster, *arguments: str, identity: str = "admin") -> Run:
     return usher("nodes", "--kubeconfig", cluster.plane.kubeconfig(identity), *LEASE, *arguments)
 
 
@@ -84,7 +84,7 @@ def test_zone_states_are_read_from_a_live_cluster(usher: Usher, bed: Bed) -> Non
     first = content["evictions"][0]
     assert (first["node"], first["pods"], first["time"]) == ("a-00", 3, content["now"])
     assert content["podsKnown"]
-    run = called(usher, bed.cluster)
+    run = run_nodes(usher, bed.cluster)
     assert f"{REGION}/b  full disruption  2      2 (100%)" in run.stdout
     assert "BUDGET" not in run.stdout
     assert run.stderr == (
@@ -131,7 +131,7 @@ def test_tokens_of_the_running_controller_are_read_from_its_lease(
 
         eventually(lambda: budgets()[0] is not None, "the controller tells its budgets")
         assert all(budget is not None and 0 <= budget < 0.5 for budget in budgets())
-        run = called(usher, bed.cluster, *seen)
+        run = run_nodes(usher, bed.cluster, *seen)
         assert run.stdout.splitlines()[0].endswith("WAITING  BUDGET")
         assert run.stderr == ""
         assert "Nothing would be evicted" in run.stdout
@@ -207,7 +207,7 @@ def test_documented_command_works_on_a_live_cluster(bed: Bed, tmp_path: Path) ->
     assert f"{REGION}/a  normal" in run.stdout
 
 
-@pytest.mark.parametrize("missing", LACKING)
+@pytest.mark.parametrize("missing", USER_WITHOUT)
 def test_a_missing_permission_is_named(usher: Usher, bed: Bed, missing: str) -> None:
     rules = {
         "nodes": {"apiGroups": [""], "resources": ["nodes"], "verbs": ["list"]},
@@ -229,8 +229,8 @@ def test_a_missing_permission_is_named(usher: Usher, bed: Bed, missing: str) -> 
         },
     }
     others = [rule for name, rule in rules.items() if name != missing]
-    rbac.grant_everywhere(bed.cluster, LACKING[missing], *others)
-    run = called(usher, bed.cluster, identity=LACKING[missing])
+    rbac.grant_everywhere(bed.cluster, USER_WITHOUT[missing], *others)
+    run = run_nodes(usher, bed.cluster, identity=USER_WITHOUT[missing])
     verb = rules[missing]["verbs"][0]
     assert f"the permission to {verb} {missing} of API group" in run.stderr
     assert "docs/node-health.md" in run.stderr

@@ -32,7 +32,7 @@ REPORT = (
 )
 
 
-def _judge(usher: Usher, type_: str, patch: Any, *arguments: str) -> Run:
+def _validate_patch(usher: Usher, type_: str, patch: Any, *arguments: str) -> Run:
     Path("stored.yaml").write_text(STORED, encoding="utf-8")
     text = patch if isinstance(patch, str) else json.dumps(patch)
     old = ("--old", "stored.yaml", "--subresource", "status", "--now", NOW)
@@ -41,7 +41,7 @@ def _judge(usher: Usher, type_: str, patch: Any, *arguments: str) -> Run:
 
 def test_documented_responder_patch_is_admitted(usher: Usher) -> None:
     assert "heartbeatTime" in REPORT
-    run = _judge(usher, "apply", REPORT)
+    run = _validate_patch(usher, "apply", REPORT)
     assert (run.exit_code, run.stdout) == (
         0,
         "1 file, 1 document: 0 errors, 0 warnings, 0 skipped\n",
@@ -49,7 +49,7 @@ def test_documented_responder_patch_is_admitted(usher: Usher) -> None:
 
 
 def test_findings_point_to_lines_of_the_patch(usher: Usher) -> None:
-    run = _judge(usher, "apply", REPORT.replace("12:02:00", "12:03:00"))
+    run = _validate_patch(usher, "apply", REPORT.replace("12:02:00", "12:03:00"))
     assert run.exit_code == 1
     line = REPORT.splitlines().index('      heartbeatTime: "2026-07-01T12:02:00Z"') + 1
     assert run.stdout.startswith(f"<stdin>:{line}:7: error: status.responders[0].heartbeatTime: ")
@@ -74,23 +74,23 @@ def test_apply_removes_fields_that_their_manager_omits(usher: Usher) -> None:
     silent = "".join(
         line for line in REPORT.splitlines(keepends=True) if "heartbeatTime" not in line
     )
-    assert _judge(usher, "apply", silent).exit_code == 0
+    assert _validate_patch(usher, "apply", silent).exit_code == 0
     managed = STORED.replace("  namespace: db\n", f"  namespace: db\n{MANAGED}")
     Path("managed.yaml").write_text(managed, encoding="utf-8")
     old = ("--old", "managed.yaml")
-    assert _judge(usher, "apply", silent, *old, "--field-manager", "other").exit_code == 0
-    run = _judge(usher, "apply", silent, *old, "--field-manager", "failover")
+    assert _validate_patch(usher, "apply", silent, *old, "--field-manager", "other").exit_code == 0
+    run = _validate_patch(usher, "apply", silent, *old, "--field-manager", "failover")
     assert run.exit_code == 1
     assert "heartbeatTime: Required value: may not be removed once set" in run.stdout
 
 
 def test_a_merge_patch_replaces_lists(usher: Usher) -> None:
     patch = {"status": {"responders": [{"name": "db.acme.io/failover"}], "conditions": None}}
-    run = _judge(usher, "merge", patch)
+    run = _validate_patch(usher, "merge", patch)
     assert run.exit_code == 1
     assert "[matching-responders]" in run.stdout
-    assert _judge(usher, "merge", {"status": {"conditions": None}}).exit_code == 0
-    run = _judge(usher, "merge", {"status": {"observedGeneration": None}})
+    assert _validate_patch(usher, "merge", {"status": {"conditions": None}}).exit_code == 0
+    run = _validate_patch(usher, "merge", {"status": {"observedGeneration": None}})
     assert "[kept-fields]" in run.stdout
 
 
@@ -111,7 +111,7 @@ def test_a_merge_patch_replaces_lists(usher: Usher) -> None:
 def test_json_patch_is_applied_and_validated(
     usher: Usher, steps: Any, code: int, message: str
 ) -> None:
-    run = _judge(usher, "json", steps)
+    run = _validate_patch(usher, "json", steps)
     assert (run.exit_code, message in run.stdout) == (code, True), run.stdout
 
 
@@ -119,7 +119,9 @@ def test_patch_requires_a_matching_old_object(usher: Usher) -> None:
     run = usher("validate", "--patch", "merge", "-", stdin="{}")
     assert "--patch requires --old" in run.stderr
     other = REPORT.replace("pod-1-db-0", "pod-2-db-1")
-    assert "--old must contain the object to update" in _judge(usher, "apply", other).stdout
+    assert (
+        "--old must contain the object to update" in _validate_patch(usher, "apply", other).stdout
+    )
 
 
 _JSON = st.recursive(

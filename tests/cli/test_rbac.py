@@ -149,7 +149,7 @@ def test_partial_rules_do_not_add_up_to_a_permission() -> None:
 
 # --- subjects -----------------------------------------------------------------------------------
 
-OTHER_HOME = {"kind": "ServiceAccount", "name": "operator", "namespace": "ops"}
+OTHER_NAMESPACE = {"kind": "ServiceAccount", "name": "operator", "namespace": "ops"}
 
 
 @pytest.mark.parametrize(
@@ -162,8 +162,8 @@ OTHER_HOME = {"kind": "ServiceAccount", "name": "operator", "namespace": "ops"}
         ({"kind": "Group", "name": "dba"}, User("dba"), False),
         ({"kind": "ServiceAccount", "name": "operator", "namespace": "db"}, OPERATOR, True),
         ({"kind": "ServiceAccount", "name": "operator"}, OPERATOR, True),
-        (OTHER_HOME, OPERATOR, False),
-        (OTHER_HOME, User("system:serviceaccount:ops:operator"), True),
+        (OTHER_NAMESPACE, OPERATOR, False),
+        (OTHER_NAMESPACE, User("system:serviceaccount:ops:operator"), True),
         ({"kind": "ServiceAccount", "name": "operator"}, User("operator"), False),
         ({"kind": "User", "name": OPERATOR.name}, OPERATOR, True),
         ({"kind": "user", "name": "jane"}, User("jane"), False),
@@ -249,7 +249,7 @@ def test_a_binding_without_its_role_is_dangling_for_its_subjects() -> None:
 # --- aggregation --------------------------------------------------------------------------------
 
 
-def _sum(*selectors: dict[str, Any], **fields: Any) -> ClusterRole:
+def _aggregated_role(*selectors: dict[str, Any], **fields: Any) -> ClusterRole:
     return _cluster_role(aggregationRule={"clusterRoleSelectors": [*selectors]}, **fields)
 
 
@@ -284,21 +284,21 @@ def test_cluster_role_aggregates_rules_by_label_selector(
     granted: bool,  # noqa: FBT001
 ) -> None:
     part = _cluster_role(RULE, name="part", labels={"to": "x", "a": "b"})
-    assert _is_granted([part, _sum(selector), _cluster_binding(JANE)]) is granted
+    assert _is_granted([part, _aggregated_role(selector), _cluster_binding(JANE)]) is granted
 
 
 def test_aggregation_uses_any_selector_and_ignores_the_roles_own_rules() -> None:
     part = _cluster_role(RULE, name="part", labels={"to": "x"})
     wanted, other = {"matchLabels": {"to": "x"}}, {"matchLabels": {"to": "y"}}
-    assert _is_granted([part, _sum(other, wanted), _cluster_binding(JANE)])
-    own = replace(_sum(other), rules=(decode_model(PolicyRule, RULE),))
+    assert _is_granted([part, _aggregated_role(other, wanted), _cluster_binding(JANE)])
+    own = replace(_aggregated_role(other), rules=(decode_model(PolicyRule, RULE),))
     assert not _is_granted([part, own, _cluster_binding(JANE)])
 
 
 def test_nested_and_cyclic_aggregation_is_resolved() -> None:
     part = _cluster_role(RULE, name="part", labels={"level": "1"})
-    inner = _sum({"matchLabels": {"level": "1"}}, name="inner", labels={"level": "2"})
-    outer = _sum(
+    inner = _aggregated_role({"matchLabels": {"level": "1"}}, name="inner", labels={"level": "2"})
+    outer = _aggregated_role(
         {"matchExpressions": [{"key": "level", "operator": "Exists"}]}, labels={"level": "1"}
     )
     assert _is_granted([part, inner, outer, _cluster_binding(JANE)])
@@ -378,7 +378,7 @@ SELECTORS = "aggregationRule.clusterRoleSelectors"
         ),
         (
             "ClusterRoleBinding",
-            {"subjects": [OTHER_HOME | {"apiGroup": "rbac.authorization.k8s.io"}]},
+            {"subjects": [OTHER_NAMESPACE | {"apiGroup": "rbac.authorization.k8s.io"}]},
             ["subjects[0].apiGroup"],
         ),
     ],
@@ -397,7 +397,7 @@ def test_invalid_rbac_object_gives_the_api_servers_field_errors(
 # --- invariants ---------------------------------------------------------------------------------
 
 _names = st.sampled_from(["x", "y"])
-_subjects = st.sampled_from([JANE, {"kind": "Group", "name": "dba"}, OTHER_HOME])
+_subjects = st.sampled_from([JANE, {"kind": "Group", "name": "dba"}, OTHER_NAMESPACE])
 _users = st.sampled_from(
     [User("jane"), User("joe", ("dba",)), User("system:serviceaccount:ops:operator"), User()]
 )
@@ -411,7 +411,7 @@ _labels = st.sampled_from([{}, {"to": "x"}, {"to": "y"}])
 _objects = st.one_of(
     st.builds(_role, _rules, namespace=st.sampled_from(["db", "ops"]), name=_names),
     st.builds(_cluster_role, _rules, name=_names, labels=_labels),
-    st.builds(lambda to, name: _sum({"matchLabels": to}, name=name), _labels, _names),
+    st.builds(lambda to, name: _aggregated_role({"matchLabels": to}, name=name), _labels, _names),
     st.builds(_binding, _subjects, st.sampled_from(["Role", "ClusterRole"]), name=_names),
     st.builds(_cluster_binding, _subjects, name=_names),
 )

@@ -23,7 +23,7 @@ from cluster.resources import PODS
 
 _CLIENT, _SERVER, _PORT = "100.64.0.1", "100.64.0.2", 8080
 _CABLE, _OTHER_END = "cable0", "cable1"
-_HASTE: Final = {
+_SHORT_KEEPALIVE: Final = {
     "TCP_KEEPIDLE": 1,
     "TCP_KEEPINTVL": 1,
     "TCP_KEEPCNT": 2,
@@ -57,7 +57,10 @@ def main() -> None:
         server.stdout.readline()  # it has a namespace of its own
         _ip("link", "set", _OTHER_END, "netns", str(server.pid))
         _tell(server.stdin, server.stdout)
-        with patch.object(connections, "_TCP_OPTIONS", _HASTE), TemporaryDirectory() as folder:
+        with (
+            patch.object(connections, "_TCP_OPTIONS", _SHORT_KEEPALIVE),
+            TemporaryDirectory() as folder,
+        ):
             kubeconfig = Path(folder, "kubeconfig")
             kubeconfig.write_text(json.dumps(_KUBECONFIG))
             print(asyncio.run(_watch(kubeconfig, server.stdin, server.stdout)))

@@ -295,7 +295,7 @@ async def watched(cluster: Cluster) -> list[str]:
 
 
 @pytest.fixture
-def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
+def short_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
     """Shorten the timeouts."""
     monkeypatch.setattr(transport, "_TIMEOUT_SECONDS", 0.2)
     monkeypatch.setattr(watch_module, "_WATCH_SILENCE_SECONDS", 0.2)
@@ -303,7 +303,7 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def test_request_timeout_raises_unreachable(
-    hasty: None, server: Server, cluster: Cluster
+    short_timeouts: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = never
     with pytest.raises(Unreachable):
@@ -323,14 +323,14 @@ async def test_non_json_response_raises_server_failure(server: Server, cluster: 
 
 
 async def test_watch_that_goes_silent_after_an_event_ends_normally(
-    hasty: None, server: Server, cluster: Cluster
+    short_timeouts: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = streaming(EVENT, then=never)
     assert await watched(cluster) == ["a"]
 
 
 async def test_watch_that_times_out_without_an_event_raises_watch_stalled(
-    hasty: None, server: Server, cluster: Cluster
+    short_timeouts: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = streaming(then=never)
     with pytest.raises(WatchStalled):
@@ -338,7 +338,7 @@ async def test_watch_that_times_out_without_an_event_raises_watch_stalled(
 
 
 async def test_watch_closed_by_the_server_without_an_event_ends_normally(
-    hasty: None, server: Server, cluster: Cluster
+    short_timeouts: None, server: Server, cluster: Cluster
 ) -> None:
     # Bookmarks are optional, so this timeout is longer than the one after an event.
     server.handler = streaming(then=lambda _: asyncio.sleep(0.4))
@@ -346,7 +346,7 @@ async def test_watch_closed_by_the_server_without_an_event_ends_normally(
 
 
 async def test_watch_without_response_headers_raises_unreachable(
-    hasty: None, server: Server, cluster: Cluster
+    short_timeouts: None, server: Server, cluster: Cluster
 ) -> None:
     server.handler = never
     with pytest.raises(Unreachable):

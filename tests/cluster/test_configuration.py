@@ -129,7 +129,7 @@ def client(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> C
 
 
 @pytest.fixture
-def curious(monkeypatch: pytest.MonkeyPatch) -> None:
+def reload_every_request(monkeypatch: pytest.MonkeyPatch) -> None:
     """Check the files before each request, instead of once a minute."""
     monkeypatch.setattr(module, "_RELOAD_SECONDS", 0.0)
 
@@ -145,32 +145,32 @@ async def ask(cluster: Cluster) -> str:
 # --- the authority of the API server ------------------------------------------------------------
 
 
-def trusts_by_file(client: Client, authority: Signed) -> None:
+def use_ca_file(client: Client, authority: Signed) -> None:
     (client.folder / "ca.pem").write_bytes(authority.pem)
     client.cluster = {"certificate-authority": "ca.pem"}
     client.write()
 
 
-def trusts_by_data(client: Client, authority: Signed) -> None:
+def use_ca_data(client: Client, authority: Signed) -> None:
     client.cluster = {"certificate-authority-data": encoded(authority.pem)}
     client.write()
 
 
-def trusts_in_a_pod(client: Client, authority: Signed) -> None:
+def use_in_cluster_ca(client: Client, authority: Signed) -> None:
     client.file = None
     (client.folder / "token").write_text("secret\n")
     (client.folder / "ca.crt").write_bytes(authority.pem)
 
 
-Trusting = Callable[[Client, Signed], None]
-ways = pytest.mark.parametrize(
-    "trusts", [trusts_by_file, trusts_by_data, trusts_in_a_pod], ids=lambda trusts: trusts.__name__
+UseCa = Callable[[Client, Signed], None]
+each_ca_source = pytest.mark.parametrize(
+    "trusts", [use_ca_file, use_ca_data, use_in_cluster_ca], ids=lambda trusts: trusts.__name__
 )
 
 
-@ways
+@each_ca_source
 async def test_replaced_ca_is_reloaded_without_ending_open_watches(
-    server: Server, client: Client, trusts: Trusting
+    server: Server, client: Client, trusts: UseCa
 ) -> None:
     trusts(client, server.authority)
     async with (
@@ -190,9 +190,9 @@ async def test_replaced_ca_is_reloaded_without_ending_open_watches(
         assert (await anext(events)).type == "ADDED"  # this watch predates the change
 
 
-@ways
+@each_ca_source
 async def test_server_is_rejected_after_its_ca_is_removed(
-    server: Server, client: Client, trusts: Trusting, curious: None
+    server: Server, client: Client, trusts: UseCa, reload_every_request: None
 ) -> None:
     trusts(client, server.authority)
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
@@ -203,17 +203,17 @@ async def test_server_is_rejected_after_its_ca_is_removed(
 
 
 async def test_ca_file_is_not_reread_for_every_request(server: Server, client: Client) -> None:
-    trusts_by_file(client, server.authority)
+    use_ca_file(client, server.authority)
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
-        trusts_by_file(client, OTHER)
+        use_ca_file(client, OTHER)
         assert await ask(cluster) == "Pod"
 
 
 @pytest.mark.parametrize("content", [b"", b"nonsense", b"-----BEGIN CERTIFICATE-----\nAAAA\n"])
 async def test_half_written_ca_file_keeps_the_previous_ca(
-    server: Server, client: Client, curious: None, content: bytes
+    server: Server, client: Client, reload_every_request: None, content: bytes
 ) -> None:
-    trusts_in_a_pod(client, server.authority)
+    use_in_cluster_ca(client, server.authority)
     async with Cluster(None, "usher-test") as cluster:
         (client.folder / "ca.crt").write_bytes(content)
         assert await ask(cluster) == "Pod"
@@ -229,23 +229,23 @@ async def test_half_written_ca_file_keeps_the_previous_ca(
 # --- credentials --------------------------------------------------------------------------------
 
 
-def shows_token(client: Client, token: str) -> None:
+def use_token(client: Client, token: str) -> None:
     client.user = {"token": token}
     client.write()
 
 
-def shows_token_of_a_file(client: Client, token: str) -> None:
+def use_token_file(client: Client, token: str) -> None:
     (client.folder / "own.token").write_text(token)
     client.user = {"tokenFile": "own.token"}
     client.write()
 
 
-def shows_token_of_a_pod(client: Client, token: str) -> None:
+def use_in_cluster_token(client: Client, token: str) -> None:
     client.file = None
     (client.folder / "token").write_text(token + "\n")
 
 
-def shows_token_of_a_plugin(client: Client, token: str) -> None:
+def use_token_plugin(client: Client, token: str) -> None:
     answer = {
         "apiVersion": "client.authentication.k8s.io/v1",
         "kind": "ExecCredential",
@@ -258,23 +258,23 @@ def shows_token_of_a_plugin(client: Client, token: str) -> None:
     client.write()
 
 
-Showing = Callable[[Client, str], None]
-every_way = pytest.mark.parametrize(
+UseToken = Callable[[Client, str], None]
+each_token_source = pytest.mark.parametrize(
     "shows",
-    [shows_token, shows_token_of_a_file, shows_token_of_a_pod, shows_token_of_a_plugin],
+    [use_token, use_token_file, use_in_cluster_token, use_token_plugin],
     ids=lambda shows: shows.__name__,
 )
 
 
 def trusts(client: Client, authority: Signed) -> None:
     """Each way of configuring the CA."""
-    trusts_by_data(client, authority)
+    use_ca_data(client, authority)
     (client.folder / "ca.crt").write_bytes(authority.pem)
 
 
-@every_way
+@each_token_source
 async def test_token_is_reloaded_after_a_401(
-    server: Server, client: Client, shows: Showing
+    server: Server, client: Client, shows: UseToken
 ) -> None:
     trusts(client, server.authority)
     shows(client, "secret")
@@ -288,9 +288,9 @@ async def test_token_is_reloaded_after_a_401(
         assert [event.type async for event in first_of(cluster)] == ["ADDED"]
 
 
-@every_way
+@each_token_source
 async def test_watch_starts_with_a_reloaded_token(
-    server: Server, client: Client, shows: Showing
+    server: Server, client: Client, shows: UseToken
 ) -> None:
     trusts(client, server.authority)
     shows(client, "secret")
@@ -305,9 +305,9 @@ async def first_of(cluster: Cluster) -> AsyncIterator[Any]:
         yield await anext(events)
 
 
-@pytest.mark.parametrize("shows", [shows_token, shows_token_of_a_file, shows_token_of_a_pod])
+@pytest.mark.parametrize("shows", [use_token, use_token_file, use_in_cluster_token])
 async def test_a_new_token_is_used_before_the_old_one_is_refused(
-    server: Server, client: Client, curious: None, shows: Showing
+    server: Server, client: Client, reload_every_request: None, shows: UseToken
 ) -> None:
     trusts(client, server.authority)
     shows(client, "secret")
@@ -332,16 +332,16 @@ async def test_concurrent_401s_reload_credentials_once(
 
     monkeypatch.setattr(Configuration, "load", count)
     trusts(client, server.authority)
-    shows_token_of_a_plugin(client, "secret")
+    use_token_plugin(client, "secret")
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
         server.token = "new"
-        shows_token_of_a_plugin(client, "new")
+        use_token_plugin(client, "new")
         assert set(await asyncio.gather(*(ask(cluster) for _ in range(10)))) == {"Pod"}
     assert loads == 2  # at the start, and after the first 401
 
 
 async def test_replaced_client_certificate_is_used(
-    server: Server, client: Client, curious: None
+    server: Server, client: Client, reload_every_request: None
 ) -> None:
     def shows(name: str, *, data: bool) -> None:
         own = Signed.make(name, server.clients)
@@ -356,7 +356,7 @@ async def test_replaced_client_certificate_is_used(
             client.user = {"client-certificate": "own.crt", "client-key": "own.key"}
         client.write()
 
-    trusts_by_data(client, server.authority)
+    use_ca_data(client, server.authority)
     shows("a", data=False)
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
         for name, data in (("a", False), ("b", False), ("c", True), ("d", True)):
@@ -369,7 +369,7 @@ async def test_new_token_keeps_the_tls_context(server: Server, client: Client) -
     trusts(client, server.authority)
     configuration = Configuration(client.kubeconfig)
     before = await configuration.load()
-    shows_token(client, "new")
+    use_token(client, "new")
     after = await configuration.load()
     assert (before.authorization, after.authorization) == ("Bearer secret", "Bearer new")
     assert before.context is after.context
@@ -439,7 +439,7 @@ async def test_replaced_ca_is_reloaded_behind_a_proxy(
 async def test_in_cluster_configuration_reads_server_token_and_proxy(
     client: Client, server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    trusts_in_a_pod(client, server.authority)
+    use_in_cluster_ca(client, server.authority)
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "fd00::1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy.example:3128")
@@ -454,7 +454,7 @@ async def test_kubeconfig_sets_proxy_server_name_and_basic_auth(
 ) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy.example:3128")
     monkeypatch.setenv("NO_PROXY", "*")
-    trusts_by_data(client, server.authority)
+    use_ca_data(client, server.authority)
     client.cluster |= {"proxy-url": "http://other.example", "tls-server-name": "kubernetes"}
     client.user = {"username": "jane", "password": "secret"}
     client.write()
@@ -471,7 +471,7 @@ async def test_settings_removed_from_the_kubeconfig_are_dropped_on_reload(
     client.write()
     configuration = Configuration(client.kubeconfig)
     await configuration.load()
-    trusts_by_data(client, server.authority)
+    use_ca_data(client, server.authority)
     client.user = {}
     client.write()
     access = await configuration.load()
@@ -499,7 +499,7 @@ async def test_incomplete_in_cluster_configuration_is_an_error(
     files: Mapping[str, bytes | None],
     words: str,
 ) -> None:
-    trusts_in_a_pod(client, server.authority)
+    use_in_cluster_ca(client, server.authority)
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
     for name, content in files.items():
@@ -515,7 +515,7 @@ async def test_incomplete_in_cluster_configuration_is_an_error(
 async def test_unusable_proxy_url_is_rejected_without_its_password(
     server: Server, client: Client, monkeypatch: pytest.MonkeyPatch, proxy: str
 ) -> None:
-    trusts_in_a_pod(client, server.authority)
+    use_in_cluster_ca(client, server.authority)
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
     monkeypatch.setenv("HTTPS_PROXY", proxy)
     with pytest.raises(ConfigurationError, match="must begin with http://") as caught:
@@ -531,7 +531,7 @@ def test_servers_do_not_import_kubernetes_asyncio() -> None:
 
 
 async def test_login_prompt_is_shown_while_the_plugin_waits(client: Client, capfd) -> None:
-    shows_token_of_a_plugin(client, "secret")
+    use_token_plugin(client, "secret")
     script = 'echo "code ABCD" >&2; until [ -e "$0/done" ]; do sleep 0.05; done; exec "$0/plugin"'
     client.user["exec"] |= {"command": "sh", "args": ["-c", script, str(client.folder)]}
     client.write()
@@ -546,7 +546,7 @@ async def test_login_prompt_is_shown_while_the_plugin_waits(client: Client, capf
 
 
 async def test_missing_plugin_shows_its_install_hint(client: Client) -> None:
-    shows_token_of_a_plugin(client, "secret")
+    use_token_plugin(client, "secret")
     client.user["exec"] |= {"command": "./missing", "installHint": "Install it\x1b first"}
     client.write()
     with pytest.raises(ConfigurationError, match=r"\nInstall it\\x1b first"):
@@ -554,7 +554,7 @@ async def test_missing_plugin_shows_its_install_hint(client: Client) -> None:
 
 
 async def test_service_account_can_impersonate(server: Server, client: Client) -> None:
-    trusts_in_a_pod(client, server.authority)
+    use_in_cluster_ca(client, server.authority)
     access = await Configuration(Kubeconfig((), "", impersonation=Impersonation("bob"))).load()
     assert access.authorization == "Bearer secret"
     assert access.impersonation == (("Impersonate-User", "bob"),)
@@ -596,9 +596,9 @@ async def test_oidc_refresh_verifies_the_issuer_and_saves_the_tokens(client: Cli
     assert saved == config | {"id-token": fresh, "refresh-token": "second"}
 
 
-async def test_unreadable_token_file_keeps_the_old_token(server, client, curious):
+async def test_unreadable_token_file_keeps_the_old_token(server, client, reload_every_request):
     trusts(client, server.authority)
-    shows_token_of_a_file(client, "secret")
+    use_token_file(client, "secret")
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
         await ask(cluster)
         (client.folder / "own.token").unlink()

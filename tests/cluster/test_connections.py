@@ -49,13 +49,13 @@ def not_critical() -> tuple[Chain, bytes]:
     return (Signed.make("kube-apiserver", root),), root.pem
 
 
-def known_by_an_intermediate() -> tuple[Chain, bytes]:
+def trusted_intermediate() -> tuple[Chain, bytes]:
     root = Signed.make("root", is_authority=True)
     between = Signed.make("kubernetes", root, is_authority=True)
     return (Signed.make("kube-apiserver", between), between), between.pem
 
 
-def known_by_itself() -> tuple[Chain, bytes]:
+def trusted_leaf() -> tuple[Chain, bytes]:
     alone = Signed.make("kube-apiserver")
     return (alone,), alone.pem
 
@@ -88,8 +88,8 @@ def strict(monkeypatch: pytest.MonkeyPatch) -> None:
         without_identifier_of_the_issuer,
         without_usage,
         not_critical,
-        known_by_an_intermediate,
-        known_by_itself,
+        trusted_intermediate,
+        trusted_leaf,
         beside_others_and_comments,
     ],
     ids=lambda make: make.__name__,
@@ -99,7 +99,7 @@ async def test_cas_that_go_accepts_are_accepted(
 ) -> None:
     chain, authorities = make()
     trust = TlsSettings(authorities.decode("ascii", "ignore"))
-    assert await asked(tmp_path, chain, trust) == "ok"
+    assert await request_over_tls(tmp_path, chain, trust) == "ok"
 
 
 async def test_default_python_context_rejects_a_ca_without_key_identifiers(
@@ -108,7 +108,7 @@ async def test_default_python_context_rejects_a_ca_without_key_identifiers(
     chain, authorities = without_identifiers()
     context = ssl.create_default_context(cadata=authorities.decode())
     with pytest.raises(aiohttp.ClientConnectorCertificateError, match="Key Identifier"):
-        await asked(tmp_path, chain, context)
+        await request_over_tls(tmp_path, chain, context)
 
 
 def of_another_cluster() -> tuple[Chain, bytes]:
@@ -121,27 +121,32 @@ def for_another_host() -> tuple[Chain, bytes]:
     return (Signed.make("kube-apiserver", root, host="127.0.0.2"),), root.pem
 
 
-def by_no_authority() -> tuple[Chain, bytes]:
+def signed_by_a_non_ca() -> tuple[Chain, bytes]:
     root = Signed.make("kubernetes", is_authority=True)
     leaf = Signed.make("somebody", root)
     return (Signed.make("kube-apiserver", leaf), leaf), root.pem
 
 
 @pytest.mark.parametrize(
-    "make", [of_another_cluster, for_another_host, by_no_authority], ids=lambda make: make.__name__
+    "make",
+    [of_another_cluster, for_another_host, signed_by_a_non_ca],
+    ids=lambda make: make.__name__,
 )
 async def test_invalid_certificate_is_rejected_unless_verification_is_off(
     tmp_path: Path, make: Callable[[], tuple[Chain, bytes]]
 ) -> None:
     chain, authorities = make()
     with pytest.raises(aiohttp.ClientConnectorCertificateError):
-        await asked(tmp_path, chain, TlsSettings(authorities.decode()))
+        await request_over_tls(tmp_path, chain, TlsSettings(authorities.decode()))
     assert (
-        await asked(tmp_path, chain, TlsSettings(authorities.decode(), is_verified=False)) == "ok"
+        await request_over_tls(
+            tmp_path, chain, TlsSettings(authorities.decode(), is_verified=False)
+        )
+        == "ok"
     )
 
 
-async def asked(folder: Path, chain: Chain, trust: TlsSettings | ssl.SSLContext) -> str:
+async def request_over_tls(folder: Path, chain: Chain, trust: TlsSettings | ssl.SSLContext) -> str:
     """Return the response of a server that presents ``chain``."""
     application = web.Application()
 

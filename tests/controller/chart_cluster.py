@@ -20,7 +20,7 @@ from tests.e2e.usher import running_usher
 
 
 @contextmanager
-def charted(mode: Mode) -> Iterator[Cluster]:
+def running_chart_cluster(mode: Mode) -> Iterator[Cluster]:
     """A cluster with Kubernetes' own controllers, a node, and the webhook."""
     try:
         with running_cluster(mode, audit=True) as cluster:
@@ -40,7 +40,7 @@ def charted(mode: Mode) -> Iterator[Cluster]:
 @pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """Each API mode, on Kubernetes 1.37.2."""
-    with charted(request.param) as cluster:
+    with running_chart_cluster(request.param) as cluster:
         yield cluster
 
 

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from controller.node_health.planning.plan import REQUESTER
 from controller.node_health.planning.zones import REGION_LABEL, ZONE_LABEL, Health
 from rules.api import API_VERSION, RESPONDERS_ANNOTATION
-from tests.controller.program import present
+from tests.controller.program import now_timestamp
 from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.api import MERGE_PATCH, Answer, Object
@@ -25,7 +25,7 @@ from tests.e2e.waiting import eventually
 
 REGION: Final = "eu-1"
 ZONES: Final = ("a", "b", "c")
-PATIENT: Final = "db.acme.io/failover"
+SILENT_RESPONDER: Final = "db.acme.io/failover"
 """A responder that never reports, so that its pods stay for 20 minutes."""
 _TOLERATIONS: Final = [
     {
@@ -41,7 +41,7 @@ _THREADS: Final = 8
 REQUESTS: Final = "/apis/lifecycle.k8s.io/v1alpha1/evictionrequests"
 
 
-class Asked(NamedTuple):
+class CreatedRequest(NamedTuple):
     """An EvictionRequest that was made, by the audit log."""
 
     time: datetime
@@ -129,7 +129,7 @@ class Bed:
         self._turn(Health.READY, name)
 
     def _turn(self, health: Health, node: str) -> None:
-        path, now = f"/api/v1/nodes/{node}", present()
+        path, now = f"/api/v1/nodes/{node}", now_timestamp()
         ready = {"type": "Ready", "status": _STATUS[health], "lastTransitionTime": now}
         change = {"status": {"conditions": [ready | {"reason": "ByHand", "message": ""}]}}
         self._call("PATCH", f"{path}/status", change, content_type=MERGE_PATCH)
@@ -179,7 +179,7 @@ class Bed:
         """Return the nodes that have pods with an eviction request."""
         return {node_of(pod) for pod in self.requests("Eviction")}
 
-    def asked(self) -> list[Asked]:
+    def asked(self) -> list[CreatedRequest]:
         """Every EvictionRequest that the controller has made so far, in order."""
         found = []
         for event in self.cluster.plane.audit_events():
@@ -194,7 +194,7 @@ class Bed:
                 pod = event["requestObject"]["spec"]["target"]["pod"]["name"]
                 node = node_of(pod)
                 time = datetime.fromisoformat(event["stageTimestamp"])
-                found.append(Asked(time, pod, node, node.partition("-")[0]))
+                found.append(CreatedRequest(time, pod, node, node.partition("-")[0]))
         return sorted(found)
 
     def events(self, reason: str) -> list[Object]:
@@ -224,7 +224,7 @@ class Turn(NamedTuple):
     pods: int
 
 
-def turns(asked: Iterable[Asked]) -> dict[str, list[Turn]]:
+def turns(asked: Iterable[CreatedRequest]) -> dict[str, list[Turn]]:
     """Return each zone's turns in order.
 
     Consecutive turns of one node count as one, because they cannot be told apart from outside.

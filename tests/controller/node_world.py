@@ -348,7 +348,7 @@ class Leader:
         return stored
 
     async def get(self, _: Resource, key: Key) -> Document:
-        """A node, in a form that :func:`virtual` lets be read."""
+        """A node, in a form that :func:`virtual_clocks` lets be read."""
         await self.world.arrive()
         node = self.world.nodes.get(key.name)
         if node is None:
@@ -371,7 +371,7 @@ class Leader:
 
 
 @contextmanager
-def virtual(world: World) -> Iterator[None]:
+def virtual_clocks(world: World) -> Iterator[None]:
     """All clocks are those of ``world``."""
     with pytest.MonkeyPatch.context() as patch:
         for module in (rate_limiter, node_requests):

@@ -34,7 +34,7 @@ from tests.e2e.api import MERGE_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.forked import UsherProcess
 from tests.e2e.guarded import NAME, guarded
-from tests.e2e.usher import judged_by
+from tests.e2e.usher import registration_labels
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
 
@@ -173,7 +173,7 @@ class Users:
     def __init__(self, cluster: Cluster) -> None:
         grant_users(cluster)
         self.cluster = cluster
-        self.namespace = cluster.new_namespace(judged_by(NAME))
+        self.namespace = cluster.new_namespace(registration_labels(NAME))
 
     def path(self, resource: str, name: str = "", subresource: str = "") -> str:
         group = _GROUPS.get(resource, "v1")
@@ -350,12 +350,12 @@ def states(eviction: Object) -> dict[str, str]:
     return {responder["name"]: responder["state"] for responder in listed}
 
 
-def present() -> str:
+def now_timestamp() -> str:
     return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 @contextmanager
-def prepared(mode: Mode, *, workloads: bool = False) -> Iterator[Cluster]:
+def prepared_cluster(mode: Mode, *, workloads: bool = False) -> Iterator[Cluster]:
     """A cluster with an audit log, a node, Kubernetes' controllers, and all guards on deny.
 
     The tests are skipped if no such cluster can be started.
@@ -373,7 +373,7 @@ def prepared(mode: Mode, *, workloads: bool = False) -> Iterator[Cluster]:
 @pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """Each API mode, on Kubernetes 1.37.2."""
-    with prepared(request.param) as cluster:
+    with prepared_cluster(request.param) as cluster:
         yield cluster
 
 

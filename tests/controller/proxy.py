@@ -20,11 +20,11 @@ from tests.patience import PATIENCE
 _HOST: Final = "127.0.0.1"
 _HOP_BY_HOP: Final = ("host", "connection", "content-length", "transfer-encoding")
 _DATE: Final = "Date"
-_LOOK_SECONDS: Final = 0.05
+_POLL_SECONDS: Final = 0.05
 _TOO_OLD: Final = {"kind": "Status", "status": "Failure", "code": 410, "message": "too old"}
 
 
-class Seen(NamedTuple):
+class SeenRequest(NamedTuple):
     """A request that has arrived."""
 
     method: str
@@ -37,7 +37,7 @@ class Seen(NamedTuple):
         return self.method != "GET" and not {"leases", "events"} & set(self.path.split("/"))
 
 
-Judge = Callable[[Seen], bool]
+RequestFilter = Callable[[SeenRequest], bool]
 
 
 class Proxy:
@@ -46,13 +46,13 @@ class Proxy:
     def __init__(self, plane: ControlPlane) -> None:
         self.delay = 0.0
         """Seconds that each answer, and each piece of a watch, is held back."""
-        self.loses: Judge = lambda _: False
+        self.loses: RequestFilter = lambda _: False
         """Selects requests that take effect, but whose connection is cut before the response."""
-        self.holds: Judge = lambda _: False
+        self.holds: RequestFilter = lambda _: False
         """Selects requests that are not forwarded for as long as it returns True."""
-        self.hangs: Judge = lambda _: False
+        self.hangs: RequestFilter = lambda _: False
         """Selects requests that take effect, but whose response never comes."""
-        self.mutes: Judge = lambda _: False
+        self.mutes: RequestFilter = lambda _: False
         """Selects watches that stay open but deliver no event."""
         self.ahead = timedelta()
         """The offset that is added to the API server's time in responses."""
@@ -60,7 +60,7 @@ class Proxy:
         """Whether watches end cleanly at once."""
         self.forgets = 0
         """The number of watches that get 410 Gone."""
-        self.seen: list[Seen] = []
+        self.seen: list[SeenRequest] = []
         self._plane = plane
         self._transports: set[asyncio.Transport] = set()
         self._muted: set[aiohttp.ClientResponse] = set()
@@ -133,7 +133,7 @@ class Proxy:
             await runner.cleanup()
 
     async def _handle(self, request: web.Request) -> web.StreamResponse:
-        seen = Seen(request.method, request.path, "watch" in request.query)
+        seen = SeenRequest(request.method, request.path, "watch" in request.query)
         self.seen.append(seen)
         if request.transport is not None:
             self._transports.add(request.transport)
@@ -149,11 +149,11 @@ class Proxy:
         return response
 
     async def _pass_on(
-        self, request: web.Request, seen: Seen, response: web.StreamResponse
+        self, request: web.Request, seen: SeenRequest, response: web.StreamResponse
     ) -> None:
         url, body = self._plane.url + request.raw_path, await request.read()
         while self.holds(seen):  # noqa: ASYNC110 - nobody else knows when that changes
-            await asyncio.sleep(_LOOK_SECONDS)
+            await asyncio.sleep(_POLL_SECONDS)
         headers = {n: v for n, v in request.headers.items() if n.lower() not in _HOP_BY_HOP}
         async with self._session.request(request.method, url, data=body, headers=headers) as answer:
             await asyncio.sleep(self.delay)

@@ -40,10 +40,10 @@ REQUESTERS: Final = ("ops.acme.io/drain", "acme.io/x", "vpa.example.com/resize")
 JUMPS: Final = tuple(timedelta(minutes=minutes) for minutes in (-25, -5, 5, 25))
 STEPS: Final = 45
 _LEASE: Final = Key("usher-system", "usher-controller")
-_TERMS: Final = ElectionTimings(duration=18.0, renew=15.0, retry=8.0)
+_ELECTION_TIMINGS: Final = ElectionTimings(duration=18.0, renew=15.0, retry=8.0)
 """Long periods make schedules cheap to run. A takeover still happens within 30 s."""
 _SETTLING_MINUTES: Final = 240
-_ABOUT_TIME: Final = (
+_CLOCK_RULES: Final = (
     "completion-times",
     "expected-completion-times",
     "heartbeat-times",
@@ -51,7 +51,7 @@ _ABOUT_TIME: Final = (
     "start-times",
 )
 """The rules that compare with the present."""
-_PAUSING_SECONDS: Final = _TERMS.renew + CALL_SECONDS
+_PAUSING_SECONDS: Final = _ELECTION_TIMINGS.renew + CALL_SECONDS
 """After this time, the leader has seen a pause or lost the Lease, and no call is in flight."""
 _FRESH_SECONDS: Final = 60.0
 """A request that is younger than this may race with a final status."""
@@ -80,7 +80,7 @@ class Process:
             kubeconfig=None,
             identity=self.name,
             lease=_LEASE,
-            terms=_TERMS,
+            terms=_ELECTION_TIMINGS,
             workers=3,
             events=EventLevel.NONE,
             stand_down=False,
@@ -283,7 +283,7 @@ class Schedule:
         self._note(f"{resource} until {until:.0f}")
         for _ in range(self._chance.randint(2, 5)):
             await asyncio.sleep(self._chance.choice([0.01, 1.0, 6.0]))
-            step = self._chance.choice(_UNHEARD)
+            step = self._chance.choice(_UNWATCHED_STEPS)
             self._note(step.__name__.strip("_"))
             await step(self)
 
@@ -462,7 +462,7 @@ class Schedule:
         A write that is in flight during a jump carries old timestamps, and is planned again.
         """
         has_jumped = self._world.seconds - self._last_jump < _FRESH_SECONDS
-        if has_jumped and all(each.partition(":")[0] in _ABOUT_TIME for each in why):
+        if has_jumped and all(each.partition(":")[0] in _CLOCK_RULES for each in why):
             return True
         is_taken = write.key.name in self._world.store.stored[write.resource]
         is_creation = not write.subresource and "uid" not in write.apply["metadata"]
@@ -519,7 +519,7 @@ _WEIGHTS: Final[dict[Callable[[Schedule], Awaitable[None]], int]] = {
     Schedule._take_over: 3,
     Schedule._cut: 2,
 }
-_UNHEARD: Final = (
+_UNWATCHED_STEPS: Final = (
     Schedule._create_pod,
     Schedule._create_pod,
     Schedule._create_request,
@@ -535,7 +535,7 @@ _UNHEARD: Final = (
 )
 
 
-def live_through(seed: int) -> Schedule:
+def run_schedule(seed: int) -> Schedule:
     """Run the schedule of this ``seed``, which is deterministic."""
 
     async def live() -> Schedule:

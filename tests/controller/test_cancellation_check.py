@@ -42,13 +42,13 @@ class Server:
         yield Page(list(self.stored.values()), "9")
 
 
-def one(name: str, number: int, version: int, intent: str = "Eviction") -> Object:
+def versioned_request(name: str, number: int, version: int, intent: str = "Eviction") -> Object:
     document = request(name, TARGET, number, CREATED, f"{name}.acme.io/drain", intent)
     document["metadata"]["resourceVersion"] = str(version)
     return document
 
 
-def void(document: Object) -> RequestIsInactive:
+def is_inactive(document: Object) -> RequestIsInactive:
     return RequestIsInactive(document["metadata"]["name"], document["metadata"]["uid"], POD)
 
 
@@ -84,34 +84,37 @@ async def test_withdrawal_ahead_of_the_watch_is_verified_with_a_list(
     version: int, *, is_gone: bool
 ) -> None:
     """Version 6 comes from a write's response, ahead of the watch. Version 5 is from the watch."""
-    mine, other = one("mine", 2, version, "Withdrawn"), one("other", 3, 4)
+    mine, other = (
+        versioned_request("mine", 2, version, "Withdrawn"),
+        versioned_request("other", 3, 4),
+    )
     server = Server(other) if is_gone else Server(mine, other)
     scene = Scene(server)
     (scene.told if version == 5 else scene.learn)(mine)
-    assert await scene.proves(void(mine)) is (version == 5)
+    assert await scene.proves(is_inactive(mine)) is (version == 5)
     assert server.lists == (version == 6)
 
 
 async def test_cancellation_is_confirmed_if_no_other_request_exists() -> None:
-    mine = one("mine", 2, 6, "Withdrawn")
+    mine = versioned_request("mine", 2, 6, "Withdrawn")
     scene = Scene(Server(mine))
     scene.learn(mine)
-    assert await scene.proves(void(mine))
+    assert await scene.proves(is_inactive(mine))
 
 
 async def test_cancellation_is_not_confirmed_if_the_request_was_renewed() -> None:
-    mine = one("mine", 2, 5, "Withdrawn")
-    scene = Scene(Server(one("mine", 2, 7)))
+    mine = versioned_request("mine", 2, 5, "Withdrawn")
+    scene = Scene(Server(versioned_request("mine", 2, 7)))
     scene.told(mine)
-    assert not await scene.proves(void(mine))
+    assert not await scene.proves(is_inactive(mine))
     (known,) = scene.view.requests
     assert known.version == 7
 
 
 async def test_deletion_seen_in_the_watch_needs_no_list() -> None:
-    mine = one("mine", 2, 5)
+    mine = versioned_request("mine", 2, 5)
     scene = Scene(Server())
     scene.told(mine)
     scene.view.requests.delete(Key(NAMESPACE, "mine"), mine["metadata"]["uid"], 6)
-    assert await scene.proves(void(mine))
+    assert await scene.proves(is_inactive(mine))
     assert scene.server.lists == 0

@@ -33,7 +33,7 @@ RESPONDER = "db.acme.io/failover"
 JUMPS = [HOURS, -HOURS]
 
 
-class Judge(Model):
+class ClockCheckingServer(Model):
     """An API server with its own clock, which rejects timestamps that do not match it."""
 
     async def apply(
@@ -59,7 +59,7 @@ async def test_evictions_complete_when_the_clock_jumps_and_jumps_back(
 ) -> None:
     store, offset = Store(), timedelta()
     monkeypatch.setattr(clock, "now", lambda: store.now + offset)
-    model = Judge(store, lambda: None)
+    model = ClockCheckingServer(store, lambda: None)
     store.create_pod("db-0", [(RESPONDER, 20_000)])
     store.create_request(target_of(store.pods["db-0"]), "ops.acme.io/drain", "Eviction")
     controller = Controller(model)
@@ -158,7 +158,7 @@ async def test_requeue_delay_is_capped_when_the_clock_is_behind(
         add(queue, item, delay)
 
     monkeypatch.setattr(FastQueue, "add", note)
-    model = Judge(store, lambda: None)
+    model = ClockCheckingServer(store, lambda: None)
     store.create_pod("db-0", [(RESPONDER, 20_000)])
     store.create_request(target_of(store.pods["db-0"]), "ops.acme.io/drain", "Eviction")
     later = store.now + timedelta(minutes=1)

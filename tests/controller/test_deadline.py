@@ -118,35 +118,38 @@ def test_deadline_does_not_overwrite_a_cancellation(scene: Scene) -> None:
 
 
 @pytest.fixture
-def limited() -> Scene:
+def with_deadline() -> Scene:
     """A request with a five-minute deadline, under a controller without a global deadline."""
     scene = Scene(PlanningOptions())
     scene.store.set_deadline(scene.request, scene.store.now + DEADLINE)
     return scene
 
 
-def test_request_deadline_fails_the_eviction(limited: Scene) -> None:
-    end = format_time(limited.store.now + DEADLINE)
-    assert limited.controller.plan(Item(ReconcileKind.EVICTION, EVICTION)).requeue_after == DEADLINE
-    limited.wait(DEADLINE - SECOND)
-    assert limited.ends() == {EVICTION: set()}
-    limited.wait(SECOND)
-    (failed, _) = limited.store.requests[limited.request]["status"]["conditions"]
+def test_request_deadline_fails_the_eviction(with_deadline: Scene) -> None:
+    end = format_time(with_deadline.store.now + DEADLINE)
+    assert (
+        with_deadline.controller.plan(Item(ReconcileKind.EVICTION, EVICTION)).requeue_after
+        == DEADLINE
+    )
+    with_deadline.wait(DEADLINE - SECOND)
+    assert with_deadline.ends() == {EVICTION: set()}
+    with_deadline.wait(SECOND)
+    (failed, _) = with_deadline.store.requests[with_deadline.request]["status"]["conditions"]
     message = f"The eviction has not ended by the deadline of its requests, {end}."
     assert (failed["reason"], failed["message"]) == ("DeadlineExceeded", message)
-    limited.wait(timedelta(days=1))
-    assert list(limited.store.evictions) == [EVICTION]
+    with_deadline.wait(timedelta(days=1))
+    assert list(with_deadline.store.evictions) == [EVICTION]
 
 
-def test_earliest_deadline_of_the_active_requests_applies(limited: Scene) -> None:
-    hasty, gone = limited.ask("vpa.example.com/resize"), limited.ask("acme.io/x")
-    limited.store.set_deadline(hasty, limited.store.now + DEADLINE / 2)
-    limited.store.set_deadline(gone, limited.store.now + SECOND)
-    limited.store.flip_request(gone, "Withdrawn")
-    limited.wait(DEADLINE / 2 - SECOND)
-    assert limited.ends() == {EVICTION: set()}
-    limited.wait(SECOND)
-    assert limited.ends() == {EVICTION: {"DeadlineExceeded"}}
+def test_earliest_deadline_of_the_active_requests_applies(with_deadline: Scene) -> None:
+    hasty, gone = with_deadline.ask("vpa.example.com/resize"), with_deadline.ask("acme.io/x")
+    with_deadline.store.set_deadline(hasty, with_deadline.store.now + DEADLINE / 2)
+    with_deadline.store.set_deadline(gone, with_deadline.store.now + SECOND)
+    with_deadline.store.flip_request(gone, "Withdrawn")
+    with_deadline.wait(DEADLINE / 2 - SECOND)
+    assert with_deadline.ends() == {EVICTION: set()}
+    with_deadline.wait(SECOND)
+    assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}}
 
 
 def test_global_deadline_applies_if_earlier_than_the_request_deadline(scene: Scene) -> None:
@@ -176,42 +179,44 @@ def test_past_deadline_fails_the_eviction_before_any_responder_starts(year: int)
 
 @pytest.mark.parametrize("more", [DEADLINE, None])
 def test_extending_the_deadline_in_time_keeps_the_eviction_running(
-    limited: Scene, more: timedelta | None
+    with_deadline: Scene, more: timedelta | None
 ) -> None:
-    later = limited.store.now + DEADLINE + more if more else None
-    limited.store.set_deadline(limited.request, later)
-    limited.wait(DEADLINE)
-    assert limited.ends() == {EVICTION: set()}
+    later = with_deadline.store.now + DEADLINE + more if more else None
+    with_deadline.store.set_deadline(with_deadline.request, later)
+    with_deadline.wait(DEADLINE)
+    assert with_deadline.ends() == {EVICTION: set()}
 
 
 @pytest.mark.parametrize("more", [DEADLINE, None])
 def test_extending_an_expired_deadline_starts_a_new_eviction(
-    limited: Scene, more: timedelta | None
+    with_deadline: Scene, more: timedelta | None
 ) -> None:
-    limited.wait(DEADLINE)
-    later = limited.store.now + more if more else None
-    limited.store.set_deadline(limited.request, later)
-    limited.wait(SECOND)
-    assert limited.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
-    limited.wait(2 * DEADLINE)
-    limited.wait(2 * DEADLINE)
-    assert len(limited.store.evictions) == 2
+    with_deadline.wait(DEADLINE)
+    later = with_deadline.store.now + more if more else None
+    with_deadline.store.set_deadline(with_deadline.request, later)
+    with_deadline.wait(SECOND)
+    assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
+    with_deadline.wait(2 * DEADLINE)
+    with_deadline.wait(2 * DEADLINE)
+    assert len(with_deadline.store.evictions) == 2
 
 
-def test_changing_to_another_past_deadline_starts_no_new_eviction(limited: Scene) -> None:
-    limited.wait(DEADLINE)
-    limited.store.set_deadline(limited.request, limited.store.now - SECOND)
-    limited.wait(SECOND)
-    assert list(limited.store.evictions) == [EVICTION]
+def test_changing_to_another_past_deadline_starts_no_new_eviction(with_deadline: Scene) -> None:
+    with_deadline.wait(DEADLINE)
+    with_deadline.store.set_deadline(with_deadline.request, with_deadline.store.now - SECOND)
+    with_deadline.wait(SECOND)
+    assert list(with_deadline.store.evictions) == [EVICTION]
 
 
-def test_deadline_of_a_withdrawn_request_does_not_block_other_requesters(limited: Scene) -> None:
-    limited.ask("vpa.example.com/resize")
-    limited.wait(DEADLINE)
-    assert limited.ends() == {EVICTION: {"DeadlineExceeded"}}
-    limited.store.flip_request(limited.request, "Withdrawn")
-    limited.wait(SECOND)
-    assert limited.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
+def test_deadline_of_a_withdrawn_request_does_not_block_other_requesters(
+    with_deadline: Scene,
+) -> None:
+    with_deadline.ask("vpa.example.com/resize")
+    with_deadline.wait(DEADLINE)
+    assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}}
+    with_deadline.store.flip_request(with_deadline.request, "Withdrawn")
+    with_deadline.wait(SECOND)
+    assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
 
 
 def test_deadline_is_not_enforced_while_the_clock_is_untrusted() -> None:

@@ -20,8 +20,15 @@ from cluster.store import Change, Store
 from controller.app import AGENT
 from controller.eviction.caches import PodCacheEntry, read_pod
 from rules.api import EVICTOR
-from tests.controller.program import Program, Users, prepared, present, running, states
-from tests.controller.proxy import Proxy, Seen
+from tests.controller.program import (
+    Program,
+    Users,
+    now_timestamp,
+    prepared_cluster,
+    running,
+    states,
+)
+from tests.controller.proxy import Proxy, SeenRequest
 from tests.controller.rights import CONTROLLER
 from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
@@ -35,7 +42,7 @@ RESPONDER: Final = "db.acme.io/failover"
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    with prepared(Mode.CRD_1_34) as cluster:
+    with prepared_cluster(Mode.CRD_1_34) as cluster:
         yield cluster
 
 
@@ -67,7 +74,7 @@ def wait_for_ends(users: Users, *names: str) -> None:
         users.wait_for_reason("evictionrequests", f"drain-{name}", "PodDeleted")
 
 
-def everything_was_done_once(users: Users, *names: str) -> None:
+def assert_one_eviction_each(users: Users, *names: str) -> None:
     """Assert that each of these pods has exactly one Eviction, and no other pod has one."""
     listed = sorted(eviction["metadata"]["name"] for eviction in users.list("evictions"))
     assert listed == sorted(f"pod-1-{name}" for name in names)
@@ -123,7 +130,7 @@ def test_slow_api_server_causes_no_duplicate_work_or_lost_lease(
         program.wait_for_lead()
         drain(users, "web-0", "web-1", "web-2")
         wait_for_ends(users, "web-0", "web-1", "web-2")
-        everything_was_done_once(users, "web-0", "web-1", "web-2")
+        assert_one_eviction_each(users, "web-0", "web-1", "web-2")
         assert users.evictions_called() == Counter(["web-0", "web-1", "web-2"])
         assert program.line("lost the Lease") is None
         assert program.ask("/livez") == (200, "ok\n")
@@ -141,7 +148,7 @@ def test_lease_is_lost_to_a_slow_api_server_and_then_regained(
         eventually(lambda: not program.metric("usher_controller_lease_held"), "the lead is lost")
         before = len(proxy.seen)
         drain(users, "web-0")
-        users.report("pod-1-db-0", RESPONDER, completionTime=present())
+        users.report("pod-1-db-0", RESPONDER, completionTime=now_timestamp())
         time.sleep(6)  # long enough for a controller that would go on
         assert [seen for seen in proxy.seen[before:] if seen.is_write] == []
         assert program.ask("/livez") == (200, "ok\n")
@@ -160,9 +167,9 @@ def test_lost_responses_cause_no_duplicate_work(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     names = [f"web-{number}" for number in range(10)]
-    lost: list[Seen] = []
+    lost: list[SeenRequest] = []
 
-    def loses(seen: Seen) -> bool:
+    def loses(seen: SeenRequest) -> bool:
         """The first answer to each write."""
         if not seen.is_write or seen in lost:
             return False
@@ -176,7 +183,7 @@ def test_lost_responses_cause_no_duplicate_work(
         drain(users, *names)
         wait_for_ends(users, *names)
         assert len(lost) > len(names)
-        everything_was_done_once(users, *names)
+        assert_one_eviction_each(users, *names)
         assert users.get("pods", "bystander") == bystander
 
 
@@ -184,9 +191,9 @@ def test_retry_after_a_lost_response_with_stale_watches_is_only_a_conflict(
     users: Users, cluster: Cluster, proxy: Proxy, flags: tuple[str, ...], tmp_path: Path
 ) -> None:
     """The retry gets a conflict, which is not reported as a refusal."""
-    lost: list[Seen] = []
+    lost: list[SeenRequest] = []
 
-    def loses(seen: Seen) -> bool:
+    def loses(seen: SeenRequest) -> bool:
         """Lose three, so that a new second begins: startTime has whole seconds."""
         if len(lost) == 3 or not seen.path.endswith("/pod-1-web-0/status"):
             return False
@@ -203,7 +210,7 @@ def test_retry_after_a_lost_response_with_stale_watches_is_only_a_conflict(
         proxy.mutes = lambda _: False
         proxy.cut_connections()
         wait_for_ends(users, "web-0")
-        everything_was_done_once(users, "web-0")
+        assert_one_eviction_each(users, "web-0")
 
 
 def test_evictions_complete_when_connections_are_cut(
@@ -216,7 +223,7 @@ def test_evictions_complete_when_connections_are_cut(
             drain(users, name)
             proxy.cut_connections()
         wait_for_ends(users, *names)
-        everything_was_done_once(users, *names)
+        assert_one_eviction_each(users, *names)
         eventually(lambda: program.ask("/readyz")[0] == 200, "the controller is ready")
 
 
@@ -255,7 +262,7 @@ def test_expired_watches_are_restarted(
         drain(users, "web-1")
         wait_for_ends(users, "web-1")
         assert failures(program, "Gone") == 6
-        everything_was_done_once(users, "web-0", "web-1")
+        assert_one_eviction_each(users, "web-0", "web-1")
 
 
 def failures(program: Program, kind: str, of: str = "reading_failures") -> float:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.controller.program import Program, Users, is_evicted, prepared, running
+from tests.controller.program import Program, Users, is_evicted, prepared_cluster, running
 from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually, eventually_reach
@@ -28,7 +28,7 @@ FLAGS = ("--no-leader-elect", "--concurrency", "4")
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    with prepared(Mode.NATIVE) as cluster:
+    with prepared_cluster(Mode.NATIVE) as cluster:
         yield cluster
 
 

@@ -10,7 +10,7 @@ from rules.api import API_VERSION, EVICTOR
 from rules.states import HEARTBEAT_DEADLINE
 from rules.times import parse_time
 from tests.controller.chart_cluster import cluster, proxy, users
-from tests.controller.program import Program, Users, present, reasons, running, states
+from tests.controller.program import Program, Users, now_timestamp, reasons, running, states
 from tests.controller.proxy import Proxy
 from tests.controller.rights import CONTROLLER, DELETE
 from tests.e2e import rbac
@@ -37,10 +37,10 @@ def begin(users: Users, pod: Object) -> None:
     users.request(pod, f"drain-{name}")
     eviction = f"pod-1-{name}"
     users.wait_for("evictions", eviction, lambda e: states(e).get(RESPONDER) == "Active")
-    users.report(eviction, RESPONDER, heartbeatTime=present())
+    users.report(eviction, RESPONDER, heartbeatTime=now_timestamp())
 
 
-def ask_again(users: Users, pod: Object, name: str) -> Object:
+def add_requester(users: Users, pod: Object, name: str) -> Object:
     """Add a requester and wait until the Eviction lists it, which proves a new reconcile."""
     users.request(pod, name)
     return users.wait_for(
@@ -66,13 +66,13 @@ def test_eviction_uses_api_server_time_when_the_local_clock_is_wrong(
         program.wait_for_lead()
         pod = users.create_pod("db-0", RESPONDER, NEXT)
         begin(users, pod)
-        found = ask_again(users, pod, "again")
+        found = add_requester(users, pod, "again")
         assert reasons(found) == set()
         assert states(found) == {RESPONDER: "Active", NEXT: "Inactive", EVICTOR: "Inactive"}
 
-        users.report("pod-1-db-0", RESPONDER, completionTime=present())
+        users.report("pod-1-db-0", RESPONDER, completionTime=now_timestamp())
         users.wait_for("evictions", "pod-1-db-0", lambda e: states(e).get(NEXT) == "Active")
-        users.report("pod-1-db-0", NEXT, completionTime=present())
+        users.report("pod-1-db-0", NEXT, completionTime=now_timestamp())
         ended = users.wait_for_reason("evictions", "pod-1-db-0", "PodDeleted")
         assert set(states(ended).values()) == {"Completed"}
         users.wait_for_reason("evictionrequests", "drain-db-0", "PodDeleted")
@@ -100,12 +100,12 @@ def test_api_server_clock_jump_causes_no_timeout(
         proxy.ahead = jump
         wait_for_jumps(program, 1)
         ended += end(users, second)
-        goes_on(users, program, pod, ended)
+        assert_nothing_times_out(users, program, pod, ended)
         proxy.ahead = timedelta()
         wait_for_jumps(program, 2)
-        goes_on(users, program, pod, ended)
+        assert_nothing_times_out(users, program, pod, ended)
 
-        users.report("pod-1-db-0", RESPONDER, completionTime=present())
+        users.report("pod-1-db-0", RESPONDER, completionTime=now_timestamp())
         found = users.wait_for_reason("evictions", "pod-1-db-0", "PodDeleted")
         assert states(found) == {RESPONDER: "Completed", EVICTOR: "Completed"}
 
@@ -141,9 +141,9 @@ def wait_for_jumps(program: Program, number: int) -> None:
     eventually(jumps, f"{number} jumps are noticed")
 
 
-def goes_on(users: Users, program: Program, pod: Object, ended: Ended) -> None:
+def assert_nothing_times_out(users: Users, program: Program, pod: Object, ended: Ended) -> None:
     """Assert that a reconcile interrupts no responder, and ends or deletes nothing."""
-    found = ask_again(users, pod, f"again-{len(users.list('evictionrequests'))}")
+    found = add_requester(users, pod, f"again-{len(users.list('evictionrequests'))}")
     assert reasons(found) == set()
     assert states(found) == {RESPONDER: "Active", EVICTOR: "Inactive"}
     for resource, name in ended:
@@ -172,4 +172,4 @@ def test_new_leader_learns_of_a_clock_jump_from_the_lease(
         wait_for_jumps(program, 1)
     with running(cluster, tmp_path, *flags) as heir:
         heir.wait_for_lead()
-        goes_on(users, heir, pod, [])
+        assert_nothing_times_out(users, heir, pod, [])

@@ -9,7 +9,15 @@ import pytest
 from cluster.clock import now
 from rules.api import EVICTOR
 from rules.times import format_time
-from tests.controller.program import Users, cluster, controller, present, reasons, states, users
+from tests.controller.program import (
+    Users,
+    cluster,
+    controller,
+    now_timestamp,
+    reasons,
+    states,
+    users,
+)
 from tests.e2e.waiting import eventually
 from tests.examples.shell import page
 
@@ -49,7 +57,7 @@ def test_columns_follow_an_eviction_from_first_responder_to_cancellation(users: 
     users.report(
         "pod-1-db-0",
         FIRST,
-        heartbeatTime=present(),
+        heartbeatTime=now_timestamp(),
         expectedCompletionTime=finish,
         message="syncing",
     )
@@ -86,7 +94,7 @@ def test_columns_follow_an_eviction_from_first_responder_to_cancellation(users: 
     )
 
     # The second responder has not reported yet, and must not show the first one's message.
-    users.report("pod-1-db-0", FIRST, completionTime=present())
+    users.report("pod-1-db-0", FIRST, completionTime=now_timestamp())
     users.wait_for("evictions", "pod-1-db-0", lambda e: states(e)[SECOND] == "Active")
     expect(
         users,

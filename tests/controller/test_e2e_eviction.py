@@ -10,7 +10,7 @@ from tests.controller.program import (
     Users,
     cluster,
     controller,
-    present,
+    now_timestamp,
     reasons,
     states,
     users,
@@ -45,10 +45,12 @@ def test_responders_take_turns(users: Users) -> None:
     pod = users.create_pod("web-0", FIRST, SECOND)
     users.request(pod, "drain")
     users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
-    users.report("pod-1-web-0", FIRST, completionTime=present())
+    users.report("pod-1-web-0", FIRST, completionTime=now_timestamp())
     users.wait_for("evictions", "pod-1-web-0", lambda e: states(e)[SECOND] == "Active")
     assert users.get("pods", "web-0") is not None
-    users.report("pod-1-web-0", SECOND, heartbeatTime=present(), completionTime=present())
+    users.report(
+        "pod-1-web-0", SECOND, heartbeatTime=now_timestamp(), completionTime=now_timestamp()
+    )
     ended = users.wait_for_reason("evictions", "pod-1-web-0", "PodDeleted")
     assert states(ended) == {FIRST: "Completed", SECOND: "Completed", EVICTOR: "Completed"}
 
@@ -59,7 +61,7 @@ def test_responder_cannot_report_for_another_responder(users: Users) -> None:
     found = users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
     for report in found["status"]["responders"]:
         if report["name"] == FIRST:
-            report["completionTime"] = present()
+            report["completionTime"] = now_timestamp()
     path = users.path("evictions", "pod-1-web-0", "status")
     answer = users.cluster.api("PUT", path, found, identity=RESPONDERS[SECOND])
     assert (answer.code, WEBHOOK in answer.message) == (403, True), answer.message
@@ -152,7 +154,7 @@ def test_request_deadline_fails_the_eviction_and_removing_it_starts_another(user
     users.request(pod, "drain")
     users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(FIRST) == "Active")
     request = users.path("evictionrequests", "drain")
-    users.patch(request, {"metadata": {"annotations": {DEADLINE_ANNOTATION: present()}}})
+    users.patch(request, {"metadata": {"annotations": {DEADLINE_ANNOTATION: now_timestamp()}}})
     ended = users.wait_for_reason("evictions", "pod-1-web-0", "DeadlineExceeded")
     assert states(ended) == {FIRST: "Interrupted", EVICTOR: "Inactive"}
     users.wait_for_reason("evictionrequests", "drain", "DeadlineExceeded")
@@ -184,7 +186,7 @@ def test_many_requesters_share_one_eviction(users: Users) -> None:
         "evictions", "pod-1-web-0", lambda e: len(e.get("status", {}).get("requesters", [])) == most
     )
     assert len(users.list("evictions")) == 1
-    users.report("pod-1-web-0", FIRST, completionTime=present())
+    users.report("pod-1-web-0", FIRST, completionTime=now_timestamp())
     for number in range(count):
         users.wait_for_reason("evictionrequests", f"drain-{number}", "PodDeleted")
 

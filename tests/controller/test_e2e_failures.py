@@ -11,8 +11,8 @@ from tests.controller.program import (
     Program,
     Users,
     is_evicted,
-    prepared,
-    present,
+    now_timestamp,
+    prepared_cluster,
     running,
     states,
 )
@@ -29,7 +29,7 @@ RESPONDER = "db.acme.io/failover"
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    with prepared(Mode.CRD_1_34) as cluster:
+    with prepared_cluster(Mode.CRD_1_34) as cluster:
         yield cluster
 
 
@@ -58,7 +58,7 @@ def test_eviction_completes_across_an_api_server_restart(cluster: Cluster, tmp_p
         assert program.ask("/livez") == (200, "ok\n")
         cluster.plane.start_apiserver()
         cluster.api.close()  # its connections have ended with the old one
-        users.report("pod-1-web-0", RESPONDER, completionTime=present())
+        users.report("pod-1-web-0", RESPONDER, completionTime=now_timestamp())
         ended = users.wait_for_reason("evictions", "pod-1-web-0", "PodDeleted")
         assert states(ended) == {RESPONDER: "Completed", EVICTOR: "Completed"}
         eventually(lambda: program.ask("/readyz")[0] == 200, "the controller is ready again")
@@ -182,7 +182,7 @@ def test_forged_field_manager_stalls_no_eviction(cluster: Cluster, tmp_path: Pat
         theirs = {"apiVersion": eviction["apiVersion"], "kind": "Eviction", "metadata": metadata}
         query = "?fieldManager=evictionrequest-controller&force=true"
         users.call("PATCH", path + query, theirs, content_type=APPLY)
-        users.report("pod-1-web-0", RESPONDER, completionTime=present())
+        users.report("pod-1-web-0", RESPONDER, completionTime=now_timestamp())
         users.wait_for_reason("evictionrequests", "drain", "PodDeleted")
         assert not program.line("standing down")
 

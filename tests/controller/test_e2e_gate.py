@@ -20,7 +20,7 @@ RESPONDER: Final = "db.acme.io/failover"
 METRIC: Final = "usher_controller_gate_evictions_withdrawn_total"
 
 
-def ask(users: Users, pod: Object, node: str = "") -> str:
+def create_gate_request(users: Users, pod: Object, node: str = "") -> str:
     """Do what the gate does when somebody calls for ``pod``; ``node``: its own, if cordoned."""
     metadata = pod["metadata"]
     reference = PodReference(name=metadata["name"], uid=metadata["uid"])
@@ -32,7 +32,7 @@ def ask(users: Users, pod: Object, node: str = "") -> str:
     return str(document["metadata"]["name"])
 
 
-def fall_silent(users: Users, name: str, **span: float) -> None:
+def backdate_last_call(users: Users, name: str, **span: float) -> None:
     """Backdate the request's last call time."""
     annotations = {CALL_TIME_ANNOTATION: ago(**span)}
     users.patch(users.path("evictionrequests", name), {"metadata": {"annotations": annotations}})
@@ -50,11 +50,11 @@ def test_request_is_withdrawn_when_the_drain_stops_retrying(
     before = controller.metric(METRIC)
     patient = users.create_pod("patient", RESPONDER)
     given_up = users.create_pod("given-up", RESPONDER)
-    requests = [ask(users, pod) for pod in (patient, given_up)]
+    requests = [create_gate_request(users, pod) for pod in (patient, given_up)]
     background = {"metadata": {"annotations": {BACKGROUND_ANNOTATION: "true"}}}
     users.patch(users.path("evictionrequests", requests[0]), background)
     for name in requests:
-        fall_silent(users, name, minutes=21)
+        backdate_last_call(users, name, minutes=21)
     ended = users.wait_for_reason("evictions", "pod-1-given-up", "CanceledDueToNoRequesters")
     assert states(ended)[RESPONDER] == "Canceled"
     assert controller.metric(METRIC) == before + 1
@@ -62,7 +62,7 @@ def test_request_is_withdrawn_when_the_drain_stops_retrying(
     # A single call does not mean that the drain has given up.
     assert intent(users, requests[0]) == "Eviction"
     # The next call begins anew.
-    fall_silent(users, requests[1], minutes=0)
+    backdate_last_call(users, requests[1], minutes=0)
     users.patch(users.path("evictionrequests", requests[1]), {"spec": {"intent": "Eviction"}})
     users.wait_for("evictions", "pod-2-given-up", lambda e: states(e).get(RESPONDER) == "Active")
 
@@ -75,7 +75,7 @@ def test_request_is_withdrawn_when_the_node_is_uncordoned(
         body = {"metadata": {"name": name}, "spec": {"unschedulable": True}}
         users.call("POST", "/api/v1/nodes", body)
     pods = [users.create_pod(f"web-{place}", RESPONDER, node=None) for place in range(4)]
-    requests = [ask(users, pod, nodes[place % 2]) for place, pod in enumerate(pods)]
+    requests = [create_gate_request(users, pod, nodes[place % 2]) for place, pod in enumerate(pods)]
     users.patch(f"/api/v1/nodes/{nodes[1]}", {"spec": {"unschedulable": False}})
     for place in (1, 3):
         name = f"pod-1-web-{place}"

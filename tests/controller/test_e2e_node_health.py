@@ -11,7 +11,7 @@ import pytest
 from cluster.leader_election import BUDGETS
 from controller.node_health.planning.zones import Health
 from rules.api import API_VERSION
-from tests.controller.node_bed import PATIENT, Bed, running_bed
+from tests.controller.node_bed import SILENT_RESPONDER, Bed, running_bed
 from tests.controller.program import Program, running
 from tests.controller.proxy import Proxy
 from tests.controller.rights import (
@@ -26,7 +26,7 @@ from tests.e2e import rbac
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.guarded import NAME, guarded
-from tests.e2e.usher import judged_by
+from tests.e2e.usher import registration_labels
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
 from tests.skips import native_only
@@ -55,7 +55,7 @@ def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 @pytest.fixture
 def bed(cluster: Cluster) -> Iterator[Bed]:
     """A new namespace, and nodes that are all ready; afterwards again."""
-    bed = Bed(cluster, judged_by(NAME))
+    bed = Bed(cluster, registration_labels(NAME))
     yield bed
     bed.turn(Health.READY, *bed.nodes())
 
@@ -66,10 +66,10 @@ def program(bed: Bed, tmp_path: Path) -> Iterator[Program]:
         program.wait_for_lead()
         yield program
         if not program.has_ended():
-            end(program)
+            stop_cleanly(program)
 
 
-def end(program: Program) -> None:
+def stop_cleanly(program: Program) -> None:
     """Stop the controller cleanly, so that the next one need not wait for the Lease to expire."""
     program.terminate()
     eventually(program.has_ended, "the controller ends")
@@ -98,7 +98,7 @@ def test_pods_leave_a_healthy_node_for_a_taint_that_they_do_not_tolerate(
     key = "acme.io/maintenance"
     tolerant = {"tolerations": [{"key": key, "operator": "Exists"}]}
     bed.create_pod("c-00-pod-stays", **tolerant)
-    bed.create_pod("c-00-pod-0", [PATIENT])
+    bed.create_pod("c-00-pod-0", [SILENT_RESPONDER])
     bed.taint("c-00", {"key": key, "effect": "NoExecute"})
     eventually(lambda: bed.requests("Eviction").keys() == {"c-00-pod-0"}, "it is asked to leave")
     bed.taint("c-00")
@@ -139,7 +139,7 @@ def test_pod_blocked_by_its_pdb_is_deleted_at_the_deadline(bed: Bed, tmp_path: P
 
 
 def test_a_recovered_node_keeps_its_pods(bed: Bed, program: Program) -> None:
-    pod = bed.create_pod("b-00-pod-0", [PATIENT])
+    pod = bed.create_pod("b-00-pod-0", [SILENT_RESPONDER])
     bed.turn(Health.NOT_READY, "b-00")
     eventually(lambda: bed.requests("Eviction"), "the pod is asked to leave")
     path = f"/apis/lifecycle.k8s.io/v1alpha1/namespaces/{bed.namespace}/evictions/pod-1-b-00-pod-0"
@@ -154,7 +154,7 @@ def test_a_recovered_node_keeps_its_pods(bed: Bed, program: Program) -> None:
 def test_requests_are_withdrawn_on_recovery_after_an_api_server_restart(
     bed: Bed, program: Program
 ) -> None:
-    pod = bed.create_pod("a-01-pod-0", [PATIENT])
+    pod = bed.create_pod("a-01-pod-0", [SILENT_RESPONDER])
     bed.turn(Health.UNREACHABLE, "a-01")
     eventually(lambda: bed.requests("Eviction"), "the pod is asked to leave")
     bed.cluster.plane.stop_apiserver()
@@ -170,7 +170,7 @@ def test_requests_are_withdrawn_on_recovery_after_an_api_server_restart(
 @native_only
 def test_keeps_running_beside_the_upstream_controller(bed: Bed, tmp_path: Path) -> None:
     """Node health creates its requests, and leaves the Evictions to the upstream controller."""
-    bed.create_pod("b-01-pod-0", [PATIENT])
+    bed.create_pod("b-01-pod-0", [SILENT_RESPONDER])
     with (
         answering_the_probe(bed.cluster, "kube-system"),
         running(bed.cluster, tmp_path, *FLAGS, identity=CONTROLLER) as program,
@@ -186,7 +186,7 @@ def test_keeps_running_beside_the_upstream_controller(bed: Bed, tmp_path: Path) 
         )
         bed.turn(Health.READY, "b-01")
         bed.wait_until_gone()
-        end(program)
+        stop_cleanly(program)
 
 
 def test_zone_state_is_reported_in_a_metric_and_an_event(bed: Bed, program: Program) -> None:
@@ -209,7 +209,7 @@ def test_a_dry_run_writes_nothing(bed: Bed, tmp_path: Path) -> None:
         return bed.cluster.api("GET", path).body
 
     flags = (*FLAGS, "--node-health-dry-run", "--lease-name", "dry-run")
-    bed.create_pod("a-00-pod-0", [PATIENT])
+    bed.create_pod("a-00-pod-0", [SILENT_RESPONDER])
     before = len(bed.events("EvictingPods"))
     with running(bed.cluster, tmp_path, *flags, identity=CONTROLLER) as program:
         program.wait_for_lead()
@@ -252,7 +252,7 @@ def test_missing_permissions_are_named(bed: Bed, tmp_path: Path) -> None:
         program.wait_for_lead()
         rbac.grant_everywhere(bed.cluster, STRANGER, NODE_HEALTH[0])
         eventually(lambda: program.ask("/readyz")[0] == 200, "nodes can be read")
-        bed.create_pod("a-00-pod-0", [PATIENT])
+        bed.create_pod("a-00-pod-0", [SILENT_RESPONDER])
         bed.turn(Health.UNREACHABLE, "a-00")
         wanted = "the permission to create evictionrequests"
         eventually(lambda: program.line(wanted), "the missing permission is named")
@@ -270,7 +270,7 @@ def test_other_work_continues_while_nodes_cannot_be_read(bed: Bed, tmp_path: Pat
             eventually(lambda: not bed.pods("c-00"), "the pod is evicted")
             assert "nodes" in program.ask("/readyz")[1]
             proxy.loses = lambda _: False
-            bed.create_pod("a-00-pod-0", [PATIENT])
+            bed.create_pod("a-00-pod-0", [SILENT_RESPONDER])
             bed.turn(Health.UNREACHABLE, "a-00")
             eventually(lambda: bed.requests("Eviction"), "nodes are seen to")
             bed.turn(Health.READY, "a-00")
@@ -279,7 +279,7 @@ def test_other_work_continues_while_nodes_cannot_be_read(bed: Bed, tmp_path: Pat
 
 def test_recovered_node_is_not_evicted_when_the_watch_is_stale(bed: Bed, tmp_path: Path) -> None:
     """The node watch stalls between the node's failure and its turn."""
-    pod = bed.create_pod("a-00-pod-0", [PATIENT])
+    pod = bed.create_pod("a-00-pod-0", [SILENT_RESPONDER])
     with Proxy(bed.cluster.plane) as proxy:
         kubeconfig = str(proxy.kubeconfig(tmp_path, CONTROLLER))
         flags = ("--node-health", "--kubeconfig", kubeconfig, "--lease-name", "unseen")
@@ -302,10 +302,10 @@ def test_documented_cleanup_script_deletes_leftover_requests(
     bed: Bed, program: Program, tmp_path: Path
 ) -> None:
     for node in ("a-00", "c-00"):
-        bed.create_pod(f"{node}-pod-0", [PATIENT])
+        bed.create_pod(f"{node}-pod-0", [SILENT_RESPONDER])
     bed.turn(Health.UNREACHABLE, "a-00", "c-00")
     eventually(lambda: len(bed.requests()) == 2, "the pods are asked to leave")
-    end(program)
+    stop_cleanly(program)
     (script,) = (block for block in blocks(page("node-health.md"), "sh") if "delete" in block)
     kubeconfig = str(bed.cluster.plane.kubeconfig())
     run = run_shell(script, tmp_path, binary_path("kubectl-1.34").parent, KUBECONFIG=kubeconfig)
@@ -317,7 +317,7 @@ def test_request_denied_by_admission_does_not_block_other_pods(bed: Bed, tmp_pat
     _refuse_requests(bed)
     names = {f"b-00-pod-{name}" for name in ("0", "refused", "1")}
     for name in names:
-        bed.create_pod(name, [PATIENT])
+        bed.create_pod(name, [SILENT_RESPONDER])
     program = Program(bed.cluster, tmp_path, *FLAGS, identity=CONTROLLER)
     with program.killed_afterwards():
         program.wait_for_lead()
@@ -328,15 +328,15 @@ def test_request_denied_by_admission_does_not_block_other_pods(bed: Bed, tmp_pat
         assert "b-00-pod-refused is needed" in error["error"]
         bed.turn(Health.READY, "b-00")
         bed.wait_until_gone()
-        end(program)
+        stop_cleanly(program)
 
 
 def test_terminating_namespace_does_not_block_pods_in_other_namespaces(
     bed: Bed, program: Program
 ) -> None:
-    other = Bed(bed.cluster, judged_by(NAME))
+    other = Bed(bed.cluster, registration_labels(NAME))
     for each in (bed, other):
-        each.create_pod("c-01-pod-0", [PATIENT])
+        each.create_pod("c-01-pod-0", [SILENT_RESPONDER])
     bed.cluster.plane.stop_controller_manager()  # or it would be over too soon to be seen
     path = f"/api/v1/namespaces/{other.namespace}"
     assert bed.cluster.api("DELETE", path).ok

@@ -15,7 +15,7 @@ from typing import Final
 import pytest
 
 from controller.node_health.planning.zones import Health
-from tests.controller.node_bed import PATIENT, Asked, Bed, running_bed, turns
+from tests.controller.node_bed import SILENT_RESPONDER, Bed, CreatedRequest, running_bed, turns
 from tests.controller.program import Program, running
 from tests.controller.rights import CONTROLLER, NODE_HEALTH, PERMISSIONS
 from tests.controlplane import Mode
@@ -40,7 +40,7 @@ def bed() -> Iterator[Bed]:
         rbac.grant_everywhere(cluster, CONTROLLER, *PERMISSIONS, *NODE_HEALTH)
         bed = Bed(cluster)
         bed.create_nodes(NODES_OF_A_ZONE)
-        bed.create_pods(PODS, lambda node: () if node == "a-00" else (PATIENT,))
+        bed.create_pods(PODS, lambda node: () if node == "a-00" else (SILENT_RESPONDER,))
         yield bed
 
 
@@ -160,7 +160,7 @@ def nodes_asked(bed: Bed, number: int) -> set[str] | None:
     return nodes if len(nodes) >= number else None
 
 
-def check_rate(what: str, asked: Sequence[Asked], rate: float) -> None:
+def check_rate(what: str, asked: Sequence[CreatedRequest], rate: float) -> None:
     """Assert that no two nodes of a zone follow each other faster than the rate allows.
 
     It measures from one node's last request to the next node's first. That is stricter than the

@@ -7,7 +7,7 @@ import pytest
 
 from cluster.leader_election import PAUSED
 from rules.api import EVICTOR
-from tests.controller.program import Program, Users, cluster, present, running, states
+from tests.controller.program import Program, Users, cluster, now_timestamp, running, states
 from tests.controller.test_e2e_takeover import LEASE
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import Cluster
@@ -36,17 +36,17 @@ def test_pause_survives_a_leader_change(cluster: Cluster, tmp_path: Path) -> Non
         pause(cluster, REASON)
         eventually(lambda: leader.line("paused"), "the leader says that it is paused")
         with running(cluster, tmp_path) as standby:
-            users.report("pod-1-led", FIRST, completionTime=present())
+            users.report("pod-1-led", FIRST, completionTime=now_timestamp())
             users.request(users.create_pod("new"), "new")
-            nothing_happens(users, leader)
+            assert_no_writes(users, leader)
             assert leader.metric("usher_controller_paused") == 1
             assert leader.ask("/readyz")[0] == 200
             leader.kill()
             standby.wait_for_lead()
             paused = eventually(lambda: standby.line("paused"), "the next leader says so, too")
             assert paused["reason"] == REASON
-            nothing_happens(users, standby)
-            heard = be_silent(users, "pod-1-needed", EVICTOR)
+            assert_no_writes(users, standby)
+            heard = backdate_heartbeat(users, "pod-1-needed", EVICTOR)
             pause(cluster, None)
             users.wait_for("evictions", "pod-1-led", lambda e: states(e)[NEXT] == "Active")
             users.wait_for_reason("evictionrequests", "new", "PodDeleted")
@@ -65,7 +65,7 @@ def pause(cluster: Cluster, reason: str | None) -> None:
     assert answer.ok, answer.message
 
 
-def nothing_happens(users: Users, program: Program) -> None:
+def assert_no_writes(users: Users, program: Program) -> None:
     """The leader renews its Lease, and writes nothing else."""
     written = program.written()
     for _ in range(3):
@@ -81,7 +81,7 @@ def wait_for_renewal(cluster: Cluster) -> None:
     eventually(lambda: cluster.api("GET", LEASE).body["spec"]["renewTime"] != before, "a renewal")
 
 
-def be_silent(users: Users, name: str, responder: str) -> str:
+def backdate_heartbeat(users: Users, name: str, responder: str) -> str:
     """Backdate the heartbeat of ``responder`` beyond its timeout, and return that time."""
     heard = ago(minutes=21)
     eviction = users.eviction(name)

@@ -14,7 +14,7 @@ from tests.e2e.waiting import eventually
 __all__ = ["cluster"]
 pytestmark = pytest.mark.e2e
 
-ALONE: Final = "--no-leader-elect"
+NO_LEADER_ELECTION: Final = "--no-leader-elect"
 DATABASE: Final = {"app": "db"}
 
 
@@ -63,7 +63,7 @@ def test_policy_status_counts_the_matching_pods(cluster: Cluster, tmp_path: Path
     none = policy(kind, "none", podSelector={"matchLabels": {"app": "cache"}})
     for document in (narrow, both, wide, none):
         users.call("POST", path_of(document, users.namespace), document)
-    with running(cluster, tmp_path, ALONE) as program:
+    with running(cluster, tmp_path, NO_LEADER_ELECTION) as program:
         first = wait_for_status(users, narrow, generation=1, pods=2)
         wait_for_status(users, both, generation=1, pods=3)
         wait_for_status(users, wide, generation=1, pods=3)
@@ -75,7 +75,7 @@ def test_policy_status_counts_the_matching_pods(cluster: Cluster, tmp_path: Path
     others.create_pod("db-1", labels=DATABASE)
     any_app = {"matchLabels": None, "matchExpressions": [{"key": "app", "operator": "Exists"}]}
     users.patch(path_of(none, users.namespace, "none"), {"spec": {"podSelector": any_app}})
-    with running(cluster, tmp_path, ALONE):
+    with running(cluster, tmp_path, NO_LEADER_ELECTION):
         wait_for_status(users, none, generation=2, pods=5)
         wait_for_status(users, both, generation=1, pods=4)
         again = wait_for_status(users, narrow, generation=1, pods=2)

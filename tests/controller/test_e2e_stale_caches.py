@@ -13,8 +13,8 @@ import pytest
 from controller.upstream_controller import ROLE
 from rules.api import API_VERSION, EVICTOR
 from tests.controller.chart_cluster import cluster, proxy, users
-from tests.controller.program import Users, present, reasons, running, states
-from tests.controller.proxy import Judge, Proxy, Seen
+from tests.controller.program import Users, now_timestamp, reasons, running, states
+from tests.controller.proxy import Proxy, RequestFilter, SeenRequest
 from tests.controller.rights import CONTROLLER
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH, Object
@@ -31,12 +31,12 @@ INTRUDER: Final = "responder-b"
 _LEASES: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 
 
-def silent(*resources: str) -> Judge:
+def watches_of(*resources: str) -> RequestFilter:
     """Select the watches of these resources, or all watches if none is given."""
     return lambda seen: not resources or seen.path.rpartition("/")[2] in resources
 
 
-def of_lease(seen: Seen) -> bool:
+def of_lease(seen: SeenRequest) -> bool:
     return "leases" in seen.path.split("/")
 
 
@@ -45,7 +45,7 @@ def proxied(proxy: Proxy, folder: Path, lease: str) -> tuple[str, ...]:
     return "--kubeconfig", str(proxy.kubeconfig(folder, CONTROLLER)), "--lease-name", lease
 
 
-def speak_again(proxy: Proxy) -> None:
+def end_stalled_watches(proxy: Proxy) -> None:
     """End the stalled watches, as their timeout would. The new ones deliver the missed events."""
     proxy.mutes = lambda _: False
     proxy.end_muted()
@@ -56,19 +56,19 @@ def begin(users: Users, name: str) -> str:
     users.request(users.create_pod(name, RESPONDER), f"drain-{name}")
     eviction = f"pod-1-{name}"
     users.wait_for("evictions", eviction, lambda e: states(e).get(RESPONDER) == "Active")
-    users.report(eviction, RESPONDER, heartbeatTime=present())
+    users.report(eviction, RESPONDER, heartbeatTime=now_timestamp())
     return eviction
 
 
 def complete(users: Users, name: str) -> None:
     """Complete the responder's turn, and check that the eviction of :func:`begin` succeeds."""
-    users.report(f"pod-1-{name}", RESPONDER, completionTime=present())
+    users.report(f"pod-1-{name}", RESPONDER, completionTime=now_timestamp())
     ended = users.wait_for_reason("evictions", f"pod-1-{name}", "PodDeleted")
     assert states(ended) == {RESPONDER: "Completed", EVICTOR: "Completed"}
     users.wait_until_gone("pods", name)
 
 
-def nothing_has_ended(users: Users, *names: str) -> None:
+def assert_nothing_has_ended(users: Users, *names: str) -> None:
     """The Evictions of these pods and their requests go on, and the pods live."""
     for name in names:
         assert reasons(get(users, "evictions", f"pod-1-{name}")) == set()
@@ -76,7 +76,7 @@ def nothing_has_ended(users: Users, *names: str) -> None:
         assert "deletionTimestamp" not in get(users, "pods", name)["metadata"]
 
 
-def askers(eviction: Object) -> set[str]:
+def active_requesters(eviction: Object) -> set[str]:
     """Return the Eviction's requesters whose intent is Eviction."""
     listed = eviction.get("status", {}).get("requesters", [])
     return {each["name"] for each in listed if each["intent"] == "Eviction"}
@@ -100,7 +100,7 @@ def test_new_leader_with_a_stale_cache_does_not_report_a_live_pod_as_deleted(
         leader.wait_for_lead()
         standby = stack.enter_context(running(cluster, tmp_path, *proxied(proxy, tmp_path, lease)))
         eventually(lambda: standby.ask("/readyz")[0] == 200, "the standby is ready")
-        proxy.mutes = silent(*resources)
+        proxy.mutes = watches_of(*resources)
         begin(users, "db-0")
         proxy.holds = of_lease
         leader.terminate()
@@ -111,10 +111,10 @@ def test_new_leader_with_a_stale_cache_does_not_report_a_live_pod_as_deleted(
         # The new pod's responder becomes active as under the old leader, and no other loses its
         # turn.
         users.wait_until_gone("pods", "web-0")
-        nothing_has_ended(users, "db-0")
+        assert_nothing_has_ended(users, "db-0")
         assert states(users.eviction("pod-1-db-0"))[RESPONDER] == "Active"
 
-        speak_again(proxy)
+        end_stalled_watches(proxy)
         users.wait_for_reason("evictionrequests", "drain-web-0", "PodDeleted")
         complete(users, "db-0")
         users.wait_for_reason("evictionrequests", "drain-db-0", "PodDeleted")
@@ -128,12 +128,12 @@ def test_request_for_a_pod_missing_from_the_cache_does_not_fail(
     with running(cluster, tmp_path, *proxied(proxy, tmp_path, "unheard")) as program:
         program.wait_for_lead()
         begin(users, "old-0")
-        proxy.mutes = silent("pods")
+        proxy.mutes = watches_of("pods")
         begin(users, "late-0")  # handled before the watch resumes
-        nothing_has_ended(users, "old-0", "late-0")
+        assert_nothing_has_ended(users, "old-0", "late-0")
         assert program.line("informer cache is stale")
 
-        speak_again(proxy)
+        end_stalled_watches(proxy)
         for name in ("old-0", "late-0"):
             complete(users, name)
             users.wait_for_reason("evictionrequests", f"drain-{name}", "PodDeleted")
@@ -153,19 +153,19 @@ def test_withdrawal_does_not_cancel_eviction_with_an_uncached_request(
         program.wait_for_lead()
         proxy.holds = lambda seen: seen.path.endswith("/drain-db-0/status")
         begin(users, "db-0")
-        proxy.mutes = silent("evictionrequests")
+        proxy.mutes = watches_of("evictionrequests")
         users.request(get(users, "pods", "db-0"), "other-db-0")
         users.withdraw("drain-db-0")
         proxy.holds = lambda _: False
         found = users.wait_for(
             "evictions",
             "pod-1-db-0",
-            lambda e: reasons(e) or "other-db-0.acme.io/drain" in askers(e),
+            lambda e: reasons(e) or "other-db-0.acme.io/drain" in active_requesters(e),
         )
         assert reasons(found) == set()
         assert states(found)[RESPONDER] == "Active"
 
-        speak_again(proxy)
+        end_stalled_watches(proxy)
         complete(users, "db-0")
         users.wait_for_reason("evictionrequests", "other-db-0", "PodDeleted")
         assert len(users.list("evictions")) == 1
@@ -178,7 +178,7 @@ def test_eviction_with_only_uncached_requests_is_not_canceled(
     with running(cluster, tmp_path, *proxied(proxy, tmp_path, "unheard-of")) as program:
         program.wait_for_lead()
         begin(users, "other-0")  # a new leader relists even if its watches are stalled
-        proxy.mutes = silent("evictionrequests")
+        proxy.mutes = watches_of("evictionrequests")
         request = users.request(users.create_pod("db-0", RESPONDER), "drain-db-0")
         eviction: Object = {
             "apiVersion": API_VERSION,
@@ -190,7 +190,7 @@ def test_eviction_with_only_uncached_requests_is_not_canceled(
         found = users.wait_for("evictions", "pod-1-db-0", lambda e: reasons(e) or states(e))
         assert reasons(found) == set()
 
-        speak_again(proxy)
+        end_stalled_watches(proxy)
         complete(users, "db-0")
         users.wait_for_reason("evictionrequests", "drain-db-0", "PodDeleted")
 
@@ -256,9 +256,9 @@ def test_hanging_renewal_does_not_lose_the_lease(
     cluster: Cluster, proxy: Proxy, tmp_path: Path, *, arrives: bool
 ) -> None:
     lease = f"hangs-{arrives}".lower()
-    hung: list[Seen] = []
+    hung: list[SeenRequest] = []
 
-    def hangs(seen: Seen) -> bool:
+    def hangs(seen: SeenRequest) -> bool:
         """The first renewal."""
         if seen.method == "PUT" and of_lease(seen) and not hung:
             hung.append(seen)

@@ -8,7 +8,7 @@ import pytest
 
 from cluster.leader_election import ElectionTimings
 from rules.api import EVICTOR
-from tests.controller.program import Program, Users, cluster, present, running, states
+from tests.controller.program import Program, Users, cluster, now_timestamp, running, states
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.e2e
 
 RESPONDER: Final = "db.acme.io/failover"
 NEXT: Final = "mesh.example.com/drain"
-SWIFT: Final = 20
+FAST_PODS: Final = 20
 LEASE: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/usher-controller"
 LONGEST_SECONDS: Final = 20
 """The longest allowed takeover."""
@@ -33,7 +33,7 @@ def test_standby_finishes_the_evictions_of_a_killed_leader(
     cluster: Cluster, tmp_path: Path
 ) -> None:
     users = Users(cluster)
-    names = [f"web-{number}" for number in range(SWIFT)]
+    names = [f"web-{number}" for number in range(FAST_PODS)]
     with running(cluster, tmp_path) as first, running(cluster, tmp_path) as second:
         eventually(lambda: first.leads() or second.leads(), "one of them leads")
         leader, standby = (first, second) if first.leads() else (second, first)
@@ -54,15 +54,15 @@ def test_standby_finishes_the_evictions_of_a_killed_leader(
         print(f"{cluster.plane.mode}: the lead was taken {span:.1f} s after the last renewal")
         for name in names:
             users.wait_for_reason("evictionrequests", name, "PodDeleted")
-        users.report("pod-1-patient", RESPONDER, completionTime=present())
+        users.report("pod-1-patient", RESPONDER, completionTime=now_timestamp())
         users.wait_for_reason("evictions", "pod-1-patient", "PodDeleted")
-        assert standby.metric("usher_controller_evictions") == SWIFT + 1
+        assert standby.metric("usher_controller_evictions") == FAST_PODS + 1
         assert standby.metric("usher_controller_evictions_ended_total") >= 1
-        assert standby.metric("usher_controller_api_request_seconds_count") > SWIFT
+        assert standby.metric("usher_controller_api_request_seconds_count") > FAST_PODS
     assert set(users.evictions_called()) == {"patient", *names}
     # A call that was in flight when the leader died may be repeated if it had no effect.
     assert max(users.evictions_called(201).values()) == 1
-    assert len(users.list("evictions")) == SWIFT + 1
+    assert len(users.list("evictions")) == FAST_PODS + 1
 
 
 def test_new_leader_starts_no_responder_for_a_pod_that_was_already_evicted(
@@ -78,7 +78,7 @@ def test_new_leader_starts_no_responder_for_a_pod_that_was_already_evicted(
         users.wait_for("evictions", "pod-1-web-0", lambda e: states(e).get(RESPONDER) == "Active")
     users.delete("pods", "web-0")
     users.wait_until_gone("pods", "web-0")
-    users.report("pod-1-web-0", RESPONDER, completionTime=present())
+    users.report("pod-1-web-0", RESPONDER, completionTime=now_timestamp())
     with running(cluster, tmp_path, "--no-leader-elect"):
         ended = users.wait_for_reason("evictions", "pod-1-web-0", "PodDeleted")
     assert states(ended) == {RESPONDER: "Completed", NEXT: "Inactive", EVICTOR: "Inactive"}

@@ -17,7 +17,7 @@ PODS: Final = 20
 MOST_WRITES: Final = 6
 """API writes for one eviction of a pod without responders of its own: create the Eviction, its
 first status, the call, the evictor's report, the last status, and that of the request."""
-SWIFT: Final = INTERIM_DELAY - timedelta(seconds=1)
+FAST_EVICTION: Final = INTERIM_DELAY - timedelta(seconds=1)
 """An eviction that takes longer gets interim status writes. Stored times have whole seconds."""
 
 
@@ -27,8 +27,8 @@ def test_fast_eviction_needs_a_bounded_number_of_writes(users: Users, controller
         users.request(users.create_pod(name), name)
         users.wait_for_reason("evictionrequests", name, "PodDeleted")
     writes = _writes(users)
-    swift = [writes[name] for name in names if _span(writes[name]) < SWIFT]
-    print(f"{users.cluster.plane.mode}: {len(swift)} of {PODS} were over within {SWIFT}")
+    swift = [writes[name] for name in names if _span(writes[name]) < FAST_EVICTION]
+    print(f"{users.cluster.plane.mode}: {len(swift)} of {PODS} were over within {FAST_EVICTION}")
     assert swift
     assert [each for each in swift if len(each) > MOST_WRITES] == []
 

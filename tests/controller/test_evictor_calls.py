@@ -46,7 +46,7 @@ ITEM: Final = WorkItem(EVICTOR, KEY, "")
 BUDGET: Final = TooManyRequests(
     "Cannot evict pod", None, ["The disruption budget web needs 3"], TooManyRequestsCause.BUDGET
 )
-BEGUN: Final = TooManyRequests(
+EVACUATING: Final = TooManyRequests(
     "admission webhook denied: evacuation", None, [], TooManyRequestsCause.ADMISSION
 )
 THROTTLED: Final = TooManyRequests(
@@ -56,7 +56,7 @@ DATABASE: Final = {"kind": "Cluster", "name": "db", "controller": True}
 KINDS: Final = "imperative_eviction_responder_controller_failed_evictions_total"
 
 
-class Hands:
+class FakeWriter:
     """A fake writer that records reports, and answers eviction calls from a script."""
 
     def __init__(self, *answers: ClusterFailure | None) -> None:
@@ -94,7 +94,7 @@ class Trial:
             document["metadata"]["resourceVersion"] = "5"
             any_store: Any = store
             any_store.put(build_cache_entry(document, read(document)))
-        self.hands: Any = Hands(*answers)
+        self.hands: Any = FakeWriter(*answers)
         self.events: list[str] = []
         self.evictor = Evictor(
             self.view, self.hands, self.hands, self.metrics, self._record, lambda: self.now
@@ -148,7 +148,7 @@ async def test_refused_eviction_is_recorded_reported_and_counted_once(
 
 
 async def test_evacuation_in_progress_is_not_a_failure() -> None:
-    trial = Trial(BEGUN)
+    trial = Trial(EVACUATING)
     await trial.evictor.run(ITEM)
     assert trial.events == []
     assert trial.hands.reports[0]["message"].startswith("Not yet")

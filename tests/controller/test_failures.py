@@ -247,7 +247,7 @@ def kinds(informer: Informer[str]) -> dict[str, float]:
     return {s.labels["kind"]: s.value for s in family.samples if s.name.endswith("_total")}
 
 
-async def told(
+async def run_informer(
     script: Script, monkeypatch: pytest.MonkeyPatch, first_pause: float = 0.0
 ) -> tuple[list[str], Informer[str]]:
     """Run the script, and return the changes that the informer delivered."""
@@ -282,7 +282,7 @@ async def test_informer_lists_then_resumes_watches_from_the_last_version(
         [WatchEvent("MODIFIED", thing("a", 6)), WatchEvent("BOOKMARK", thing("", 9))],
         [WatchEvent("DELETED", thing("b", 10)), WatchEvent("ADDED", thing("c", 11))],
     )
-    changes, informer = await told(script, monkeypatch)
+    changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a", "+b", "~a", "-b", "+c"]
     assert script.asked == ["list", "watch 5", "watch 9", "watch 11"]
     assert informer.not_ready_reason is None
@@ -294,7 +294,7 @@ async def test_informer_relists_after_410_gone(monkeypatch: pytest.MonkeyPatch) 
         [Gone("too old")],
         [Page([thing("a", 1), thing("c", 7)], "9")],
     )
-    changes, _ = await told(script, monkeypatch)
+    changes, _ = await run_informer(script, monkeypatch)
     assert changes == ["+a", "+b", "-b", "+c"]
     assert script.asked == ["list", "watch 5", "list", "watch 9"]
 
@@ -305,14 +305,14 @@ async def test_cache_is_kept_while_the_resource_is_not_served(
     script = Script(
         [Page([thing("a", 1)], "5")], [NotFound("no such resource")], NotFound("no such resource")
     )
-    changes, informer = await told(script, monkeypatch)
+    changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a"]
     assert "waiting for pods to be served" in str(informer.not_ready_reason)
 
 
 async def test_watch_resumes_after_a_broken_connection(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script([Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), Unreachable("gone")])
-    _, informer = await told(script, monkeypatch)
+    _, informer = await run_informer(script, monkeypatch)
     assert script.asked == ["list", "watch 5", "watch 6"]
     # The informer is healthy again once the watch reopens, even without an event.
     assert (informer.not_ready_reason, informer.stale_reason) == (None, None)
@@ -327,7 +327,7 @@ async def test_informer_relists_after_a_watch_without_events(
     script = Script(
         [Page([thing("a", 1)], "5")], watch, [Page([thing("b", 7)], "9")], watch, [Page([], "11")]
     )
-    changes, informer = await told(script, monkeypatch)
+    changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a", "-a", "+b", "-b"]
     assert script.asked == ["list", "watch 5", "list", "watch 9", "list", "watch 11"]
     assert kinds(informer) == {"Silent": 2}
@@ -342,7 +342,7 @@ async def pauses(script: Script, monkeypatch: pytest.MonkeyPatch) -> list[float]
 
     monkeypatch.setattr(informer_module, "sleep", sleep)
     monkeypatch.setattr(informer_module, "jittered", lambda seconds: seconds)
-    await told(script, monkeypatch, first_pause=0.5)
+    await run_informer(script, monkeypatch, first_pause=0.5)
     return waited
 
 
@@ -370,7 +370,7 @@ async def test_undecodable_object_is_skipped(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     script = Script([Page([thing("a", 1, broken=True), thing("b", 2)], "5")])
-    changes, informer = await told(script, monkeypatch)
+    changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+b"]
     assert informer.synced.is_set()
 
@@ -381,6 +381,6 @@ async def test_object_without_a_valid_name_causes_a_relist(
     nameless = {"metadata": {"name": 5, "resourceVersion": "6"}}
     lists = [Page([nameless], "5")], [Page([thing("a", 1)], "7")]
     script = Script(*lists, [WatchEvent("ADDED", nameless)], [Page([thing("b", 8)], "9")])
-    changes, informer = await told(script, monkeypatch)
+    changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a", "-a", "+b"]
     assert informer.not_ready_reason is None

@@ -53,40 +53,50 @@ def called_document(silent: timedelta, *, cordoned: bool = False) -> Document:
     return document
 
 
-def called(silent: timedelta, *, cordoned: bool = False, **more: Any) -> EvictionRequest:
+def request_called_ago(
+    silent: timedelta, *, cordoned: bool = False, **more: Any
+) -> EvictionRequest:
     return decode_model(EvictionRequest, called_document(silent, cordoned=cordoned) | more)
 
 
-def found(request: EvictionRequest) -> GateRequestPlan:
+def plan_request(request: EvictionRequest) -> GateRequestPlan:
     return plan_gate_request(request, START, IDLE_TIMEOUT)
 
 
 def test_request_is_withdrawn_after_the_idle_timeout() -> None:
-    assert found(called(SECOND)) == GateRequestPlan(requeue_after=IDLE_TIMEOUT - SECOND)
-    assert found(called(IDLE_TIMEOUT - SECOND)) == GateRequestPlan(requeue_after=SECOND)
-    assert found(called(IDLE_TIMEOUT)) == GateRequestPlan(WithdrawalCause.SILENCE)
+    assert plan_request(request_called_ago(SECOND)) == GateRequestPlan(
+        requeue_after=IDLE_TIMEOUT - SECOND
+    )
+    assert plan_request(request_called_ago(IDLE_TIMEOUT - SECOND)) == GateRequestPlan(
+        requeue_after=SECOND
+    )
+    assert plan_request(request_called_ago(IDLE_TIMEOUT)) == GateRequestPlan(
+        WithdrawalCause.SILENCE
+    )
 
 
 def test_cordoned_node_is_polled() -> None:
     expected = GateRequestPlan(requeue_after=NODE_CHECK_INTERVAL, node=NODE)
-    assert found(called(SECOND, cordoned=True)) == expected
-    late = found(called(IDLE_TIMEOUT - SECOND, cordoned=True))
+    assert plan_request(request_called_ago(SECOND, cordoned=True)) == expected
+    late = plan_request(request_called_ago(IDLE_TIMEOUT - SECOND, cordoned=True))
     assert late == GateRequestPlan(requeue_after=SECOND, node=NODE)
-    assert found(called(IDLE_TIMEOUT, cordoned=True)) == GateRequestPlan(WithdrawalCause.SILENCE)
+    assert plan_request(request_called_ago(IDLE_TIMEOUT, cordoned=True)) == GateRequestPlan(
+        WithdrawalCause.SILENCE
+    )
 
 
 def test_invalid_call_time_falls_back_to_the_creation_time() -> None:
-    request = called(IDLE_TIMEOUT)
+    request = request_called_ago(IDLE_TIMEOUT)
     metadata = replace(
         request.metadata, annotations={CALL_TIME_ANNOTATION: "?"}, creation_timestamp=START - SECOND
     )
-    assert found(replace(request, metadata=metadata)) == GateRequestPlan(
+    assert plan_request(replace(request, metadata=metadata)) == GateRequestPlan(
         requeue_after=IDLE_TIMEOUT - SECOND
     )
 
 
 def other(**spec: str) -> EvictionRequest:
-    request = called(IDLE_TIMEOUT)
+    request = request_called_ago(IDLE_TIMEOUT)
     return replace(request, spec=replace(request.spec, **spec))
 
 
@@ -103,15 +113,15 @@ EVICTED: Final = {
     [
         other(requester="ops.acme.io/drain"),
         other(intent="Withdrawn"),
-        called(IDLE_TIMEOUT, status=EVICTED),
+        request_called_ago(IDLE_TIMEOUT, status=EVICTED),
     ],
     ids=["another requester", "withdrawn", "evicted"],
 )
 def test_foreign_withdrawn_and_finished_requests_are_ignored(request_: EvictionRequest) -> None:
-    assert found(request_) == GateRequestPlan()
+    assert plan_request(request_) == GateRequestPlan()
 
 
-class Surroundings:
+class FakeCluster:
     """The cluster's current state, and a cache that may be older."""
 
     def __init__(self) -> None:
@@ -151,7 +161,7 @@ class Surroundings:
 
 
 async def test_withdrawal_is_conditional_on_the_resource_version() -> None:
-    cluster = Surroundings()
+    cluster = FakeCluster()
     item = cluster.add("given-up", IDLE_TIMEOUT)
     assert await cluster.run(item) is None
     (write,) = cluster.written
@@ -160,7 +170,7 @@ async def test_withdrawal_is_conditional_on_the_resource_version() -> None:
 
 
 async def test_recent_call_missing_from_the_cache_prevents_withdrawal() -> None:
-    cluster = Surroundings()
+    cluster = FakeCluster()
     item = cluster.add("wanted", IDLE_TIMEOUT)
     cluster.stored[EVICTION_REQUESTS.name] = called_document(SECOND)
     assert await cluster.run(item) == IDLE_TIMEOUT - SECOND
@@ -168,7 +178,7 @@ async def test_recent_call_missing_from_the_cache_prevents_withdrawal() -> None:
 
 
 async def test_nothing_is_withdrawn_while_the_clock_is_untrusted() -> None:
-    cluster = Surroundings()
+    cluster = FakeCluster()
     item = cluster.add("given-up", IDLE_TIMEOUT)
     cluster.time.is_settled = False
     assert await cluster.run(item) == timedelta(minutes=1)
@@ -181,14 +191,14 @@ async def test_nothing_is_withdrawn_while_the_clock_is_untrusted() -> None:
 async def test_request_of_a_recreated_or_terminating_pod_is_not_withdrawn(
     metadata: Document,
 ) -> None:
-    cluster = Surroundings()
+    cluster = FakeCluster()
     cluster.stored["pods"] = {"metadata": POD["metadata"] | metadata}
     assert await cluster.run(cluster.add("waits", IDLE_TIMEOUT)) is None
     assert cluster.written == []
 
 
 async def test_a_node_is_read_once_for_its_pods() -> None:
-    cluster = Surroundings()
+    cluster = FakeCluster()
     cluster.stored["nodes"] = {"spec": {"unschedulable": True}}
     run = cluster.reconciler().handlers[GATE_REQUEST]
     items = [cluster.add(f"web-{n}", NODE_CHECK_INTERVAL, cordoned=True) for n in range(20)]
@@ -197,14 +207,14 @@ async def test_a_node_is_read_once_for_its_pods() -> None:
 
 
 def test_requests_are_enqueued_for_their_idle_timeout() -> None:
-    cluster = Surroundings()
+    cluster = FakeCluster()
     fresh, old = cluster.add("fresh", SECOND), cluster.add("old", 2 * IDLE_TIMEOUT)
     cluster.reconciler().enqueue_all()
     assert cluster.delays == {fresh: (IDLE_TIMEOUT - SECOND).total_seconds(), old: 0.0}
 
 
 def test_withdrawal_event_names_the_cause() -> None:
-    request = called(IDLE_TIMEOUT, cordoned=True)
+    request = request_called_ago(IDLE_TIMEOUT, cordoned=True)
     assert request.metadata.annotations[CORDONED_NODE_ANNOTATION] == NODE
     silence, uncordoned, preempted, refused = (
         withdrawal_event(cause, request, IDLE_TIMEOUT).message for cause in WithdrawalCause
@@ -216,20 +226,20 @@ def test_withdrawal_event_names_the_cause() -> None:
 
 
 def test_uncordon_by_cluster_autoscaler_withdraws_nothing() -> None:
-    request = called(SECOND, cordoned=True)
+    request = request_called_ago(SECOND, cordoned=True)
     request.metadata.annotations[AUTOSCALER_ANNOTATION] = "true"
-    assert found(request) == GateRequestPlan(requeue_after=IDLE_TIMEOUT - SECOND)
+    assert plan_request(request) == GateRequestPlan(requeue_after=IDLE_TIMEOUT - SECOND)
 
 
 def test_background_request_and_zero_patience_never_expire() -> None:
-    request = called(IDLE_TIMEOUT)
+    request = request_called_ago(IDLE_TIMEOUT)
     assert plan_gate_request(request, START, timedelta()) == GateRequestPlan()
     request.metadata.annotations[BACKGROUND_ANNOTATION] = "true"
-    assert found(request) == GateRequestPlan()
+    assert plan_request(request) == GateRequestPlan()
 
 
 async def test_resume_withdraws_an_uncordoned_drain_at_once() -> None:
-    cluster = Surroundings()
+    cluster = FakeCluster()
     cluster.add("aborted", SECOND, cordoned=True)
     await cluster.reconciler().withdraw_abandoned()
     assert [write.apply["spec"]["intent"] for write in cluster.written] == ["Withdrawn"]

@@ -205,7 +205,11 @@ async def test_pause_annotation_pauses_and_resumes_the_leader(clock: Clock) -> N
         await first.keep()
         assert not waiting.done()
         assert leases.stored is not None
-        leases.put(annotated(leases.stored, PAUSED, reason) if reason is not None else bare(leases))
+        leases.put(
+            annotated(leases.stored, PAUSED, reason)
+            if reason is not None
+            else without_annotations(leases)
+        )
         await first.keep()
         async with asyncio.timeout(PATIENCE):
             await waiting
@@ -222,7 +226,7 @@ async def test_the_next_leader_is_paused_from_the_start(clock: Clock) -> None:
     assert second.pause == Pause("why not", None)
 
 
-def bare(leases: Leases) -> dict[str, Any]:
+def without_annotations(leases: Leases) -> dict[str, Any]:
     """The Lease without its annotations."""
     assert leases.stored is not None
     metadata = {k: v for k, v in leases.stored["metadata"].items() if k != "annotations"}
@@ -278,7 +282,7 @@ async def test_lease_reference_is_available_once_acquired(clock: Clock) -> None:
     assert (first.reference["kind"], first.reference["name"]) == ("Lease", KEY.name)
 
 
-class Listener:
+class ClockObserver:
     """A process that observes the API server's time, which is an hour ago plus ``ahead``."""
 
     def __init__(self, clock: Clock) -> None:
@@ -297,37 +301,37 @@ class Listener:
 async def test_next_leader_inherits_a_recorded_clock_jump(clock: Clock, minutes: int) -> None:
     """Even one that has begun after the jump."""
     leases, told, jump = Leases(), [], timedelta(minutes=minutes)
-    first = Listener(clock)
+    first = ClockObserver(clock)
     leases.time = first.hear()
     assert leases.time.is_settled
     leader = elector(leases, "first", told)
     await leader.acquire()
     first.hear(jump)
     await leader.release()
-    leases.time = Listener(clock).hear(jump)
+    leases.time = ClockObserver(clock).hear(jump)
     await elector(leases, "second", told).acquire()
     assert not leases.time.is_settled
 
 
 async def test_next_leader_detects_a_clock_jump_between_leaders(clock: Clock) -> None:
     leases, told = Leases(), []
-    leases.time = Listener(clock).hear()
+    leases.time = ClockObserver(clock).hear()
     leader = elector(leases, "first", told)
     await leader.acquire()
     await leader.release()
-    leases.time = Listener(clock).hear(timedelta(minutes=5))
+    leases.time = ClockObserver(clock).hear(timedelta(minutes=5))
     await elector(leases, "second", told).acquire()
     assert not leases.time.is_settled
 
 
 async def test_clock_stays_trusted_after_a_restart_without_a_jump(clock: Clock) -> None:
     leases, told = Leases(), []
-    leases.time = Listener(clock).hear()
+    leases.time = ClockObserver(clock).hear()
     leader = elector(leases, "first", told)
     await leader.acquire()
     await leader.release()
     clock.now += 20
-    leases.time = Listener(clock).hear()
+    leases.time = ClockObserver(clock).hear()
     await elector(leases, "second", told).acquire()
     assert leases.time.is_settled
 
@@ -338,7 +342,7 @@ async def test_clock_is_untrusted_if_the_lease_has_no_valid_renew_time(
 ) -> None:
     leases, told = Leases(), []
     leases.put({"metadata": {}, "spec": {"renewTime": text}})
-    leases.time = Listener(clock).hear()
+    leases.time = ClockObserver(clock).hear()
     await elector(leases, "me", told).acquire()
     assert not leases.time.is_settled
 

@@ -73,13 +73,13 @@ def cluster(*zones: tuple[int, int]) -> list[Node]:
     ]
 
 
-def standing(*zones: tuple[int, int]) -> tuple[ZoneState, float]:
+def state_and_rate(*zones: tuple[int, int]) -> tuple[ZoneState, float]:
     """The state and the rate of the zone a."""
     status = assess_zones(cluster(*zones)).zones[A]
     return status.state, status.rate
 
 
-def course(
+def simulate_nodes(
     listed: Iterable[Node], *happenings: NodeChange, until: timedelta = HOUR
 ) -> SimulationResult:
     return simulate(snapshot(listed), happenings, START, until)
@@ -96,22 +96,22 @@ def seconds(found: SimulationResult, zone: Zone = A) -> list[float]:
 @sentence("one node in ten seconds")
 def test_eviction_rate_defaults_to_a_tenth_of_a_node_per_second() -> None:
     assert DEFAULTS.eviction_rate == 0.1
-    assert standing((20, 3), (20, 0)) == (NORMAL, 0.1)
+    assert state_and_rate((20, 3), (20, 0)) == (NORMAL, 0.1)
     assert assess_zones(cluster((20, 3)), ZoneRateLimits(eviction_rate=2)).zones[A].rate == 2
 
 
 @sentence("one node in ten seconds")
 def test_at_most_one_node_is_evicted_every_ten_seconds() -> None:
-    assert seconds(course(cluster((20, 5)))) == [0, 10, 20, 30, 40]
+    assert seconds(simulate_nodes(cluster((20, 5)))) == [0, 10, 20, 30, 40]
 
 
 @sentence("unhealthy nodes of a zone change the rate")
 def test_the_rate_changes_when_nodes_of_a_zone_become_unhealthy() -> None:
     names = tuple(node.name for node in nodes(A, 60))
-    found = course(cluster((100, 0), (100, 0)), NodeChange(START, names, Health.NOT_READY))
+    found = simulate_nodes(cluster((100, 0), (100, 0)), NodeChange(START, names, Health.NOT_READY))
     changes = [(change.status.state, change.status.rate) for change in found.zone_changes]
     assert changes == [(PARTIAL, 0.01), (NORMAL, 0.1)]
-    later = course(
+    later = simulate_nodes(
         cluster((100, 1), (100, 0)), NodeChange(START + SECOND, names[1:], Health.NOT_READY)
     )
     first, second = [change.status for change in later.zone_changes if change.zone == A]
@@ -143,7 +143,7 @@ def test_unhealthy_fraction_counts_currently_unhealthy_nodes_per_zone() -> None:
         for node, health in ((number, Health.NOT_READY), (number - 1, Health.READY))
         if node >= 0
     ]
-    found = course(cluster((20, 0), (100, 0)), *one_after_another, until=4 * HOUR)
+    found = simulate_nodes(cluster((20, 0), (100, 0)), *one_after_another, until=4 * HOUR)
     assert {change.status.state for change in found.zone_changes} == {NORMAL}
 
 
@@ -178,7 +178,7 @@ def test_a_zone_is_partially_disrupted_from_55_percent_on(
     zone: tuple[int, int], wanted: tuple[ZoneState, float]
 ) -> None:
     assert DEFAULTS.unhealthy_zone_threshold == 0.55
-    assert standing(zone, (100, 0)) == wanted
+    assert state_and_rate(zone, (100, 0)) == wanted
 
 
 @sentence("reduced from 55 percent on")
@@ -192,27 +192,27 @@ def test_unhealthy_zone_threshold_is_configurable() -> None:
 @pytest.mark.parametrize("others", [0, 1, 30])
 def test_a_partially_disrupted_zone_of_a_small_cluster_is_left_alone(others: int) -> None:
     assert DEFAULTS.large_cluster_size_threshold == 50
-    assert standing((20, 12), (others, 0)) == (PARTIAL, 0)
-    assert seconds(course(cluster((20, 12), (others, 0)))) == []
+    assert state_and_rate((20, 12), (others, 0)) == (PARTIAL, 0)
+    assert seconds(simulate_nodes(cluster((20, 12), (others, 0)))) == []
 
 
 @sentence("stopped in a cluster of at most 50 nodes")
 def test_other_zones_of_a_small_cluster_are_not_stopped() -> None:
-    found = course(cluster((20, 12), (20, 2)))
+    found = simulate_nodes(cluster((20, 12), (20, 2)))
     assert (seconds(found), seconds(found, B)) == ([], [0, 10])
 
 
 @sentence("else one node in a hundred seconds")
 def test_cluster_of_51_nodes_uses_the_secondary_rate() -> None:
     assert DEFAULTS.secondary_eviction_rate == 0.01
-    assert standing((20, 12), (31, 0)) == (PARTIAL, 0.01)
-    assert seconds(course(cluster((20, 12), (31, 0))))[:3] == [0, 100, 200]
+    assert state_and_rate((20, 12), (31, 0)) == (PARTIAL, 0.01)
+    assert seconds(simulate_nodes(cluster((20, 12), (31, 0))))[:3] == [0, 100, 200]
 
 
 @sentence("else one node in a hundred seconds")
 def test_large_cluster_threshold_counts_the_cluster_not_the_zone() -> None:
-    assert standing((5, 3), (100, 0)) == (PARTIAL, 0.01)
-    assert standing((5, 3), (100, 100)) == (PARTIAL, 0.01)
+    assert state_and_rate((5, 3), (100, 0)) == (PARTIAL, 0.01)
+    assert state_and_rate((5, 3), (100, 100)) == (PARTIAL, 0.01)
 
 
 @sentence("else one node in a hundred seconds")
@@ -230,7 +230,7 @@ def test_size_and_secondary_rate_can_be_set() -> None:
 
 @sentence("zone by zone, because one may be cut off while others are not")
 def test_a_zone_that_is_cut_off_does_not_slow_down_the_others() -> None:
-    found = course(cluster((20, 2), (20, 20), (20, 15)))
+    found = simulate_nodes(cluster((20, 2), (20, 20), (20, 15)))
     assert seconds(found) == [0, 10]
     assert seconds(found, B) == [10.0 * turn for turn in range(20)]
     assert seconds(found, C)[:2] == [0, 100]
@@ -253,7 +253,7 @@ def test_single_zone_cluster_uses_the_unhealthy_fraction_of_the_cluster(zone: Zo
 
 @sentence("what a failed zone has run can move to healthy ones")
 def test_all_nodes_of_a_failed_zone_are_evicted_while_another_zone_is_healthy() -> None:
-    found = course(cluster((30, 30), (30, 0)))
+    found = simulate_nodes(cluster((30, 30), (30, 0)))
     assert {turn.node for turn in found.departures} == {node.name for node in nodes(A, 30)}
     assert found.waiting == {A: 0, B: 0}
 
@@ -263,8 +263,8 @@ def test_all_nodes_of_a_failed_zone_are_evicted_while_another_zone_is_healthy() 
 def test_a_zone_without_a_healthy_node_is_evicted_at_the_normal_rate(
     others: tuple[int, int],
 ) -> None:
-    assert standing((20, 20), others) == (FULL, 0.1)
-    assert seconds(course(cluster((20, 20), others))) == [10.0 * turn for turn in range(20)]
+    assert state_and_rate((20, 20), others) == (FULL, 0.1)
+    assert seconds(simulate_nodes(cluster((20, 20), others))) == [10.0 * turn for turn in range(20)]
 
 
 @sentence("the corner case: no zone has a healthy node")
@@ -282,7 +282,7 @@ def test_cluster_is_not_down_while_one_node_is_healthy() -> None:
 
 @sentence("then it is the connection, and nothing is evicted")
 def test_nothing_is_evicted_while_no_node_is_healthy() -> None:
-    assert course(cluster((20, 20), (20, 20), (20, 20))).departures == []
+    assert simulate_nodes(cluster((20, 20), (20, 20), (20, 20))).departures == []
 
 
 @sentence("then it is the connection, and nothing is evicted")
@@ -290,7 +290,7 @@ def test_evictions_end_when_the_last_node_fails() -> None:
     lost = NodeChange(
         START + 25 * SECOND, tuple(node.name for node in nodes(B, 20)), Health.NOT_READY
     )
-    found = course(cluster((20, 20), (20, 0)), lost)
+    found = simulate_nodes(cluster((20, 20), (20, 0)), lost)
     assert seconds(found) == [0, 10, 20]
     assert [gone.node for gone in found.withdrawals] == ["a-000", "a-001", "a-002"]
 
@@ -298,7 +298,7 @@ def test_evictions_end_when_the_last_node_fails() -> None:
 @sentence("when some nodes reappear, those that have not are evicted")
 def test_when_some_nodes_reappear_the_others_are_evicted() -> None:
     back = NodeChange(START + 600 * SECOND, ("b-000", "b-001"), Health.READY)
-    found = course(cluster((20, 20), (4, 4)), back)
+    found = simulate_nodes(cluster((20, 20), (4, 4)), back)
     assert seconds(found) == [610.0 + 10 * turn for turn in range(20)]
     assert [turn.node for turn in found.departures if turn.zone == B] == ["b-002", "b-003"]
     assert seconds(found, B) == [610, 620]

@@ -34,7 +34,7 @@ from tests.controller.nodes import (
 MINUTE: Final = timedelta(minutes=1)
 
 
-def asked(plan: NodeHealthPlan) -> list[str]:
+def requested_pods(plan: NodeHealthPlan) -> list[str]:
     return [pod.key.name for turn in plan.turns for pod in turn.pods]
 
 
@@ -44,30 +44,30 @@ def asked(plan: NodeHealthPlan) -> list[str]:
 def test_at_most_one_node_is_evicted_every_10_seconds() -> None:
     seen = snapshot(nodes(A, 20, 3))
     first = plan_node_health(seen, START)
-    assert asked(first) == ["a-000-pod-0"]
+    assert requested_pods(first) == ["a-000-pod-0"]
     assert first.queues[A] == (WaitingNode(START, "a-001"), WaitingNode(START, "a-002"))
     assert first.requeue_after == 10 * SECOND
     seen = replace(
         seen, budgets=first.budgets, requests={"uid-of-a-000-pod-0": request(pod("a-000"))}
     )
-    assert asked(plan_node_health(seen, START + 9 * SECOND)) == []
-    assert asked(plan_node_health(seen, START + 10 * SECOND)) == ["a-001-pod-0"]
+    assert requested_pods(plan_node_health(seen, START + 9 * SECOND)) == []
+    assert requested_pods(plan_node_health(seen, START + 10 * SECOND)) == ["a-001-pod-0"]
 
 
 def test_all_pods_of_a_node_are_requested_together() -> None:
     pods = [pod("a-000", number) for number in range(30)]
-    assert len(asked(plan_node_health(snapshot(nodes(A, 9, 1), pods), START))) == 30
+    assert len(requested_pods(plan_node_health(snapshot(nodes(A, 9, 1), pods), START))) == 30
 
 
 def test_each_zone_evicts_one_node_at_a_time() -> None:
     seen = snapshot([*nodes(A, 20, 2), *nodes(B, 20, 2), *nodes(C, 20)])
-    assert asked(plan_node_health(seen, START)) == ["a-000-pod-0", "b-000-pod-0"]
+    assert requested_pods(plan_node_health(seen, START)) == ["a-000-pod-0", "b-000-pod-0"]
 
 
 def test_requests_are_withdrawn_while_all_zones_are_down() -> None:
     seen = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 3)], requests=[request(pod("a-000"))])
     plan = plan_node_health(seen, START)
-    assert (asked(plan), plan.requeue_after) == ([], None)
+    assert (requested_pods(plan), plan.requeue_after) == ([], None)
     assert plan.withdrawals == tuple(seen.requests.values())
 
 
@@ -76,9 +76,9 @@ def test_when_some_nodes_reappear_the_others_are_evicted_after_10_seconds() -> N
     plan = plan_node_health(down, START)
     back = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 2)], budgets=plan.budgets)
     plan = plan_node_health(back, START + MINUTE)
-    assert (asked(plan), plan.requeue_after) == ([], 10 * SECOND)
+    assert (requested_pods(plan), plan.requeue_after) == ([], 10 * SECOND)
     back = replace(back, budgets=plan.budgets)
-    assert asked(plan_node_health(back, START + MINUTE + 10 * SECOND)) == ["a-000-pod-0"]
+    assert requested_pods(plan_node_health(back, START + MINUTE + 10 * SECOND)) == ["a-000-pod-0"]
 
 
 def test_pods_are_evicted_unless_they_tolerate_the_taint() -> None:
@@ -90,11 +90,11 @@ def test_pods_are_evicted_unless_they_tolerate_the_taint() -> None:
     ]
     seen = snapshot(nodes(A, 9, 1), pods)
     plan = plan_node_health(seen, START)
-    assert (asked(plan), plan.requeue_after) == ([], MINUTE)
+    assert (requested_pods(plan), plan.requeue_after) == ([], MINUTE)
     plan = plan_node_health(seen, START + MINUTE)
-    assert (asked(plan), plan.requeue_after) == (["a-000-pod-2"], 4 * MINUTE)
+    assert (requested_pods(plan), plan.requeue_after) == (["a-000-pod-2"], 4 * MINUTE)
     plan = plan_node_health(seen, START + 5 * MINUTE)
-    assert asked(plan) == ["a-000-pod-1", "a-000-pod-2"]
+    assert requested_pods(plan) == ["a-000-pod-1", "a-000-pod-2"]
 
 
 def test_a_node_waits_from_when_its_first_pod_is_due() -> None:
@@ -112,7 +112,7 @@ def test_a_node_waits_from_when_its_first_pod_is_due() -> None:
 
 def test_node_with_unknown_failure_time_is_not_evicted() -> None:
     seen = snapshot([Node("a", A, Health.UNREACHABLE), *nodes(A, 9)])
-    assert asked(plan_node_health(seen, START)) == []
+    assert requested_pods(plan_node_health(seen, START)) == []
 
 
 # --- tolerations and pods, as the API serves them -----------------------------------------------
@@ -214,7 +214,7 @@ def test_request_is_kept_withdrawn_or_deleted_by_its_state_and_node_health(
 ) -> None:
     own = request(POD, **state)
     plan = plan_node_health(snapshot(nodes(A, 9, unhealthy), [POD], [own]), START)
-    assert asked(plan) == []
+    assert requested_pods(plan) == []
     assert plan.withdrawals == ((own,) if wanted == "withdraw" else ())
     assert plan.deletions == ((own.key,) if wanted == "delete" else ())
 
@@ -303,13 +303,13 @@ def test_node_keeps_its_queue_position_when_it_changes_zone() -> None:
     (early,) = nodes(A, 1, 1)
     moved = replace(early, zone=B)
     plan = plan_node_health(snapshot([moved, *late]), START + 2 * MINUTE)
-    assert asked(plan) == ["a-000-pod-0"]
+    assert requested_pods(plan) == ["a-000-pod-0"]
     assert [item.node for item in plan.queues[B]] == ["b-000", "b-001"]
 
 
 def test_a_new_zone_has_no_burst() -> None:
     plan = plan_node_health(snapshot([*nodes(A, 9), *nodes(B, 9, 1)], budgets={}), START)
-    assert (asked(plan), plan.requeue_after) == ([], 10 * SECOND)
+    assert (requested_pods(plan), plan.requeue_after) == ([], 10 * SECOND)
 
 
 def test_a_zone_that_is_gone_is_forgotten() -> None:

@@ -31,7 +31,7 @@ def request_entry(name: str, *, namespace: str = NAMESPACE, requester: str = REQ
     return Entry(Key(namespace, name), uid(9), 1, read_request(document))
 
 
-def seen(*, unhealthy: int = 0) -> NodeHealthIndex:
+def build_index(*, unhealthy: int = 0) -> NodeHealthIndex:
     view = NodeHealthIndex(REQUESTER)
     for node in nodes(A, 2, unhealthy):
         for change in view.store.put(Entry(Key("", node.name), uid(50), 1, node)):
@@ -46,7 +46,7 @@ def pods_on(view: NodeHealthIndex, node: str) -> list[str]:
 
 
 def test_pods_are_found_by_their_nodes() -> None:
-    view = seen()
+    view = build_index()
     assert pods_on(view, "a-000") == [POD.key.name]
     moved = replace(POD, node="a-001")
     view.update_pod(Change(pod_entry(POD), pod_entry(moved)))
@@ -59,16 +59,16 @@ def test_pods_are_found_by_their_nodes() -> None:
 def test_only_changes_on_failed_nodes_or_of_requests_trigger_a_plan() -> None:
     changed = replace(POD, unreachable=None)
     change = Change(pod_entry(POD), pod_entry(changed))
-    assert not seen().update_pod(change)
-    assert seen(unhealthy=1).update_pod(change)
-    view = seen()
+    assert not build_index().update_pod(change)
+    assert build_index(unhealthy=1).update_pod(change)
+    view = build_index()
     assert view.update_request(Change(None, request_entry(request_name(POD.uid))))
     assert view.update_pod(change)
     assert not view.update_pod(Change(pod_entry(changed), pod_entry(changed, 2)))
 
 
 def test_own_requests_are_recognized_by_requester_and_name() -> None:
-    view = seen()
+    view = build_index()
     entry = request_entry(request_name(POD.uid))
     view.update_request(Change(None, entry))
     assert list(view.requests()) == [POD.uid]
@@ -81,13 +81,13 @@ def test_own_requests_are_recognized_by_requester_and_name() -> None:
 
 
 def test_request_in_another_namespace_is_ignored() -> None:
-    view = seen()
+    view = build_index()
     view.update_request(Change(None, request_entry(request_name(POD.uid), namespace="elsewhere")))
     assert view.requests() == {}
 
 
 def test_node_reference_exists_until_the_node_is_deleted() -> None:
-    view = seen()
+    view = build_index()
     assert view.node_reference("a-000") == {
         "apiVersion": "v1",
         "kind": "Node",
@@ -177,7 +177,9 @@ def test_total_outage_sets_the_cluster_down_metric(zones: list[Zone]) -> None:
 # --- since when a node is down ------------------------------------------------------------------
 
 
-def turned(view: NodeHealthIndex, health: Health, seconds: int, identity: str = uid(50)) -> Node:
+def node_after_change(
+    view: NodeHealthIndex, health: Health, seconds: int, identity: str = uid(50)
+) -> Node:
     """Set a node's health, and return the node as the index then has it."""
     node = Node("flips", A, health, START + seconds * SECOND)
     entry = Entry(Key("", node.name), identity, 100 + seconds, node)
@@ -189,23 +191,23 @@ def turned(view: NodeHealthIndex, health: Health, seconds: int, identity: str = 
 def test_failure_time_is_kept_between_not_ready_and_unreachable() -> None:
     view = NodeHealthIndex(REQUESTER)
     states = [Health.READY, Health.UNREACHABLE, Health.NOT_READY, Health.UNREACHABLE]
-    nodes = [turned(view, health, 240 * number) for number, health in enumerate(states)]
+    nodes = [node_after_change(view, health, 240 * number) for number, health in enumerate(states)]
     assert {node.since for node in nodes[1:]} == {START + 240 * SECOND}
-    assert turned(view, Health.READY, 960).since == START + 960 * SECOND
-    assert turned(view, Health.NOT_READY, 1200).since == START + 1200 * SECOND
+    assert node_after_change(view, Health.READY, 960).since == START + 960 * SECOND
+    assert node_after_change(view, Health.NOT_READY, 1200).since == START + 1200 * SECOND
 
 
 def test_later_transition_to_the_same_state_resets_the_failure_time() -> None:
     """A later transition to the same state means that a change in between was missed."""
     view = NodeHealthIndex(REQUESTER)
-    turned(view, Health.UNREACHABLE, 0)
-    assert turned(view, Health.UNREACHABLE, 240).since == START + 240 * SECOND
+    node_after_change(view, Health.UNREACHABLE, 0)
+    assert node_after_change(view, Health.UNREACHABLE, 240).since == START + 240 * SECOND
 
 
 def test_recreated_node_gets_a_new_failure_time() -> None:
     view = NodeHealthIndex(REQUESTER)
-    turned(view, Health.UNREACHABLE, 0)
-    assert turned(view, Health.NOT_READY, 240, uid(51)).since == START + 240 * SECOND
+    node_after_change(view, Health.UNREACHABLE, 0)
+    assert node_after_change(view, Health.NOT_READY, 240, uid(51)).since == START + 240 * SECOND
 
 
 def test_node_without_a_failure_time_uses_the_first_known_one() -> None:
@@ -239,7 +241,7 @@ def test_a_taint_without_a_time_counts_from_when_it_was_seen_first() -> None:
 
 
 def test_pod_change_on_a_tainted_node_triggers_a_plan() -> None:
-    view = seen()
+    view = build_index()
     change = Change(pod_entry(POD), pod_entry(replace(POD, unreachable=None)))
     assert not view.update_pod(change)
     node = replace(view.nodes["a-000"], taints=(CustomTaint("a.io/b"),))

@@ -433,7 +433,7 @@ def test_plans_do_not_depend_on_absolute_time(
         assert plan.deletions == shifted.deletions
 
 
-SIGNS: Final[dict[str, Callable[[NodeHealthPlan, ZoneRateLimits], Any]]] = {
+COVERED_SITUATIONS: Final[dict[str, Callable[[NodeHealthPlan, ZoneRateLimits], Any]]] = {
     "turns": lambda plan, _: plan.turns,
     "withdrawals": lambda plan, _: plan.withdrawals,
     "deletions": lambda plan, _: plan.deletions,
@@ -445,14 +445,14 @@ SIGNS: Final[dict[str, Callable[[NodeHealthPlan, ZoneRateLimits], Any]]] = {
 }
 
 
-@pytest.mark.parametrize("sign", SIGNS)
+@pytest.mark.parametrize("sign", COVERED_SITUATIONS)
 def test_generated_scenarios_include_evictions_withdrawals_and_outages(sign: str) -> None:
     """The worlds above do evict, withdraw, go down and come back."""
 
     def shows(example: tuple[list[Step], ZoneRateLimits]) -> bool:
         steps, limits = example
         world = World(limits)
-        return any(SIGNS[sign](world.follow(step), limits) for step in steps)
+        return any(COVERED_SITUATIONS[sign](world.follow(step), limits) for step in steps)
 
     # Some are rare: the first example that shows it is enough.
     rare = settings(max_examples=10_000, phases=[Phase.generate], database=None)

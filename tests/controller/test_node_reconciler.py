@@ -38,7 +38,7 @@ from tests.controller.node_world import (
     Killed,
     Leader,
     World,
-    virtual,
+    virtual_clocks,
 )
 from tests.controller.nodes import AT_ONCE, A, B
 from tests.controller.objects import uid
@@ -64,7 +64,7 @@ TOLERANCE: Final = 1e-6
 
 def lead(world: World, *spans: float) -> Leader:
     """Run a leader for this long, without a crash."""
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         for span in spans:
             asyncio.run(leader.run(span))
@@ -102,7 +102,7 @@ def test_first_node_is_evicted_after_10_seconds() -> None:
 def test_requests_of_a_recovered_node_are_withdrawn_and_deleted() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         asyncio.run(leader.run(11))
         world.turn(Health.READY, "n0")
@@ -121,7 +121,7 @@ def test_nothing_is_written_when_nothing_has_changed() -> None:
     world.turn(Health.UNREACHABLE, "n0", "n2")
     leader = lead(world, 40)
     writes = _writes(leader)
-    with virtual(world):
+    with virtual_clocks(world):
         asyncio.run(leader.run(600))
     assert _writes(leader) == writes
 
@@ -134,7 +134,7 @@ def _writes(leader: Leader) -> float:
 def test_a_dry_run_only_logs() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, NodeHealthSettings(dry_run=True))
         asyncio.run(leader.run(60))
         world.turn(Health.READY, "n0")
@@ -172,7 +172,7 @@ def test_toleration_periods_restart_after_a_total_outage(leaders: int) -> None:
 def test_no_node_is_evicted_while_the_informer_is_not_ready() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         leader.reconciler.informer.not_ready_reason = "nodes can't be read"
         asyncio.run(leader.run(60))
@@ -186,7 +186,7 @@ def test_recovered_node_is_not_evicted_when_the_watch_is_stale() -> None:
     """The watch has stalled, and the informer has not noticed yet."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         leader.is_watching = False
         world.turn(Health.READY, "n0")
@@ -198,7 +198,7 @@ def test_recovered_node_is_not_evicted_when_the_watch_is_stale() -> None:
 def test_deleted_node_is_not_evicted_when_the_watch_is_stale() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n1")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         leader.is_watching = False
         gone = world.nodes.pop("n0")
@@ -212,7 +212,7 @@ def test_deleted_node_is_not_evicted_when_the_watch_is_stale() -> None:
 def test_no_node_is_evicted_while_nodes_cannot_be_read() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         get, looks = leader.get, 0
 
@@ -232,7 +232,7 @@ def test_no_node_is_evicted_while_nodes_cannot_be_read() -> None:
 def test_dry_run_also_rereads_the_node_before_counting_it() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, NodeHealthSettings(dry_run=True))
         leader.is_watching = False
         world.turn(Health.READY, "n0")
@@ -244,7 +244,7 @@ def test_no_request_is_sent_until_the_spent_token_is_saved_in_the_lease() -> Non
     """The token must be known to be spent before the first request is sent."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         world.fate = lambda: TooManyRequests("later")
         asyncio.run(leader.run(9))
@@ -268,7 +268,7 @@ def test_refused_request_blocks_no_other_and_is_retried_after_five_minutes(
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
     attempts: list[float] = []
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         apply = leader.apply
 
@@ -293,7 +293,7 @@ def test_throttled_request_is_retried_without_a_new_token() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     fates = iter([None] * 2 + [TooManyRequests("later")] * 4)
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         asyncio.run(leader.run(9.5))
         world.fate = lambda: next(fates, None)
@@ -305,7 +305,7 @@ def test_throttled_request_is_retried_without_a_new_token() -> None:
 def test_delayed_requests_do_not_exceed_the_rate_with_the_next_node() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         apply = leader.apply
 
@@ -329,7 +329,7 @@ def test_request_with_a_lost_response_counts_toward_the_rate(failure: ClusterFai
     }
     world.turn(Health.UNREACHABLE, "n0", "n2")
     lost = iter([failure])
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         world.latency = lambda: 0.01 if leader.in_flight is None or world.arrivals else 8
         world.fate = lambda: next(lost, None) if world.arrivals else None
@@ -356,7 +356,7 @@ def test_foreign_request_with_the_same_name_is_kept_and_blocks_nothing() -> None
 def test_a_node_that_recovers_while_requests_wait_is_left_alone() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         plan_now, send = (leader.reconciler.handlers[work] for work in (PLANNING, NODE_REQUEST))
         asyncio.run(plan_now(TICK))
@@ -375,7 +375,7 @@ def test_a_node_that_recovers_while_requests_wait_is_left_alone() -> None:
 def test_zone_earns_no_tokens_while_requests_wait_to_be_sent() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         plan_now, send = (leader.reconciler.handlers[work] for work in (PLANNING, NODE_REQUEST))
         asyncio.run(plan_now(TICK))
@@ -418,7 +418,7 @@ def test_token_spent_by_a_killed_leader_stays_spent() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
     slow = NodeHealthSettings(ZoneRateLimits(RATES[1]))
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, slow)
         world.fate = lambda: Killed if world.arrivals else None
         with pytest.raises(Killed):
@@ -448,14 +448,14 @@ STEPS: Final = st.lists(
     ),
     max_size=12,
 )
-FATES: Final = st.lists(
+WRITE_FAILURES: Final = st.lists(
     st.one_of(st.none(), st.none(), st.none(), st.just(Killed), st.sampled_from(FAILURES)),
     max_size=80,
 )
 LATENCIES: Final = st.lists(st.floats(0, 3), min_size=1, max_size=5)
 
 
-class Course:
+class LeaderSequence:
     """A sequence of leaders that the steps control."""
 
     def __init__(
@@ -507,7 +507,7 @@ class Course:
 @pytest.mark.slow
 @pytest.mark.scaled
 @settings(max_examples=count(300, in_ci=100))
-@given(st.sampled_from(RATES), OUTAGES, STEPS, FATES, LATENCIES)
+@given(st.sampled_from(RATES), OUTAGES, STEPS, WRITE_FAILURES, LATENCIES)
 def test_invariants_hold_under_random_failures_and_crashes(
     rate: float,
     failed: list[str],
@@ -517,8 +517,8 @@ def test_invariants_hold_under_random_failures_and_crashes(
 ) -> None:
     world = World()
     world.turn(Health.UNREACHABLE, *failed)
-    with virtual(world):
-        course = Course(world, NodeHealthSettings(ZoneRateLimits(rate)), fates, latencies)
+    with virtual_clocks(world):
+        course = LeaderSequence(world, NodeHealthSettings(ZoneRateLimits(rate)), fates, latencies)
         for step in steps:
             course.go(step)
             event(f"{len(world.arrivals) // 10 * 10}+ requests")
@@ -541,7 +541,7 @@ def test_zone_keeps_evicting_after_a_failed_request_becomes_obsolete(error):
 
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         plan, send = (leader.reconciler.handlers[work] for work in (PLANNING, NODE_REQUEST))
         asyncio.run(plan(TICK))
@@ -567,7 +567,7 @@ def test_zone_keeps_evicting_after_an_unexpected_error_while_reading_a_node():
 
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         leader.get = fail
         with pytest.raises(RuntimeError):

@@ -15,7 +15,7 @@ from controller.node_health.planning.simulation import NodeChange, simulate
 from controller.node_health.planning.zones import CustomTaint, Health, Node
 from controller.node_health.reconciler import NodeHealthSettings
 from rules.decode import decode_model
-from tests.controller.node_world import NODES, PODS_OF_A_NODE, Leader, World, virtual
+from tests.controller.node_world import NODES, PODS_OF_A_NODE, Leader, World, virtual_clocks
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
 
 KEY: Final = "a.io/maintenance"
@@ -186,7 +186,7 @@ def test_tainted_nodes_are_evicted_at_once_without_spending_tokens() -> None:
     for name in ("n0", "n2", "n4"):
         world.nodes[name] = tainted(TAINT, of=world.nodes[name])
     world.turn(Health.UNREACHABLE, "n6")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, NodeHealthSettings())
         asyncio.run(leader.run(5))
         assert world.wanted() == {"n0", "n2", "n4"}
@@ -200,7 +200,7 @@ def test_tainted_nodes_are_evicted_at_once_without_spending_tokens() -> None:
 def test_throttled_requests_are_retried_with_a_single_event() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, NodeHealthSettings())
         apply, left = leader.apply, 5
 
@@ -220,7 +220,7 @@ def test_throttled_requests_are_retried_with_a_single_event() -> None:
 def test_removing_the_taint_withdraws_the_requests() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, NodeHealthSettings())
         asyncio.run(leader.run(2))
         world.nodes["n0"] = tainted(of=world.nodes["n0"])
@@ -233,7 +233,7 @@ def test_removed_taint_causes_no_request_when_the_watch_is_stale() -> None:
     world = World()
     healthy = world.nodes["n0"]
     world.nodes["n0"] = tainted(TAINT, of=healthy)
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, NodeHealthSettings())
         leader.is_watching = False
         world.nodes["n0"] = healthy
@@ -244,7 +244,7 @@ def test_removed_taint_causes_no_request_when_the_watch_is_stale() -> None:
 def test_dry_run_counts_tainted_pods_once() -> None:
     world = World()
     world.nodes["n0"] = tainted(TAINT, of=world.nodes["n0"])
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, NodeHealthSettings(dry_run=True))
         asyncio.run(leader.run(60))
     assert leader.reconciler.counters.asked.labels(*NODES["n0"])._value.get() == PODS_OF_A_NODE

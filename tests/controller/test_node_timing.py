@@ -15,7 +15,7 @@ from controller.node_health.reconciler import NodeHealthSettings
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
 from rules.mutation import ApiMode
-from tests.controller.node_world import PODS_OF_A_NODE, Leader, World, virtual
+from tests.controller.node_world import PODS_OF_A_NODE, Leader, World, virtual_clocks
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, B, nodes, pod, request, snapshot
 
 GRACE: Final = 300 * SECOND
@@ -171,7 +171,7 @@ def names(node: str) -> list[str]:
 def test_overdue_pods_are_deleted_once() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         asyncio.run(leader.run(69))
         assert leader.deleted == []
@@ -184,7 +184,7 @@ def test_overdue_pods_are_deleted_once() -> None:
 def test_no_pod_of_a_recovered_node_is_deleted_when_the_watch_is_stale() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         asyncio.run(leader.run(30))
         leader.is_watching = False
@@ -197,7 +197,7 @@ def test_no_pod_of_a_recovered_node_is_deleted_when_the_watch_is_stale() -> None
 def test_no_pod_is_deleted_while_nodes_cannot_be_read() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         asyncio.run(leader.run(30))
 
@@ -215,7 +215,7 @@ def test_no_pod_is_deleted_while_nodes_cannot_be_read() -> None:
 def test_missing_delete_permission_does_not_block_requests() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, SETTINGS)
         delete = leader.delete
 
@@ -234,7 +234,7 @@ def test_missing_delete_permission_does_not_block_requests() -> None:
 def test_a_dry_run_deletes_nothing() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
-    with virtual(world):
+    with virtual_clocks(world):
         leader = Leader(world, replace(SETTINGS, dry_run=True))
         asyncio.run(leader.run(200))
     assert leader.deleted == []

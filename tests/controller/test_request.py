@@ -112,7 +112,9 @@ def test_new_eviction_name_uses_the_next_number_for_the_pod(
 # --- requesters -----------------------------------------------------------------------------------
 
 
-def _asking(requester: str, intent: str, age: int, *, deleting: bool = False) -> EvictionRequest:
+def _request_by(
+    requester: str, intent: str, age: int, *, deleting: bool = False
+) -> EvictionRequest:
     time = format_time(START - timedelta(seconds=age))
     document = objects.request(requester, {}, 5, time, requester, intent)
     if deleting:
@@ -123,11 +125,11 @@ def _asking(requester: str, intent: str, age: int, *, deleting: bool = False) ->
 def test_active_requesters_are_listed_before_withdrawn_ones() -> None:
     stored = [Requester(name=f"{name}.io/x", intent="Eviction") for name in ("gone", "b")]
     requests = [
-        _asking("d.io/x", "Eviction", 99, deleting=True),
-        _asking("c.io/x", "Withdrawn", 50),
-        _asking("b.io/x", "Eviction", 1),
-        _asking("a.io/x", "Eviction", 2),
-        _asking("a.io/x", "Withdrawn", 70),
+        _request_by("d.io/x", "Eviction", 99, deleting=True),
+        _request_by("c.io/x", "Withdrawn", 50),
+        _request_by("b.io/x", "Eviction", 1),
+        _request_by("a.io/x", "Eviction", 2),
+        _request_by("a.io/x", "Withdrawn", 70),
     ]
     listed = [(r.name, r.intent) for r in planned_requesters(stored, requests)]
     assert listed == [
@@ -141,8 +143,8 @@ def test_active_requesters_are_listed_before_withdrawn_ones() -> None:
 
 def test_full_requester_list_drops_withdrawn_requesters_first() -> None:
     stored = [Requester(name=f"old{n}.io/x", intent="Withdrawn") for n in range(MAX_REQUESTERS)]
-    requests = [_asking(f"r{n}.io/x", "Eviction", n) for n in range(60)]
-    requests += [_asking(f"w{n}.io/x", "Withdrawn", n) for n in range(60)]
+    requests = [_request_by(f"r{n}.io/x", "Eviction", n) for n in range(60)]
+    requests += [_request_by(f"w{n}.io/x", "Withdrawn", n) for n in range(60)]
     listed = planned_requesters(stored, requests)
     assert len(listed) == MAX_REQUESTERS
     assert sum(r.intent == "Eviction" for r in listed) == 60

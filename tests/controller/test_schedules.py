@@ -9,7 +9,7 @@ from typing import Final
 
 import pytest
 
-from tests.controller.schedules import live_through
+from tests.controller.schedules import run_schedule
 from tests.fewer import count
 
 COUNT: Final = int(os.environ.get("USHER_SCHEDULES", count(500, in_ci=20)))
@@ -24,9 +24,9 @@ def test_final_statuses_are_correct_under_random_failures(chunk: int) -> None:
     """No live pod is reported gone, no request is lost, and no live responder is interrupted."""
     dice = random.Random(f"{os.environ['USHER_TEST_SEED']}/{chunk}")
     for _ in range(min(CHUNK, COUNT)):
-        schedule = live_through(seed := dice.randrange(2**32))
+        schedule = run_schedule(seed := dice.randrange(2**32))
         assert not schedule.found, "\n".join((f"seed {seed}", *schedule.log))
 
 
 def test_same_seed_repeats_the_schedule() -> None:
-    assert live_through(7).log == live_through(7).log
+    assert run_schedule(7).log == run_schedule(7).log

@@ -26,7 +26,7 @@ LARGE_NODES: Final = 5000
 PODS_PER_NODE: Final = 30
 
 
-def course(
+def simulate_timeline(
     *events: dict[str, Any], of: list[Node] = CLUSTER, until: float = 3600
 ) -> SimulationResult:
     timeline = decode_model(Timeline, {"events": list(events)})
@@ -40,7 +40,7 @@ def minutes(found: SimulationResult) -> list[float]:
 
 
 def test_single_failed_node_is_evicted_at_once() -> None:
-    found = course({"afterSeconds": 60, "nodes": ["a-003"], "state": "not-ready"})
+    found = simulate_timeline({"afterSeconds": 60, "nodes": ["a-003"], "state": "not-ready"})
     assert [(d.time, d.zone, d.node, d.pods) for d in found.departures] == [
         (START + 60 * SECOND, A, "a-003", 1)
     ]
@@ -48,19 +48,19 @@ def test_single_failed_node_is_evicted_at_once() -> None:
 
 
 def test_failure_of_55_percent_of_a_zone_uses_the_secondary_rate() -> None:
-    found = course({"zone": "eu-1/a", "fraction": 0.55, "state": "unreachable"})
+    found = simulate_timeline({"zone": "eu-1/a", "fraction": 0.55, "state": "unreachable"})
     assert len(found.departures) == 22
     assert minutes(found)[1] == pytest.approx(100 / 60)
 
 
 def test_failure_of_a_whole_zone_uses_the_normal_rate() -> None:
-    found = course({"zone": "eu-1/a", "state": "unreachable"})
+    found = simulate_timeline({"zone": "eu-1/a", "state": "unreachable"})
     assert len(found.departures) == 40
     assert found.departures[-1].time == START + 390 * SECOND
 
 
 def test_total_outage_evicts_only_after_a_zone_recovers() -> None:
-    found = course(
+    found = simulate_timeline(
         {"state": "unreachable"},
         {"afterSeconds": 600, "zone": "eu-1/a", "state": "ready"},
         {"afterSeconds": 900, "zone": "eu-1/b", "state": "ready"},
@@ -74,7 +74,7 @@ def test_total_outage_evicts_only_after_a_zone_recovers() -> None:
 
 
 def test_nodes_still_waiting_at_the_end_are_counted() -> None:
-    assert course({"zone": "eu-1/a", "state": "unreachable"}, until=60).waiting[A] == 33
+    assert simulate_timeline({"zone": "eu-1/a", "state": "unreachable"}, until=60).waiting[A] == 33
 
 
 def test_repeated_failure_event_does_not_restart_the_toleration() -> None:

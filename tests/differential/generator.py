@@ -40,8 +40,8 @@ PRIORITIES: Final = (1000, 1000, 1001, 5000, 5000, 10_000, 10_000, 20_000, 100_0
 BAD_PRIORITIES: Final = (None, -1_000_000, -1, 0, 99, 100, 101, 999, 100_001, 2_000_000_000)
 STATES: Final = ("Inactive", "Active", "Interrupted", "Canceled", "Completed")
 PROCESSED: Final = STATES[2:]
-LAWFUL_TEXTS: Final = ("", "working", "x" * 4000, "ä" * 4000)
-TEXTS: Final = (*LAWFUL_TEXTS, None, "x" * 4001, "ä" * 4001, "🙂" * 1001)
+VALID_TEXTS: Final = ("", "working", "x" * 4000, "ä" * 4000)
+TEXTS: Final = (*VALID_TEXTS, None, "x" * 4001, "ä" * 4001, "🙂" * 1001)
 REASONS: Final = (
     "AwaitingEviction", "PodDeleted", "PodTerminal", "Succeeded", "A:b,c_9", "a", "9a", "a-b",
     "a,", "", "R" * 1024, "R" * 1025,
@@ -250,7 +250,7 @@ class Generator:
         if self._chance(0.2):
             report["expectedCompletionTime"] = format_time(NOW + timedelta(minutes=5))
         if self._chance(0.2):
-            report["message"] = self._choose(LAWFUL_TEXTS)
+            report["message"] = self._choose(VALID_TEXTS)
         return report
 
     def _step(self, status: Object) -> None:

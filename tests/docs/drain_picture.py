@@ -15,7 +15,7 @@ from rich.text import Text
 from rules.api import RESPONDERS_ANNOTATION
 from tests.bench.drain import deploy
 from tests.cli.drain.terminal import Terminal
-from tests.controller.program import present
+from tests.controller.program import now_timestamp
 from tests.controlplane import Mode
 from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 from tests.e2e.cluster import Cluster
@@ -44,7 +44,9 @@ def record(cluster: Cluster) -> str:
     command = [sys.executable, "-m", "cli.main", "drain", "node-1"]
     with Terminal([*command, f"--kubeconfig={plane.kubeconfig()}"], _COLUMNS) as terminal:
         shop.wait_for_turn("db-0")
-        shop.report("pod-1-db-0", FIRST, heartbeatTime=present(), message="promoting a replica")
+        shop.report(
+            "pod-1-db-0", FIRST, heartbeatTime=now_timestamp(), message="promoting a replica"
+        )
 
         def frame() -> str | None:
             *complete, _ = terminal.raw.split(_ERASE_LINE)

@@ -18,7 +18,7 @@ from tests.controlplane.process import ChildProcess, Process, ending_with_parent
 
 _PROGRAM: Final = (sys.executable, "-m", "cli.main")
 """The prefix of the command lines that can be forked."""
-_LOOK_SECONDS: Final = 0.02
+_POLL_SECONDS: Final = 0.02
 
 
 class UsherProcess(ChildProcess):
@@ -56,7 +56,7 @@ class _Forked:
         while (status := self.poll()) is None:
             if timeout is not None and deadline is not None and time.monotonic() > deadline:
                 raise subprocess.TimeoutExpired("usher", timeout)
-            time.sleep(_LOOK_SECONDS)
+            time.sleep(_POLL_SECONDS)
         return status
 
     def terminate(self) -> None:

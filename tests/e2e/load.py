@@ -11,7 +11,7 @@ from tests.e2e.objects import request
 from tests.e2e.waiting import eventually
 
 _WRITERS: Final = 4
-_SOME: Final = 40
+_ENOUGH_WRITES: Final = 40
 """Enough writes to use every connection."""
 
 
@@ -33,7 +33,7 @@ class Load:
 
     def go_on(self) -> None:
         """Return when some more writes have been made."""
-        target = self.succeeded + len(self.failures) + _SOME
+        target = self.succeeded + len(self.failures) + _ENOUGH_WRITES
         eventually(lambda: self.succeeded + len(self.failures) >= target, "writes go on")
 
 

@@ -54,10 +54,10 @@ def test_with_failure_policy_ignore_the_crd_rules_still_apply(
         assert cluster.create(namespace, pod(annotation="unreadable")).ok
         assert cluster.create(namespace, eviction()).ok
         assert cluster.create(namespace, request()).ok
-        hold_basic_rules(cluster, namespace)
+        assert_basic_rules(cluster, namespace)
 
 
-def hold_basic_rules(cluster: Cluster, namespace: str) -> None:
+def assert_basic_rules(cluster: Cluster, namespace: str) -> None:
     """Assert the denials of the CRDs' CEL rules, or in native mode, of the API server itself."""
     path = path_of(eviction(), namespace, "pod-1-web-0")
 

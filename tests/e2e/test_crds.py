@@ -38,7 +38,7 @@ Case = dict[str, Any]
 
 
 @pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_30], ids=str)
-def bare(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+def crd_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """A cluster with the CRDs and without a webhook."""
     try:
         with running_cluster(request.param) as cluster:
@@ -83,13 +83,13 @@ def dry_runs(cluster: Cluster, cases: Iterable[Case]) -> list[Answer | None]:
 
 
 @pytest.mark.scaled
-def test_crds_admit_every_vector_that_the_native_api_admits(bare: Cluster) -> None:
+def test_crds_admit_every_vector_that_the_native_api_admits(crd_cluster: Cluster) -> None:
     admitted = [vector for vector in admission_vectors() if vector["want"]["allowed"]]
     chance = random.Random(os.environ["USHER_TEST_SEED"])
     sample = chance.sample(admitted, count(len(admitted), in_ci=500))
     refused = {
         vector["id"]: answer.message if answer else "not a write"
-        for vector, answer in zip(sample, dry_runs(bare, sample), strict=True)
+        for vector, answer in zip(sample, dry_runs(crd_cluster, sample), strict=True)
         if answer is None or not answer.ok
     }
     assert refused == {}
@@ -97,9 +97,9 @@ def test_crds_admit_every_vector_that_the_native_api_admits(bare: Cluster) -> No
 
 
 @pytest.mark.exhaustive
-def test_crds_alone_reject_most_invalid_vectors(bare: Cluster) -> None:
+def test_crds_alone_reject_most_invalid_vectors(crd_cluster: Cluster) -> None:
     denied = [vector for vector in admission_vectors() if not vector["want"]["allowed"]]
-    answers = [answer for answer in dry_runs(bare, denied) if answer is not None]
+    answers = [answer for answer in dry_runs(crd_cluster, denied) if answer is not None]
     codes = {answer.code for answer in answers}
     assert codes == {200, 201, 422}
     # The others need a clock, an order among equal priorities, or the webhook.
@@ -108,7 +108,9 @@ def test_crds_alone_reject_most_invalid_vectors(bare: Cluster) -> None:
 
 
 @pytest.mark.needs_go
-def test_crds_admit_every_random_case_that_the_oracle_admits(bare: Cluster, oracle: Oracle) -> None:
+def test_crds_admit_every_random_case_that_the_oracle_admits(
+    crd_cluster: Cluster, oracle: Oracle
+) -> None:
     seed = int(os.environ["USHER_TEST_SEED"])
     print(f"{RANDOM_CASES} random cases, USHER_TEST_SEED={seed}")
     generated = Generator(random.Random(seed)).cases(RANDOM_CASES)
@@ -120,8 +122,8 @@ def test_crds_admit_every_random_case_that_the_oracle_admits(bare: Cluster, orac
     ]
     refused = [
         (answer.message, case)
-        for case, answer in zip(admitted, dry_runs(bare, admitted), strict=True)
-        if answer is not None and not answer.ok and not _needs_status_ratcheting(bare, case)
+        for case, answer in zip(admitted, dry_runs(crd_cluster, admitted), strict=True)
+        if answer is not None and not answer.ok and not _needs_status_ratcheting(crd_cluster, case)
     ]
     assert refused == []
 

@@ -35,7 +35,7 @@ CONTROLLER: Final = "controller"
 RESPONDER: Final = "responder-a"
 DRAINER: Final = "drainer"
 INTRUDER: Final = "responder-b"
-NOBODY: Final = "00000000-0000-4000-8000-000000000000"
+UNKNOWN_UID: Final = "00000000-0000-4000-8000-000000000000"
 """A UID that nothing has."""
 OTHER: Final = "db-0"
 """A pod that the intruder may evict."""
@@ -253,7 +253,7 @@ def test_forged_write_is_denied_with_usher(scene: Scene, attack: str, method: st
     assert forbidden(change.write(scene, method, INTRUDER)) == fields
 
 
-def in_another_name(scene: Scene) -> Object:
+def request_with_foreign_name(scene: Scene) -> Object:
     document = scene.aimed(request("forged"))
     document["spec"]["requester"] = "vpa.example.com/resize"
     return document
@@ -261,12 +261,12 @@ def in_another_name(scene: Scene) -> Object:
 
 @native_only
 def test_any_user_can_use_any_requester_name_without_usher(unguarded: Scene) -> None:
-    assert unguarded.create(in_another_name(unguarded), INTRUDER).ok
+    assert unguarded.create(request_with_foreign_name(unguarded), INTRUDER).ok
     assert unguarded.delete(unguarded.request, INTRUDER).ok
 
 
 def test_using_another_requesters_name_is_denied(scene: Scene) -> None:
-    fields = forbidden(scene.create(in_another_name(scene), INTRUDER))
+    fields = forbidden(scene.create(request_with_foreign_name(scene), INTRUDER))
     assert fields == {"spec.requester", "spec.target.pod"}
     assert forbidden(scene.delete(scene.request, INTRUDER)) == {"spec.requester"}
 
@@ -357,14 +357,14 @@ def test_live_pod_cannot_be_reported_as_gone_under_a_wrong_name(scene: Scene) ->
 
 
 def _stored(document: Object, namespace: str) -> Object:
-    meta = {"uid": NOBODY, "creationTimestamp": ago(), "namespace": namespace}
+    meta = {"uid": UNKNOWN_UID, "creationTimestamp": ago(), "namespace": namespace}
     return {**document, "metadata": {**document["metadata"], **meta}}
 
 
 OWNED: Final[Object] = {
     "metadata": {
         "ownerReferences": [
-            {"apiVersion": "v1", "kind": "ConfigMap", "name": "gone", "uid": NOBODY}
+            {"apiVersion": "v1", "kind": "ConfigMap", "name": "gone", "uid": UNKNOWN_UID}
         ]
     }
 }
@@ -414,7 +414,7 @@ def test_authorized_requester_may_create_and_delete_requests(scene: Scene) -> No
 
 def test_targets_that_do_not_exist_are_warned_about(scene: Scene) -> None:
     document = request("lost")
-    document["spec"]["target"]["pod"] = {"name": "web-9", "uid": NOBODY}
+    document["spec"]["target"]["pod"] = {"name": "web-9", "uid": UNKNOWN_UID}
     answer = scene.create(document, DRAINER)
     assert answer.ok, answer.message
     assert any("spec.target.pod.name" in warning for warning in answer.warnings)
@@ -474,22 +474,22 @@ def test_audit_mode_admits_a_forged_write_and_records_it(cluster: Cluster, tmp_p
 
 
 @contextmanager
-def deaf() -> Iterator[int]:
+def unresponsive_port() -> Iterator[int]:
     """A port whose callers are never answered."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         yield listener.getsockname()[1]
 
 
 @contextmanager
-def closed() -> Iterator[int]:
+def closed_port() -> Iterator[int]:
     """A port where nobody listens."""
-    with deaf() as port:
+    with unresponsive_port() as port:
         pass
     yield port
 
 
 @pytest.mark.parametrize("policy", ["Fail", "Ignore"])
-@pytest.mark.parametrize("silence", [deaf, closed])
+@pytest.mark.parametrize("silence", [unresponsive_port, closed_port])
 def test_failure_policy_decides_when_the_webhooks_lookups_fail(
     cluster: Cluster, tmp_path: Path, policy: str, silence: Callable[[], Iterator[int]]
 ) -> None:

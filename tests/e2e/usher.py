@@ -175,7 +175,7 @@ def running_usher(
         usher.stop()
 
 
-def judged_by(name: str) -> dict[str, str]:
+def registration_labels(name: str) -> dict[str, str]:
     """The labels of a namespace that the registration ``name`` is for."""
     return {_LABEL: name}
 
@@ -205,7 +205,7 @@ class Registration:
 
     def new_namespace(self) -> str:
         """Create a namespace whose writes the webhook validates from now on."""
-        namespace = self._cluster.new_namespace(judged_by(self._name))
+        namespace = self._cluster.new_namespace(registration_labels(self._name))
         eventually(lambda: self.judges(namespace), f"the webhook judges {namespace}")
         return namespace
 
@@ -245,7 +245,7 @@ def _configuration(name: str, authority: Authority, port: int, failure_policy: s
         "clientConfig": {"url": f"https://localhost:{port}/validate", "caBundle": bundle},
         "failurePolicy": failure_policy,
         "matchPolicy": "Equivalent",
-        "namespaceSelector": {"matchLabels": judged_by(name)},
+        "namespaceSelector": {"matchLabels": registration_labels(name)},
         "rules": _RULES,
         "sideEffects": "None",
         "timeoutSeconds": _TIMEOUT_SECONDS,

@@ -49,7 +49,7 @@ def test_first_request_succeeds_with_the_documented_controller_permissions(
     ) as program:
         program.wait_for_lead()
         _take_first_steps(cluster, tmp_path)
-        eventually(lambda: "ResponderCompleted" in _told(cluster), "it is told by Events")
+        eventually(lambda: "ResponderCompleted" in _events(cluster), "it is told by Events")
         assert [line for line in program.log() if "permission" in line["event"]] == []
 
 
@@ -69,5 +69,5 @@ def _take_first_steps(cluster: Cluster, folder: Path) -> None:
     assert "Drained: promoting a replica of db-0" in run.stdout
 
 
-def _told(cluster: Cluster) -> str:
+def _events(cluster: Cluster) -> str:
     return str(cluster.api("GET", "/api/v1/namespaces/db/events").body)

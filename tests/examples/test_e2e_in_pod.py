@@ -9,7 +9,7 @@ from http.client import HTTPConnection
 
 import pytest
 
-from tests.controller.program import prepared, states
+from tests.controller.program import prepared_cluster, states
 from tests.controlplane import Mode
 from tests.controlplane.ports import free_port
 from tests.e2e.waiting import eventually
@@ -38,7 +38,7 @@ run(prepare, namespace=os.environ["NAMESPACE"])
 
 @pytest.fixture(scope="module")
 def cluster():
-    with prepared(Mode.CRD_1_30) as cluster:
+    with prepared_cluster(Mode.CRD_1_30) as cluster:
         yield cluster
 
 

@@ -29,7 +29,7 @@ def _example(drain: str, *, patience: float = 600, hand_over: bool = False) -> R
     return Responder(NAME, lambda turn: responder.drain(turn, settings))
 
 
-async def _taken(example: Responder) -> FakeEviction:
+async def _run_turn(example: Responder) -> FakeEviction:
     evictions = FakeEvictions()
     eviction = evictions.add(example)
     await evictions.take_turn(example, eviction)
@@ -37,7 +37,7 @@ async def _taken(example: Responder) -> FakeEviction:
 
 
 async def test_last_output_line_of_the_command_becomes_the_message() -> None:
-    eviction = await _taken(_example("echo failed over"))
+    eviction = await _run_turn(_example("echo failed over"))
     assert (eviction.outcome, eviction.messages[-1]) == ("completed", "Drained: failed over")
 
 
@@ -51,7 +51,7 @@ async def test_command_gets_the_pod_ip(ip, shown) -> None:
 
 async def test_command_runs_without_permission_to_get_pods(monkeypatch) -> None:
     monkeypatch.setattr(FakeEvictions, "get_pod", AsyncMock(side_effect=ForbiddenError("pods")))
-    eviction = await _taken(_example("sh -c 'echo at $POD_IP.'"))
+    eviction = await _run_turn(_example("sh -c 'echo at $POD_IP.'"))
     assert eviction.messages[-1] == "Drained: at ."
 
 
@@ -59,7 +59,7 @@ async def test_command_runs_without_permission_to_get_pods(monkeypatch) -> None:
 async def test_command_is_not_run_once_patience_has_expired(
     tmp_path: Path, *, hand_over: bool, outcome: str
 ) -> None:
-    eviction = await _taken(_example(f"touch {tmp_path}/run", patience=-1, hand_over=hand_over))
+    eviction = await _run_turn(_example(f"touch {tmp_path}/run", patience=-1, hand_over=hand_over))
     assert eviction.outcome == outcome
     assert eviction.messages[-1].endswith("did not finish within --patience")
     assert not (tmp_path / "run").exists()
@@ -71,7 +71,7 @@ async def test_a_command_that_does_not_stop_is_killed(
     monkeypatch.setattr(responder, "STOP_SECONDS", 0.2)
     begun = tmp_path / "begun"
     deaf = f"sh -c \"trap '' TERM; touch {begun}; while :; do sleep 0.1; done\""
-    task = asyncio.create_task(_taken(_example(deaf)))
+    task = asyncio.create_task(_run_turn(_example(deaf)))
     while not begun.exists():  # noqa: ASYNC110 - a file has no event
         await asyncio.sleep(0.01)
     task.cancel()

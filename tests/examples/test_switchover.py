@@ -10,7 +10,7 @@ from usher_responder.testing import FakeEvictions
 from examples.switchover import switch_over
 
 
-async def _last_words(pod: str) -> tuple[str, str]:
+async def _outcome_and_message(pod: str) -> tuple[str, str]:
     evictions = FakeEvictions()
     eviction = evictions.add(switch_over, pod=pod)
     await evictions.take_turn(switch_over, eviction)
@@ -32,12 +32,15 @@ def primary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 async def test_the_primary_hands_its_role_over(primary: Path) -> None:
-    assert await _last_words("db-0") == ("completed", "another replica is the primary now")
+    assert await _outcome_and_message("db-0") == ("completed", "another replica is the primary now")
     assert _content(primary) == "db-1"
 
 
 async def test_a_replica_leaves_at_once(primary: Path) -> None:
-    assert await _last_words("db-2") == ("completed", "a replica: the primary runs elsewhere")
+    assert await _outcome_and_message("db-2") == (
+        "completed",
+        "a replica: the primary runs elsewhere",
+    )
     assert _content(primary) == "db-0"
 
 
@@ -45,13 +48,16 @@ async def test_missing_switchover_candidate_fails_with_a_message(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("SWITCH_OVER", "false")
-    assert await _last_words("db-0") == ("failed", "Failed: no other replica could take over")
+    assert await _outcome_and_message("db-0") == (
+        "failed",
+        "Failed: no other replica could take over",
+    )
 
 
 @pytest.mark.parametrize("check", ["exit 7", "(echo Forbidden >&2) | grep -q primary"])
 async def test_failed_role_check_does_not_release_the_pod(monkeypatch, check):
     monkeypatch.setenv("IS_PRIMARY", check)
-    outcome, message = await _last_words("db-0")
+    outcome, message = await _outcome_and_message("db-0")
     assert outcome == "failed"
     assert "IS_PRIMARY exited with status" in message
 
@@ -59,13 +65,13 @@ async def test_failed_role_check_does_not_release_the_pod(monkeypatch, check):
 async def test_switchover_without_effect_fails_so_that_it_is_retried(monkeypatch):
     monkeypatch.setenv("SWITCH_OVER", "true")
     monkeypatch.setattr("examples.switchover.SWITCHOVER_SECONDS", 1)
-    assert (await _last_words("db-0"))[0] == "failed"
+    assert (await _outcome_and_message("db-0"))[0] == "failed"
 
 
 async def test_command_is_killed_when_the_turn_ends(monkeypatch, tmp_path):
     pid = tmp_path / "pid"
     monkeypatch.setenv("SWITCH_OVER", f"echo $$ > {pid}.new; mv {pid}.new {pid}; sleep 60")
-    turn = asyncio.create_task(_last_words("db-0"))
+    turn = asyncio.create_task(_outcome_and_message("db-0"))
     while not pid.exists():  # noqa: ASYNC110
         await asyncio.sleep(0.01)
     turn.cancel()

@@ -3,7 +3,7 @@
 import json
 
 from rules.api import RESPONDERS_ANNOTATION
-from tests.controller.program import Users, present, states
+from tests.controller.program import Users, now_timestamp, states
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
@@ -56,6 +56,6 @@ class Replicas(Users):
         assert len(turns) == 1
         ((pod, eviction),) = turns.items()
         set_ready(self, self.eviction(eviction)["spec"]["target"]["pod"], is_ready=False)
-        self.report(eviction, FIRST, completionTime=present())
+        self.report(eviction, FIRST, completionTime=now_timestamp())
         eventually(lambda: pod not in self.responding(), "the turn ends")
         return pod

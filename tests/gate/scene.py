@@ -13,7 +13,7 @@ from rules.request_metadata import CALL_TIME_ANNOTATION
 from tests.chart.registration import grant, registered, wait_until_in_effect
 from tests.chart.rendering import NAMESPACE
 from tests.chart.values import Values
-from tests.controller.program import Program, Users, present, reasons, running, states
+from tests.controller.program import Program, Users, now_timestamp, reasons, running, states
 from tests.controller.rights import CONTROLLER, RESPONDERS
 from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
@@ -89,7 +89,7 @@ class Node(Users):
                 if state == "Active" and responder in RESPONDERS:
                     self._out_of_service[name] = pod = eviction["spec"]["target"]["pod"]
                     set_ready(self, pod, is_ready=False)
-                    self.report(name, responder, completionTime=present())
+                    self.report(name, responder, completionTime=now_timestamp())
 
     def gate_request(self, pod: Object) -> Object | None:
         """Return the gate's EvictionRequest for ``pod``."""

@@ -13,7 +13,7 @@ import pytest
 from rules.api import EVICTOR
 from rules.progress import AWAITING_RETRY_MESSAGE
 from rules.request_metadata import AUTOSCALER_ANNOTATION
-from tests.controller.program import present, reasons
+from tests.controller.program import now_timestamp, reasons
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually, repeatedly
 from tests.gate.scene import CONFIGURATIONS, FIRST, cluster, controller, gated, webhook
@@ -266,7 +266,7 @@ def test_eviction_started_by_the_previous_release_completes(cluster, tmp_path):
     # What the gate of 8649b1b applied: an active request, without a slot or per-caller records.
     annotations = {
         "usher.dev/last-caller": "admin",
-        "usher.dev/last-call-time": present(),
+        "usher.dev/last-call-time": now_timestamp(),
         "usher.dev/cordoned-node": db.name,
     }
     request = {

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.controller.program import present, reasons, states
+from tests.controller.program import now_timestamp, reasons, states
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND, Node, Webhook, bed, cluster, controlled, webhook
@@ -40,7 +40,7 @@ def test_pods_with_responders_wait_while_the_controller_is_down(node: Node, tmp_
         for pod in ("db-0", "db-1"):
             node.wait_for_turn(pod)
     # A turn that is completed meanwhile still counts.
-    node.report("pod-1-db-0", FIRST, completionTime=present())
+    node.report("pod-1-db-0", FIRST, completionTime=now_timestamp())
     seen = drain.count("(1 of 2)")
     eventually(lambda: drain.count("(1 of 2)") >= seen + 2, "both go on waiting")
     eventually(lambda: len(node.list("pods")) == 2, "the others have gone")

@@ -16,7 +16,7 @@ import yaml
 from controller.surge.registration import NAME, PRIORITY
 from rules.api import RESPONDERS_ANNOTATION
 from tests.cli.check.pools import Pool
-from tests.controller.program import present
+from tests.controller.program import now_timestamp
 from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.waiting import eventually
 from tests.gate.tools import KubectlDrain, UsherDrain
@@ -103,8 +103,8 @@ class OldPool(Pool):
             self.call("PATCH", f"{path}/status", {"status": {"podIP": "10.0.0.1"}})
             binding = {"metadata": {"name": name}, "target": {"name": self.old[number]}}
             self.call("POST", f"{path}/binding", binding)
-            ready = {"type": "Ready", "status": "True", "lastTransitionTime": present()}
-            status = {"phase": "Running", "startTime": present(), "conditions": [ready]}
+            ready = {"type": "Ready", "status": "True", "lastTransitionTime": now_timestamp()}
+            status = {"phase": "Running", "startTime": now_timestamp(), "conditions": [ready]}
             self.call("PATCH", f"{path}/status", {"status": status})
 
     def wait_until_settled(self, apps):

@@ -63,7 +63,7 @@ STRICT: Final = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=froz
 PODS: Final = st.none() | st.builds(LivePod, st.sampled_from(UIDS[:2]), st.booleans())
 
 
-def inquiries(chance: random.Random, user: User, policy: Policy) -> Iterator[Validation]:
+def validations(chance: random.Random, user: User, policy: Policy) -> Iterator[Validation]:
     """Random writes and deletions of ``user``."""
     for case in Generator(chance).cases(_WRITES):
         yield Validation(_request(case, chance, user), policy)
@@ -113,7 +113,7 @@ def _granted(question: Lookup) -> LookupResult:
     return True if isinstance(question, Permission) else None
 
 
-def places(violations: tuple[Violation, ...]) -> set[tuple[str, str]]:
+def rules_and_fields(violations: tuple[Violation, ...]) -> set[tuple[str, str]]:
     return {(violation.rule, str(violation.error.field)) for violation in violations}
 
 
@@ -121,7 +121,7 @@ def places(violations: tuple[Violation, ...]) -> set[tuple[str, str]]:
 def test_guards_declare_exactly_the_lookups_they_need(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
-    for inquiry in inquiries(chance, user, policy):
+    for inquiry in validations(chance, user, policy):
         facts = answered(inquiry.needed_lookups(), chance, pod)
         verdict = inquiry.verdict(facts)
         assert verdict.unanswered == ()
@@ -138,7 +138,7 @@ def test_guards_declare_exactly_the_lookups_they_need(
 def test_only_lookups_of_denying_guards_are_required(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
-    for inquiry in inquiries(chance, user, policy):
+    for inquiry in validations(chance, user, policy):
         needed = [question for question, must in inquiry.needed_lookups().items() if must]
         verdict = inquiry.verdict(answered(needed, chance, pod))
         modes = {policy.enforcement_for(GUARDS[name], user.groups) for name in verdict.unanswered}
@@ -149,14 +149,14 @@ def test_only_lookups_of_denying_guards_are_required(
 def test_additional_permission_never_causes_a_denial(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
-    for inquiry in inquiries(chance, user, policy):
+    for inquiry in validations(chance, user, policy):
         facts = answered(inquiry.needed_lookups(), chance, pod)
         before = inquiry.verdict(facts)
         for question in facts.answers:
             if granted := _granted(question):
                 after = inquiry.verdict(Facts({**facts.answers, question: granted}))
                 assert after.allowed or not before.allowed
-                assert places(after.violations) <= places(before.violations)
+                assert rules_and_fields(after.violations) <= rules_and_fields(before.violations)
 
 
 @given(CHANCE, CALLERS, PODS)
@@ -164,7 +164,7 @@ def test_no_identity_guard_refuses_a_superuser(
     chance: random.Random, user: User, pod: LivePod | None
 ) -> None:
     superuser = user._replace(groups=(*user.groups, SUPERUSERS))
-    for inquiry in inquiries(chance, superuser, STRICT):
+    for inquiry in validations(chance, superuser, STRICT):
         questions = inquiry.needed_lookups()
         assert not any(map(_granted, questions))
         verdict = inquiry.verdict(answered(questions, chance, pod))
@@ -176,7 +176,7 @@ def test_no_guard_denies_a_break_glass_user(
     chance: random.Random, user: User, policy: Policy, pod: LivePod | None
 ) -> None:
     member = user._replace(groups=(*user.groups, ONCALL))
-    for inquiry in inquiries(chance, member, policy):
+    for inquiry in validations(chance, member, policy):
         questions = inquiry.needed_lookups()
         assert True not in questions.values()  # and no lookup is required for them
         verdict = inquiry.verdict(answered(questions, chance, pod))

@@ -78,7 +78,7 @@ def create(pod: Json, known: Facts, how: MutationPolicy) -> Json:
     return changed
 
 
-def is_lawful(asked: Request) -> bool:
+def is_valid(asked: Request) -> bool:
     return evaluate(asked, BUILT_IN_ONLY).allowed
 
 
@@ -98,8 +98,8 @@ def test_responder_registration_is_idempotent(pod: Json, known: Facts, how: Muta
 @given(pods(), clusters(), SETTINGS)
 def test_valid_pod_stays_valid_after_mutation(pod: Json, known: Facts, how: MutationPolicy) -> None:
     created = create(pod, known, how)
-    if is_lawful(request("Pod", read(pod))):
-        assert is_lawful(request("Pod", read(created)))
+    if is_valid(request("Pod", read(pod))):
+        assert is_valid(request("Pod", read(created)))
 
 
 @given(pods(), clusters(), SETTINGS)

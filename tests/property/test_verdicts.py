@@ -23,7 +23,7 @@ CHANCE = st.randoms(use_true_random=False)
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 
 
-def judge(case: Case, **changes: Any) -> Verdict:
+def evaluate_case(case: Case, **changes: Any) -> Verdict:
     case = load(json.dumps(case | changes).encode())
     group, version = ("", "v1") if case["kind"] == "Pod" else (GROUP, VERSION)
     shape = KIND_SCHEMAS[group, version, case["kind"]]
@@ -52,7 +52,7 @@ def findings(verdict: Verdict) -> list[tuple[str, str, str]]:
 @given(CHANCE)
 def test_an_unchanged_object_is_admitted(chance: random.Random) -> None:
     case = Generator(chance).lawful_update()
-    assert findings(judge(case, object=case["oldObject"])) == []
+    assert findings(evaluate_case(case, object=case["oldObject"])) == []
 
 
 @given(CHANCE, st.integers(-(10**8), 10**8))
@@ -66,7 +66,7 @@ def test_verdict_is_unchanged_when_all_timestamps_shift(
         return format_time(parse_time(match.group()) + delta)
 
     moved = json.loads(TIME.sub(shifted, json.dumps(case)))
-    assert findings(judge(moved)) == findings(judge(case))
+    assert findings(evaluate_case(moved)) == findings(evaluate_case(case))
 
 
 @given(CHANCE)
@@ -78,7 +78,7 @@ def test_the_order_of_the_lists_does_not_matter(chance: random.Random) -> None:
             moved[key]["status"].get(name, []).reverse()
     # Of entries with one name the last counts, so with repeated names the order does matter.
     assume(not any(map(repeats_a_name, (case["object"]["status"], case["oldObject"]["status"]))))
-    first, second = judge(case), judge(moved)
+    first, second = evaluate_case(case), evaluate_case(moved)
     assert first.allowed is second.allowed
     assert {rule for rule, _, _ in findings(first)} == {rule for rule, _, _ in findings(second)}
 
@@ -86,13 +86,13 @@ def test_the_order_of_the_lists_does_not_matter(chance: random.Random) -> None:
 @given(CHANCE)
 def test_verdict_is_deterministic(chance: random.Random) -> None:
     (case,) = Generator(chance).cases(1)
-    assert judge(case) == judge(copy.deepcopy(case))
+    assert evaluate_case(case) == evaluate_case(copy.deepcopy(case))
 
 
 @given(CHANCE)
 def test_admitted_status_follows_the_responder_state_transitions(chance: random.Random) -> None:
     case = Generator(chance).status_update()
-    if not judge(case).allowed:
+    if not evaluate_case(case).allowed:
         return
     new, old = (
         case[name]["status"].get("targetResponders") or [] for name in ("object", "oldObject")

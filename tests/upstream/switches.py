@@ -3,7 +3,7 @@
 from cli.drain.drain import MANAGER
 from rules.api import API_VERSION
 from rules.request_metadata import DEADLINE_ANNOTATION
-from tests.controller.program import present
+from tests.controller.program import now_timestamp
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import APPLY, MERGE_PATCH
 from tests.e2e.times import ago
@@ -30,7 +30,7 @@ class SlowPod(Node):
         self.wait_for_turn(POD)
         (stored,) = self.list("evictionrequests")
         name = stored["metadata"]["name"]
-        metadata = {"name": name, "annotations": {DEADLINE_ANNOTATION: present()}}
+        metadata = {"name": name, "annotations": {DEADLINE_ANNOTATION: now_timestamp()}}
         request = {"apiVersion": API_VERSION, "kind": "EvictionRequest", "spec": stored["spec"]}
         path = f"{self.path('evictionrequests', name)}?fieldManager={MANAGER}"
         self.call(

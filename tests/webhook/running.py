@@ -46,7 +46,7 @@ class StoppedTime:
         return NOW
 
 
-class Timely:
+class TimeSource:
     """The part of a cluster that provides the API server's time."""
 
     time = StoppedTime()

@@ -73,7 +73,9 @@ def served(folder: Path, *flags: str, ports: tuple[int, int] = (0, 0)) -> Iterat
             preexec_fn=ending_with_parent(),  # noqa: PLW1509 - one system call, no lock
         )
     try:
-        port, health_port = ports if all(ports) else eventually(lambda: _said(output.read_text()))
+        port, health_port = (
+            ports if all(ports) else eventually(lambda: _logged_ports(output.read_text()))
+        )
         program = Served(port, health_port, trusting(authority), process, output)
         eventually(lambda: program.health("/readyz").status == 200)
         yield program
@@ -83,7 +85,7 @@ def served(folder: Path, *flags: str, ports: tuple[int, int] = (0, 0)) -> Iterat
     assert "Traceback" not in output.read_text()
 
 
-def _said(log: str) -> list[int]:
+def _logged_ports(log: str) -> list[int]:
     """Return the ports of the log line "serving", or none before that line."""
     return [
         int(line[key][0].rpartition(":")[2])

@@ -21,7 +21,7 @@ _BODY: Final = encoded(creation())
 _HEAD: Final = head("POST", "/validate?timeout=5s", {**JSON, "Content-Length": str(len(_BODY))})
 _CHUNKED: Final = head("POST", "/validate?timeout=30s", {**JSON, "Transfer-Encoding": "chunked"})
 _MIB: Final = 1024 * 1024
-_MOST: Final = 32
+_MAX_GROWTH_MIB: Final = 32
 """MiB by which an attack may raise the memory."""
 
 
@@ -30,11 +30,11 @@ def site(tmp_path: Path) -> Iterator[Served]:
     """The program; it has answered, and so has loaded what it needs."""
     with served(tmp_path, "--drain-seconds", "0") as program:
         for _ in range(10):
-            honest_call(program)
+            valid_call(program)
         yield program
 
 
-def honest_call(site: Site) -> None:
+def valid_call(site: Site) -> None:
     """A call whose body comes in a second segment, 20 ms after its header."""
     with site.connect() as connection:
         connection.sendall(_HEAD + _BODY[:100])
@@ -57,52 +57,52 @@ def sent(connection: socket.socket, data: bytes) -> None:
         connection.sendall(data)
 
 
-def attacked(site: Served, data: bytes, connections: int) -> None:
+def assert_survives(site: Served, data: bytes, connections: int) -> None:
     """Send ``data`` on many connections that stay open; the server must not grow, nor fail."""
     before = memory(site)
     with ExitStack() as stack:
         for number in range(connections):
             sent(stack.enter_context(site.connect()), data)
             if number % 50 == 0:
-                honest_call(site)
-                assert memory(site) < before + _MOST
-        honest_call(site)
-        assert memory(site) < before + _MOST
+                valid_call(site)
+                assert memory(site) < before + _MAX_GROWTH_MIB
+        valid_call(site)
+        assert memory(site) < before + _MAX_GROWTH_MIB
 
 
 def test_half_sent_bodies_do_not_block_other_clients(site: Served) -> None:
     start = head("POST", "/validate?timeout=30s", {**JSON, "Content-Length": "1000"})
-    attacked(site, start + b"{", 520)
+    assert_survives(site, start + b"{", 520)
     assert site.metric("usher_webhook_in_flight") <= 512
 
 
 def test_bodies_of_tiny_chunks_take_little_memory(site: Served) -> None:
-    attacked(site, _CHUNKED + b"2\r\n{ \r\n" * (3 * _MIB // 2), 4)
+    assert_survives(site, _CHUNKED + b"2\r\n{ \r\n" * (3 * _MIB // 2), 4)
 
 
 def test_unfinished_headers_take_little_memory(site: Served) -> None:
     fields = b"".join(b"X-%d: %b\r\n" % (number, b"x" * 8000) for number in range(60))
-    attacked(site, b"POST /validate HTTP/1.1\r\nHost: x\r\n" + fields, 150)
+    assert_survives(site, b"POST /validate HTTP/1.1\r\nHost: x\r\n" + fields, 150)
 
 
 def test_headers_of_many_small_fields_take_little_memory(site: Served) -> None:
     fields = b"".join(b"%d:x\r\n" % number for number in range(60))
-    attacked(site, b"POST /validate HTTP/1.1\r\nHost: x\r\n" + fields, 300)
+    assert_survives(site, b"POST /validate HTTP/1.1\r\nHost: x\r\n" + fields, 300)
 
 
 def test_unfinished_pipelined_request_takes_little_memory(site: Served) -> None:
     fields = b"".join(b"X-%d: %b\r\n" % (number, b"x" * 8000) for number in range(30))
     start = _HEAD + _BODY + b"POST /validate HTTP/1.1\r\nHost: x\r\n" + fields
-    attacked(site, start, 150)
+    assert_survives(site, start, 150)
 
 
 def test_bodies_in_an_unsupported_encoding_are_not_read(site: Served) -> None:
     headers = {**JSON, "Content-Encoding": "br", "Content-Length": str(7 * _MIB)}
-    attacked(site, head("POST", "/validate?timeout=30s", headers) + b"\x1f\x8b" * _MIB, 20)
+    assert_survives(site, head("POST", "/validate?timeout=30s", headers) + b"\x1f\x8b" * _MIB, 20)
 
 
 def test_client_that_never_reads_responses_takes_little_memory(site: Served) -> None:
-    attacked(site, (_HEAD + _BODY) * 3000, 10)
+    assert_survives(site, (_HEAD + _BODY) * 3000, 10)
 
 
 def test_flood_of_half_sent_bodies_rejects_no_valid_call(site: Served) -> None:
@@ -121,7 +121,7 @@ def test_flood_of_half_sent_bodies_rejects_no_valid_call(site: Served) -> None:
         each.start()
     try:
         for _ in range(100):
-            honest_call(site)
+            valid_call(site)
     finally:
         ended.set()
         for each in floods:

@@ -13,7 +13,7 @@ from rules.request import User
 from rules.rule import DenialReason
 from tests.cases import Case, load_cases
 from tests.webhook.reviews import UID
-from tests.webhook.running import Running, Timely, running
+from tests.webhook.running import Running, TimeSource, running
 from webhook.review import resource_plural
 
 
@@ -41,7 +41,7 @@ def review(case: Case) -> dict[str, Any]:
     }
 
 
-class CaseCluster(Timely):
+class CaseCluster(TimeSource):
     """Answers as ``case`` says."""
 
     case: Case

@@ -15,18 +15,18 @@ from tests.webhook.running import HOST, JSON, Running, answer, eventually, head,
 from tests.webhook.served import served
 from tests.webhook.test_guard_lookups import FakeCluster
 
-_ENOUGH = 2
+_MAX_IDLE_CONNECTIONS = 2
 
 
 @pytest.fixture(autouse=True)
-def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
+def _throttle_forever(monkeypatch: pytest.MonkeyPatch) -> None:
     """With two open connections, the next one is throttled forever."""
-    monkeypatch.setattr("webhook.accepting._MAX_IDLE_CONNECTIONS", _ENOUGH)
+    monkeypatch.setattr("webhook.accepting._MAX_IDLE_CONNECTIONS", _MAX_IDLE_CONNECTIONS)
     monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 10 * PATIENCE)
 
 
 @contextmanager
-def calm(folder: Path, **options: Any) -> Iterator[Running]:
+def idle_server(folder: Path, **options: Any) -> Iterator[Running]:
     """Run a server, and wait until the connection of its self-check has closed."""
     with running(folder, **options) as site:
         eventually(lambda: site.metric("usher_webhook_connections") == 0)
@@ -40,7 +40,7 @@ def request(document: object) -> bytes:
 
 
 def test_surplus_connection_is_throttled_while_existing_ones_are_served(tmp_path: Path) -> None:
-    with calm(tmp_path) as site, site.connect() as first, site.connect() as second:
+    with idle_server(tmp_path) as site, site.connect() as first, site.connect() as second:
         with socket.create_connection((HOST, site.port)) as surplus:
             surplus.settimeout(0.5)
             with pytest.raises(TimeoutError):
@@ -54,17 +54,17 @@ def test_throttled_connections_are_accepted_after_a_delay(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 0.01)
-    with calm(tmp_path) as site, ExitStack() as stack:
-        for _ in range(5 * _ENOUGH):
+    with idle_server(tmp_path) as site, ExitStack() as stack:
+        for _ in range(5 * _MAX_IDLE_CONNECTIONS):
             stack.enter_context(site.connect())
 
 
 def test_connections_are_not_throttled_while_all_are_busy(tmp_path: Path) -> None:
     cluster = FakeCluster()
     cluster.answering.clear()
-    with calm(tmp_path, cluster=cluster) as site, ExitStack() as stack:
+    with idle_server(tmp_path, cluster=cluster) as site, ExitStack() as stack:
         connections = []
-        for number in range(1, 5 * _ENOUGH):
+        for number in range(1, 5 * _MAX_IDLE_CONNECTIONS):
             connections.append(stack.enter_context(site.connect()))
             connections[-1].sendall(request(heartbeat()))
             eventually(lambda: site.metric("usher_webhook_in_flight") == number)  # noqa: B023
@@ -90,8 +90,8 @@ def test_stalled_tls_handshakes_do_not_block_other_connections(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.accepting._THROTTLE_SECONDS", 0.01)
-    with calm(tmp_path) as site, ExitStack() as stack:
-        for _ in range(5 * _ENOUGH):
+    with idle_server(tmp_path) as site, ExitStack() as stack:
+        for _ in range(5 * _MAX_IDLE_CONNECTIONS):
             stack.enter_context(socket.create_connection((HOST, site.port)))
         with site.connect() as connection:
             connection.sendall(request(creation()))

@@ -30,7 +30,7 @@ from tests.webhook.reviews import POD_UID
 from webhook.metrics import WebhookMetrics
 
 RESPOND = responder_permission("db.acme.io/failover", "db")
-GHOST = TargetLookup("db", "ghost", POD_UID)
+MISNAMED_TARGET = TargetLookup("db", "ghost", POD_UID)
 JANE = User("jane")
 
 
@@ -81,7 +81,7 @@ async def found(cluster: Cluster, question: Lookup, seconds: float = 4.5) -> Loo
 
 async def test_pod_with_matching_name_and_uid_needs_one_lookup() -> None:
     cluster = Cluster(ghost=POD_UID)
-    assert await found(cluster, GHOST) == PodsByNameAndUid(
+    assert await found(cluster, MISNAMED_TARGET) == PodsByNameAndUid(
         LivePod(POD_UID), NamedPod("ghost", LivePod(POD_UID))
     )
     assert cluster.asked == ["ghost"]
@@ -89,14 +89,16 @@ async def test_pod_with_matching_name_and_uid_needs_one_lookup() -> None:
 
 async def test_a_pod_is_found_by_its_uid_under_any_name() -> None:
     cluster = Cluster(db_0=POD_UID)
-    assert await found(cluster, GHOST) == PodsByNameAndUid(None, NamedPod("db-0", LivePod(POD_UID)))
+    assert await found(cluster, MISNAMED_TARGET) == PodsByNameAndUid(
+        None, NamedPod("db-0", LivePod(POD_UID))
+    )
     assert cluster.asked == ["ghost", "list db", "db-0"]
 
 
 async def test_name_and_uid_of_different_pods_return_both() -> None:
     cluster = Cluster(ghost="another", db_0=POD_UID)
     pair = PodsByNameAndUid(LivePod("another"), NamedPod("db-0", LivePod(POD_UID)))
-    assert await found(cluster, GHOST) == pair
+    assert await found(cluster, MISNAMED_TARGET) == pair
 
 
 async def test_invalid_name_or_namespace_causes_no_lookup() -> None:
@@ -109,12 +111,12 @@ async def test_invalid_name_or_namespace_causes_no_lookup() -> None:
 
 async def test_evict_permission_is_checked_for_the_pod_with_the_uid() -> None:
     cluster = Cluster(db_0=POD_UID)
-    assert await found(cluster, EvictPermissionLookup(GHOST)) == EvictPermissionResult(
+    assert await found(cluster, EvictPermissionLookup(MISNAMED_TARGET)) == EvictPermissionResult(
         "db-0", is_granted=True
     )
     assert cluster.asked[-1] == "db-0"
     gone = Cluster()
-    assert await found(gone, EvictPermissionLookup(GHOST)) == EvictPermissionResult(
+    assert await found(gone, EvictPermissionLookup(MISNAMED_TARGET)) == EvictPermissionResult(
         "ghost", is_granted=True
     )
 
@@ -123,15 +125,15 @@ async def test_lookups_that_arrive_during_a_list_share_the_next_list() -> None:
     cluster = Cluster()
     facts = finder(cluster)
     cluster.listing.clear()
-    first = asyncio.create_task(facts.find(JANE, {GHOST: True}))
+    first = asyncio.create_task(facts.find(JANE, {MISNAMED_TARGET: True}))
     await _until(lambda: "list db" in cluster.asked)
-    rest = [asyncio.create_task(facts.find(JANE, {GHOST: True})) for _ in range(50)]
+    rest = [asyncio.create_task(facts.find(JANE, {MISNAMED_TARGET: True})) for _ in range(50)]
     await _until(lambda: cluster.asked.count("ghost") == 51)
     cluster.pods[LivePod(POD_UID)] = "db-0"  # the list that is under way may be without it
     cluster.listing.set()
     await first
     for each in rest:
-        target = (await each).answers[GHOST]
+        target = (await each).answers[MISNAMED_TARGET]
         assert target == PodsByNameAndUid(None, NamedPod("db-0", LivePod(POD_UID)))
     assert cluster.asked.count("list db") == 2
 

@@ -21,7 +21,7 @@ from tests.webhook.running import (
     NAMES,
     Running,
     StoppedTime,
-    Timely,
+    TimeSource,
     answer,
     eventually,
     running,
@@ -211,12 +211,12 @@ def test_server_survives_clients_that_disconnect_without_reading(site: Running) 
     assert site.call(creation(), headers=JSON).status == 200
 
 
-class Ignorant(Timely):
+class ClusterWithoutTime(TimeSource):
     """A cluster whose time is unknown until the test provides it."""
 
     def __init__(self) -> None:
         self.tells = threading.Event()
-        self.time = IgnorantTime(self.tells)
+        self.time = UnknownTime(self.tells)
         self.clock_ahead = timedelta(seconds=-61)
 
     async def ask_time(self) -> None:
@@ -224,7 +224,7 @@ class Ignorant(Timely):
             raise Unreachable("connection refused")
 
 
-class IgnorantTime(StoppedTime):
+class UnknownTime(StoppedTime):
     def __init__(self, tells: threading.Event) -> None:
         self._tells = tells
 
@@ -237,7 +237,7 @@ def test_server_is_not_ready_until_it_knows_the_api_servers_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("webhook.app.TIME_AGAIN_SECONDS", 0.01)
-    cluster = Ignorant()
+    cluster = ClusterWithoutTime()
     with running(tmp_path, cluster=cluster, ready=503) as site:  # type: ignore[arg-type]
         eventually(
             lambda: b"does not know the API server's time yet" in site.health("/readyz").body

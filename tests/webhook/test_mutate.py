@@ -27,17 +27,17 @@ from tests.webhook.reviews import (
     pod,
     review,
 )
-from tests.webhook.running import Answer, Running, Timely, running
+from tests.webhook.running import Answer, Running, TimeSource, running
 from tests.webhook.test_malformed_requests import BAD_BODIES
 
 POD = ("", "v1", "Pod")
 EVICTION = ("lifecycle.k8s.io", "v1alpha1", "Eviction")
 ENTRY = {"name": "db.acme.io/failover", "priority": 10000}
-NAMELESS = {"pod": {"name": "web-0"}}
+TARGET_WITHOUT_UID = {"pod": {"name": "web-0"}}
 
 
 @dataclass
-class FakeCluster(Timely):
+class FakeCluster(TimeSource):
     """A cluster with the pod web-0 and whatever policies a test gives it."""
 
     policies: dict[str, list[Json]] = field(default_factory=dict)
@@ -116,15 +116,15 @@ def changed(site: Running, call: Json) -> Json:
     return document
 
 
-def nameless(**changes: Any) -> Json:
-    return review("CREATE", eviction_request(target=NAMELESS), **changes)
+def request_without_uid(**changes: Any) -> Json:
+    return review("CREATE", eviction_request(target=TARGET_WITHOUT_UID), **changes)
 
 
 def new_pod(document: Json | None = None, **changes: Any) -> Json:
     return review("CREATE", document or pod(), kind=POD, **changes)
 
 
-def crowded() -> Json:
+def too_many_requesters() -> Json:
     new = eviction()
     new["status"]["requesters"] = [
         {"name": f"r{number}.acme.io/x", "intent": "Withdrawn"} for number in range(101)
@@ -136,7 +136,7 @@ def crowded() -> Json:
 
 
 def test_mutation_is_returned_as_a_json_patch(site: Running, cluster: FakeCluster) -> None:
-    answer = mutate(site, nameless())
+    answer = mutate(site, request_without_uid())
     assert answer.status == 200
     assert answer.headers["Content-Type"] == "application/json"
     body = json.loads(answer.body)
@@ -185,7 +185,7 @@ def test_without_a_change_there_is_neither_patch_nor_type(
 def test_request_is_admitted_after_its_uid_is_filled_in(
     site: Running, cluster: FakeCluster
 ) -> None:
-    call = nameless()
+    call = request_without_uid()
     call["request"]["userInfo"]["groups"] = ["system:masters"]
     assert site.call(call).response["allowed"] is False
     call["request"]["object"] = changed(site, call)
@@ -194,14 +194,14 @@ def test_request_is_admitted_after_its_uid_is_filled_in(
 
 def test_mutations_are_idempotent(site: Running, cluster: FakeCluster) -> None:
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
-    for call in (nameless(), crowded(), new_pod()):
+    for call in (request_without_uid(), too_many_requesters(), new_pod()):
         call["request"]["object"] = changed(site, call)
         call["request"]["uid"] = "another"
         assert mutate(site, call).response == {"uid": "another", "allowed": True}
 
 
 def test_requesters_are_trimmed(site: Running, cluster: FakeCluster) -> None:
-    call = crowded()
+    call = too_many_requesters()
     document = changed(site, call)
     assert document["status"]["requesters"] == call["request"]["object"]["status"]["requesters"][1:]
     assert cluster.asked == []
@@ -211,14 +211,14 @@ def test_requesters_are_trimmed(site: Running, cluster: FakeCluster) -> None:
 def test_uid_is_filled_in_for_a_request_with_generate_name(
     site: Running, cluster: FakeCluster, name: str
 ) -> None:
-    document = eviction_request(target=NAMELESS)
+    document = eviction_request(target=TARGET_WITHOUT_UID)
     document["metadata"] = {"generateName": "drain-", "namespace": "default"}
     call = review("CREATE", document, name=name or None)
     assert changed(site, call)["spec"]["target"]["pod"]["uid"] == POD_UID
 
 
 def test_dry_runs_get_the_same_answer(site: Running, cluster: FakeCluster) -> None:
-    dry, real = mutate(site, nameless(dryRun=True)), mutate(site, nameless())
+    dry, real = mutate(site, request_without_uid(dryRun=True)), mutate(site, request_without_uid())
     assert dry.body == real.body
     assert cluster.asked == ["pod default/web-0"] * 2
 
@@ -251,7 +251,10 @@ def test_replaced_request_keeps_its_uid_without_a_lookup(
     site: Running, cluster: FakeCluster
 ) -> None:
     stored = eviction_request()
-    assert changed(site, review("UPDATE", eviction_request(target=NAMELESS), stored)) == stored
+    assert (
+        changed(site, review("UPDATE", eviction_request(target=TARGET_WITHOUT_UID), stored))
+        == stored
+    )
     assert cluster.asked == []
 
 
@@ -303,7 +306,7 @@ def test_policies_and_api_mode_are_cached_but_pods_are_not(
         assert len(cluster.asked) == 4
         assert site.metric("usher_webhook_facts_total", source="memory") == 12
         for _ in range(2):  # but never the pod whose UID is filled in
-            changed(site, nameless())
+            changed(site, request_without_uid())
     assert cluster.asked[4:] == ["pod default/web-0"] * 2
 
 
@@ -315,7 +318,7 @@ def test_invalid_policy_is_ignored(site: Running, cluster: FakeCluster) -> None:
 # Failed lookups
 
 
-@pytest.mark.parametrize("call", [nameless(), new_pod()])
+@pytest.mark.parametrize("call", [request_without_uid(), new_pod()])
 def test_failed_lookup_returns_500_instead_of_a_partial_patch(
     site: Running, cluster: FakeCluster, log: io.StringIO, call: Json
 ) -> None:
@@ -334,7 +337,7 @@ def test_failed_lookup_returns_500_instead_of_a_partial_patch(
 
 def test_slow_lookup_returns_500(site: Running, cluster: FakeCluster) -> None:
     cluster.slow = True
-    answer = site.call(nameless(), target="/mutate?timeout=600ms")
+    answer = site.call(request_without_uid(), target="/mutate?timeout=600ms")
     assert answer.status == 500
 
 
@@ -342,12 +345,15 @@ def test_mutation_without_lookups_works_while_the_api_server_is_down(
     site: Running, cluster: FakeCluster
 ) -> None:
     cluster.silent = True
-    assert len(changed(site, crowded())["status"]["requesters"]) == 100
+    assert len(changed(site, too_many_requesters())["status"]["requesters"]) == 100
 
 
 def test_offline_mode_skips_mutations_that_need_lookups(tmp_path: Path) -> None:
     with running(tmp_path) as site:
-        for call, name in ((nameless(), "fill-target-uid"), (new_pod(), "register-responders")):
+        for call, name in (
+            (request_without_uid(), "fill-target-uid"),
+            (new_pod(), "register-responders"),
+        ):
             response = mutate(site, call).response
             assert response == {
                 "uid": UID,
@@ -355,14 +361,14 @@ def test_offline_mode_skips_mutations_that_need_lookups(tmp_path: Path) -> None:
                 "auditAnnotations": {"unanswered": name},
             }
             assert site.metric("usher_webhook_guards_unanswered_total", rule=name) == 1
-        assert "patch" in mutate(site, crowded()).response
+        assert "patch" in mutate(site, too_many_requesters()).response
 
 
 def test_disabled_mutations_change_and_look_up_nothing(
     tmp_path: Path, cluster: FakeCluster
 ) -> None:
     with running(tmp_path, cluster=cluster, mutations=frozenset()) as site:
-        for call in (nameless(), crowded(), new_pod()):
+        for call in (request_without_uid(), too_many_requesters(), new_pod()):
             assert mutate(site, call).response == {"uid": UID, "allowed": True}
     assert cluster.asked == []
 
@@ -393,7 +399,7 @@ def test_changes_are_counted_and_logged(
 
     made = site.metric("usher_webhook_mutations_total", mutation="fill-target-uid")
     before = counted("mutate"), counted("allow")
-    mutate(site, nameless())
+    mutate(site, request_without_uid())
     mutate(site, creation())
     assert (counted("mutate"), counted("allow")) == (before[0] + 1, before[1] + 1)
     assert site.metric("usher_webhook_mutations_total", mutation="fill-target-uid") == made + 1
@@ -427,7 +433,7 @@ def test_internal_error_is_a_500(
 
 
 def test_long_audit_annotations_are_truncated(site: Running, cluster: FakeCluster) -> None:
-    call = crowded()
+    call = too_many_requesters()
     for requester in call["request"]["object"]["status"]["requesters"]:
         requester["name"] = "\x1b😀" * 4000
     annotations = mutate(site, call).response["auditAnnotations"]

@@ -13,7 +13,7 @@ from tests.webhook.reviews import encoded, heartbeat, review
 from tests.webhook.running import Running, eventually, running
 from tests.webhook.test_guard_lookups import RESPONDER, FakeCluster, by
 
-_ROOM: Final = 8
+_CONCURRENCY: Final = 8
 _BURST: Final = 60
 _SHED: Final = "usher_webhook_shed_total"
 _IN_FLIGHT: Final = "usher_webhook_in_flight"
@@ -35,7 +35,7 @@ def ask(site: Running, number: int, padding: int = 0) -> int:
 
 
 def test_burst_beyond_the_concurrency_limit_is_shed(tmp_path: Path, cluster: FakeCluster) -> None:
-    with running(tmp_path, cluster=cluster, concurrency=_ROOM, timeout=30) as site:
+    with running(tmp_path, cluster=cluster, concurrency=_CONCURRENCY, timeout=30) as site:
         start = threading.Barrier(_BURST)
 
         def call(number: int) -> int:
@@ -44,8 +44,8 @@ def test_burst_beyond_the_concurrency_limit_is_shed(tmp_path: Path, cluster: Fak
 
         with ThreadPoolExecutor(_BURST) as pool:
             answers = [pool.submit(call, number) for number in range(_BURST)]
-            eventually(lambda: site.metric(_SHED) == _BURST - _ROOM)
-            assert site.metric(_IN_FLIGHT) == _ROOM
+            eventually(lambda: site.metric(_SHED) == _BURST - _CONCURRENCY)
+            assert site.metric(_IN_FLIGHT) == _CONCURRENCY
             # A request without a lookup is still answered, and the server stays ready.
             other = review("CREATE", {}, kind=("acme.io", "v1", "Widget"))
             assert site.call(other).status == 200
@@ -53,11 +53,11 @@ def test_burst_beyond_the_concurrency_limit_is_shed(tmp_path: Path, cluster: Fak
             assert site.health("/livez").status == 200
             cluster.answering.set()
             statuses = Counter(answer.result() for answer in answers)
-        assert statuses == {200: _ROOM, 500: _BURST - _ROOM}
+        assert statuses == {200: _CONCURRENCY, 500: _BURST - _CONCURRENCY}
         eventually(lambda: site.metric(_IN_FLIGHT) == 0)
         # A shed request succeeds when it is retried.
         assert ask(site, 0) == 200
-        assert site.metric(_SHED) == _BURST - _ROOM
+        assert site.metric(_SHED) == _BURST - _CONCURRENCY
 
 
 def test_total_size_of_waiting_requests_is_limited(

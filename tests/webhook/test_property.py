@@ -30,7 +30,7 @@ def connection(site: Running) -> Iterator[ssl.SSLSocket]:
         yield opened
 
 
-def judged(connection: ssl.SSLSocket, body: bytes) -> int:
+def post_body(connection: ssl.SSLSocket, body: bytes) -> int:
     headers = {**JSON, "Content-Length": str(len(body))}
     connection.sendall(head("POST", "/validate", headers) + body)
     reply = answer(connection)
@@ -48,17 +48,17 @@ _THOROUGH = settings(
 @_THOROUGH
 @given(st.binary(max_size=300))
 def test_random_bytes_get_400(connection: ssl.SSLSocket, body: bytes) -> None:
-    assert judged(connection, body) == 400
+    assert post_body(connection, body) == 400
 
 
 @_THOROUGH
 @given(_VALUES)
 @pytest.mark.slow
 def test_random_json_gets_400(connection: ssl.SSLSocket, document: Any) -> None:
-    assert judged(connection, encoded(document)) == 400
+    assert post_body(connection, encoded(document)) == 400
 
 
 @_THOROUGH
 @given(_MUTATED)
 def test_fuzzed_review_gets_200_or_400(connection: ssl.SSLSocket, body: bytes) -> None:
-    assert judged(connection, body) in (200, 400)
+    assert post_body(connection, body) in (200, 400)

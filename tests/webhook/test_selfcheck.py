@@ -28,7 +28,7 @@ from webhook.health import SelfCheck
 
 
 @pytest.fixture
-def looks(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[bytes]]:
+def seen_certificates(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[bytes]]:
     """The certificates that handshakes have shown."""
     seen: list[bytes] = []
     shown = health._served_certificate
@@ -53,13 +53,13 @@ def check_of(address: tuple[str, int], loaded: Any = None) -> SelfCheck:
 
 
 async def test_served_certificate_that_differs_from_the_loaded_one_is_reported(
-    site: Running, looks: list[bytes], monkeypatch: pytest.MonkeyPatch
+    site: Running, seen_certificates: list[bytes], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(health, "REFRESH_SECONDS", 0)
     loaded = Loaded()
     check = check_of((HOST, site.port), loaded)
     assert await check.find_problems() == ["the HTTPS port does not serve the loaded certificate"]
-    loaded.content = looks[0]
+    loaded.content = seen_certificates[0]
     assert await check.find_problems() == []
 
 
@@ -76,16 +76,18 @@ async def test_a_port_that_is_silent_or_closed_is_noticed(
     assert "Connect call failed" in reason
 
 
-async def test_concurrent_checks_share_one_handshake(site: Running, looks: list[bytes]) -> None:
+async def test_concurrent_checks_share_one_handshake(
+    site: Running, seen_certificates: list[bytes]
+) -> None:
     check = check_of((HOST, site.port))
     found = await asyncio.gather(*(check.find_problems() for _ in range(20)))
-    assert len(looks) == 1
+    assert len(seen_certificates) == 1
     assert found == [await check.find_problems()] * 20
-    assert len(looks) == 1
+    assert len(seen_certificates) == 1
 
 
 async def test_canceled_check_does_not_cancel_the_shared_handshake(
-    site: Running, looks: list[bytes]
+    site: Running, seen_certificates: list[bytes]
 ) -> None:
     check = check_of((HOST, site.port))
     first, second = (
@@ -95,7 +97,7 @@ async def test_canceled_check_does_not_cancel_the_shared_handshake(
     await asyncio.sleep(0)
     first.cancel()
     assert await second == await check.find_problems()
-    assert len(looks) == 1
+    assert len(seen_certificates) == 1
 
 
 def test_a_server_stays_ready_while_certificates_change(

@@ -49,7 +49,7 @@ def closed(connection: socket.socket) -> bool:
         return True
 
 
-def dripped(connection: socket.socket) -> int:
+def send_slowly(connection: socket.socket) -> int:
     """Send a header byte by byte until the connection closes. Return the number of bytes."""
     for drops in range(int(PATIENCE / 0.05)):
         try:
@@ -63,7 +63,7 @@ def dripped(connection: socket.socket) -> int:
     return int(PATIENCE / 0.05)
 
 
-def flooded(connection: socket.socket, most: int) -> int:
+def send_without_reading(connection: socket.socket, most: int) -> int:
     """Send requests and read no answer, until nothing more goes through or ``most`` are sent."""
     for sent in range(0, most, 100):
         try:
@@ -143,7 +143,7 @@ def test_slowly_sent_header_closes_the_connection(
         assert closed(connection)
     with site.connect() as connection:  # byte by byte times out too
         connection.settimeout(0.05)
-        assert dripped(connection) < PATIENCE / 0.05
+        assert send_slowly(connection) < PATIENCE / 0.05
 
 
 def test_slowly_sent_header_of_a_second_request_closes_the_connection(
@@ -249,12 +249,12 @@ def test_server_stops_answering_a_client_that_does_not_read(
     before = site.metric("usher_webhook_requests_total")
     with site.connect() as connection:
         connection.settimeout(1)
-        assert flooded(connection, 200_000) < 200_000
+        assert send_without_reading(connection, 200_000) < 200_000
     answered = site.metric("usher_webhook_requests_total") - before
     assert 0 < answered < 200_000
 
 
-def spied(monkeypatch: pytest.MonkeyPatch, name: str) -> list[str]:
+def spy_on(monkeypatch: pytest.MonkeyPatch, name: str) -> list[str]:
     """Return a list that grows with each call of a method of connections."""
     method, calls = getattr(Connection, name), list[str]()
 
@@ -269,8 +269,8 @@ def spied(monkeypatch: pytest.MonkeyPatch, name: str) -> list[str]:
 async def test_a_client_that_reads_late_gets_every_answer(
     site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    paused = spied(monkeypatch, "pause_writing")
-    resumed = spied(monkeypatch, "resume_writing")
+    paused = spy_on(monkeypatch, "pause_writing")
+    resumed = spy_on(monkeypatch, "resume_writing")
     metadata = {"name": "x", "annotations": {f"bad key {n}": "" for n in range(200)}}
     body = encoded(review("CREATE", {**eviction_request(), "metadata": metadata}))
     count = 500  # with answers of some 40 KiB

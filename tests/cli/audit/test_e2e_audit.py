@@ -44,7 +44,7 @@ def namespace(cluster: Cluster) -> str:
     return namespace
 
 
-def called(usher: Usher, cluster: Cluster, *arguments: str, identity: str = "admin") -> Run:
+def run_audit(usher: Usher, cluster: Cluster, *arguments: str, identity: str = "admin") -> Run:
     return usher("audit", "--kubeconfig", cluster.plane.kubeconfig(identity), *arguments)
 
 
@@ -64,13 +64,13 @@ def unstarted() -> Any:
 def test_audit_reports_invalid_stored_objects(
     usher: Usher, cluster: Cluster, namespace: str
 ) -> None:
-    clean = called(usher, cluster, "-n", namespace)
+    clean = run_audit(usher, cluster, "-n", namespace)
     assert (clean.exit_code, clean.stderr) == (0, "")
     assert clean.stdout == "1 kind, 1 object: 0 errors, 0 warnings, 0 skipped\n"
 
     set_status(cluster, namespace, eviction(), unstarted())
     assert cluster.create(namespace, pod(annotation="[")).ok
-    run = called(usher, cluster, "-n", namespace)
+    run = run_audit(usher, cluster, "-n", namespace)
     assert run.exit_code == 1
     first, second, summary = run.stdout.splitlines()
     assert first.startswith(
@@ -100,7 +100,7 @@ def test_object_that_calls_a_live_pod_evicted_is_reported(
     assert cluster.create(namespace, document).ok
     gone = condition("TargetEvicted", "True", "PodDeleted")
     set_status(cluster, namespace, document, {"observedGeneration": 1, "conditions": [gone]})
-    run = called(usher, cluster, "-n", namespace, "-o", "json")
+    run = run_audit(usher, cluster, "-n", namespace, "-o", "json")
     assert run.exit_code == 1
     (found,) = json.loads(run.stdout)["findings"]
     assert (found["rule"], found["object"]["name"]) == (
@@ -110,7 +110,8 @@ def test_object_that_calls_a_live_pod_evicted_is_reported(
     assert f"while pod 'web-0' with UID '{uid}' exists" in found["message"]
     assert cluster.api("DELETE", path_of(pod(), namespace, "web-0")).ok
     eventually(
-        lambda: called(usher, cluster, "-n", namespace).exit_code == 0, "nothing is wrong any more"
+        lambda: run_audit(usher, cluster, "-n", namespace).exit_code == 0,
+        "nothing is wrong any more",
     )
 
 
@@ -123,12 +124,12 @@ def test_documented_permissions_are_necessary_and_sufficient(
     for rule in role["rules"]:
         if not {*rule["apiGroups"]} <= {*reports.split("/")} | SERVED:
             continue  # of the other API for reports
-        run = called(usher, cluster, "--report", identity=stranger)
+        run = run_audit(usher, cluster, "--report", identity=stranger)
         assert run.exit_code == 3
         assert re.search(rf"to list ({'|'.join(rule['resources'])}) of API group", run.stderr)
         kept.append(rule)
         rbac.grant_everywhere(cluster, stranger, *kept)
-    assert called(usher, cluster, "--report", identity=stranger).exit_code == 0
+    assert run_audit(usher, cluster, "--report", identity=stranger).exit_code == 0
 
 
 SERVED: Final = {group for group, _, _ in KIND_SCHEMAS}
@@ -163,7 +164,7 @@ def test_policy_reports_are_created_updated_and_deleted_with_the_objects(
     kind = "reports" if "openreports" in reports else "policyreports"
     path = f"{reports}/namespaces/{namespace}/{kind}/{NAME}"
     set_status(cluster, namespace, eviction(), unstarted())
-    assert called(usher, cluster, "--report").exit_code == 0
+    assert run_audit(usher, cluster, "--report").exit_code == 0
     report = cluster.api("GET", path).body
     assert report["summary"] == {"pass": 0, "fail": 1, "warn": 0, "error": 0, "skip": 0}
     (result,) = report["results"]
@@ -176,18 +177,18 @@ def test_policy_reports_are_created_updated_and_deleted_with_the_objects(
     )
 
     set_status(cluster, namespace, eviction(), initial_status())
-    assert called(usher, cluster, "--report", "-n", namespace).exit_code == 0
+    assert run_audit(usher, cluster, "--report", "-n", namespace).exit_code == 0
     report = cluster.api("GET", path).body
     assert (report["summary"]["pass"], report.get("results", [])) == (1, [])
 
     assert cluster.api("DELETE", path_of(eviction(), namespace, "pod-1-web-0")).ok
-    assert called(usher, cluster, "--report").exit_code == 0
+    assert run_audit(usher, cluster, "--report").exit_code == 0
     assert cluster.api("GET", path).code == 404
 
 
 def test_report_flag_exits_3_without_a_policy_report_api(
     usher: Usher, cluster: Cluster, namespace: str
 ) -> None:
-    run = called(usher, cluster, "--report", "-n", namespace)
+    run = run_audit(usher, cluster, "--report", "-n", namespace)
     assert run.exit_code == 3
     assert "serves neither openreports.io/v1alpha1 nor wgpolicyk8s.io/v1alpha2" in run.stderr

@@ -10,7 +10,7 @@ from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER
 from tests.chart.registration import grant
 from tests.chart.rendering import NAMESPACE, render
-from tests.controller.program import present, reasons, states
+from tests.controller.program import now_timestamp, reasons, states
 from tests.controller.rights import CONTROLLER
 from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import MERGE_PATCH
@@ -171,7 +171,7 @@ class Workload(Node):
                 set_ready(self, target, is_ready=False)
                 eventually(self._is_pdb_current, "the PDB counts the unready pod")
                 reports = {each["name"]: each for each in eviction["status"]["responders"]}
-                reports[responder].setdefault("completionTime", present())
+                reports[responder].setdefault("completionTime", now_timestamp())
                 # After a conflict, the next call reports again.
                 self.cluster.api("PUT", self.path("evictions", name, "status"), eviction)
 

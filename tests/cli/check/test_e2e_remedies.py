@@ -31,7 +31,7 @@ from tests.cli.check.pools import (
     node_terms,
 )
 from tests.cli.check.test_e2e_check import run
-from tests.controller.program import present, states
+from tests.controller.program import now_timestamp, states
 from tests.e2e.times import shifted
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, controlled
@@ -485,7 +485,7 @@ def respond(pool):
         if any("minAvailable" in each["spec"] for each in pool.pdbs().values()):
             scale(pool, 2)
         reports = {each["name"]: each for each in eviction["status"]["responders"]}
-        reports[FIRST].setdefault("completionTime", present())
+        reports[FIRST].setdefault("completionTime", now_timestamp())
         # After a conflict, the next call reports again.
         pool.cluster.api("PUT", f"{path}/{eviction['metadata']['name']}/status", eviction)
 

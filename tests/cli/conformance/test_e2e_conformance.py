@@ -19,7 +19,7 @@ from cli.conformance.requirements import Sentence
 from cli.conformance.scenario_run import NOTHING_TO_STOP
 from tests.cli.conformance.faulty_responders import WATCHING
 from tests.cli.conftest import Run
-from tests.controller.program import prepared, running
+from tests.controller.program import prepared_cluster, running
 from tests.controller.rights import STRANGER
 from tests.controlplane import Mode, binary_path
 from tests.controlplane.process import ChildProcess
@@ -31,7 +31,7 @@ from tests.examples.shell import blocks, page, role_example
 
 pytestmark = pytest.mark.e2e
 
-_WRONG: Final = Path(__file__).with_name("faulty_responders.py")
+_FAULTY_RESPONDERS: Final = Path(__file__).with_name("faulty_responders.py")
 _ROOT: Final = Path(__file__).parents[3]
 _SELECTOR: Final = "app=db"
 _PAGE: Final = page("responder-protocol.md")
@@ -40,7 +40,7 @@ _timeless: Final = partial(re.compile(r"\d+ s\)").sub, "")
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
-    with prepared(Mode.CRD_1_34) as cluster:
+    with prepared_cluster(Mode.CRD_1_34) as cluster:
         yield cluster
 
 
@@ -61,7 +61,7 @@ def database(cluster: Cluster, tmp_path: Path) -> Iterator[Database]:
 
 
 @contextmanager
-def trying(database: Database, *flags: str) -> Iterator[subprocess.Popen[str]]:
+def start_conformance(database: Database, *flags: str) -> Iterator[subprocess.Popen[str]]:
     """Start the command."""
     kubeconfig = str(database.cluster.plane.kubeconfig(STRANGER))
     command = [sys.executable, "-m", "cli.main", "conformance", "--kubeconfig", kubeconfig]
@@ -82,8 +82,8 @@ def ended(process: subprocess.Popen[str]) -> Run:
     return Run(process.returncode, stdout, stderr)
 
 
-def tried(database: Database, *flags: str) -> Run:
-    with trying(database, *flags) as process:
+def run_conformance(database: Database, *flags: str) -> Run:
+    with start_conformance(database, *flags) as process:
         return ended(process)
 
 
@@ -98,12 +98,14 @@ def faults(run: Run) -> dict[str, set[str]]:
 
 
 @contextmanager
-def wrong(database: Database, kind: str) -> Iterator[None]:
+def faulty_responder(database: Database, kind: str) -> Iterator[None]:
     """Run a faulty responder that is allowed to write anything."""
     log = database.folder / "wrong.log"
     process = ChildProcess(f"the {kind} responder", log)
     kubeconfig = str(database.cluster.plane.kubeconfig())
-    process.start([sys.executable, str(_WRONG), kind, kubeconfig, database.namespace], os.environ)
+    process.start(
+        [sys.executable, str(_FAULTY_RESPONDERS), kind, kubeconfig, database.namespace], os.environ
+    )
     try:
         eventually(lambda: WATCHING in log.read_text(), f"the {kind} responder watches")
         yield
@@ -118,7 +120,7 @@ def test_example_responder_passes(database: Database) -> None:
     assert f"usher conformance --responder {NAME} --selector {_SELECTOR} -n db\n" in steps
     asked, done = database.folder / "restart", database.folder / "restarted"
     restart = f"touch {asked}; until test -e {done}; do sleep 0.1; done"
-    with trying(database, "--restart", restart) as process:
+    with start_conformance(database, "--restart", restart) as process:
         with responding(database, "sleep 5"):
             eventually(lambda: asked.exists() or process.poll(), "it is to be restarted")
         with responding(database, "sleep 5"):
@@ -133,13 +135,13 @@ def test_example_responder_passes(database: Database) -> None:
 
 
 def test_responder_without_heartbeats_fails(database: Database) -> None:
-    run = tried(database, "-o", "json", "--life", "3s")
+    run = run_conformance(database, "-o", "json", "--life", "3s")
     assert (run.exit_code, faults(run)) == (1, {"turn": {Sentence.LIFE}})
 
 
 def test_responder_that_writes_another_responders_entry_fails(database: Database) -> None:
-    with wrong(database, "helpful"):
-        run = tried(database, "--life", "10s")
+    with faulty_responder(database, "helpful"):
+        run = run_conformance(database, "--life", "10s")
     assert run.exit_code == 1
     assert "failed   turn: Waits for its turn" in run.stdout
     assert "a write changed the entry of conformance.usher.dev/first" in run.stdout
@@ -147,8 +149,8 @@ def test_responder_that_writes_another_responders_entry_fails(database: Database
 
 
 def test_responder_that_ignores_cancellation_fails(database: Database) -> None:
-    with wrong(database, "tenacious"):
-        run = tried(database, "-o", "json", "--life", "10s")
+    with faulty_responder(database, "tenacious"):
+        run = run_conformance(database, "-o", "json", "--life", "10s")
     assert run.exit_code == 1
     found = faults(run)
     assert (found["turn"], found["canceled"]) == (set(), {Sentence.CANCELED})
@@ -161,7 +163,7 @@ def test_cancellation_scenario_is_skipped_if_the_responder_deletes_the_pod(
     kubectl = f"{binary_path('kubectl-1.34')} --kubeconfig {database.cluster.plane.kubeconfig()}"
     delete = f'{kubectl} -n {database.namespace} delete pod "$POD_NAME"'
     with responding(database, database.script(f"{delete}; sleep {seconds}")):
-        run = tried(database, "-o", "json", "--turn", "5s")
+        run = run_conformance(database, "-o", "json", "--turn", "5s")
     scenarios = {each["name"]: each for each in json.loads(run.stdout)["scenarios"]}
     assert scenarios["canceled"]["skipped"] == NOTHING_TO_STOP
     for name in ("db-0", "db-1"):
@@ -169,7 +171,7 @@ def test_cancellation_scenario_is_skipped_if_the_responder_deletes_the_pod(
 
 
 def test_ctrl_c_leaves_nothing_behind(database: Database) -> None:
-    with trying(database) as process:
+    with start_conformance(database) as process:
         eventually(lambda: database.list("evictions"), "an eviction begins")
         process.send_signal(signal.SIGINT)
         assert ended(process).exit_code == 130
@@ -178,7 +180,7 @@ def test_ctrl_c_leaves_nothing_behind(database: Database) -> None:
 def test_active_controller_exits_2_and_suggests_a_pause(database: Database, tmp_path: Path) -> None:
     with running(database.cluster, tmp_path, "--lease-name", "conformance") as controller:
         controller.wait_for_lead()
-        run = tried(database, "--lease", "kube-system/conformance")
+        run = run_conformance(database, "--lease", "kube-system/conformance")
         controller.terminate()  # release the Lease, or later tests would find a leader
         eventually(controller.has_ended, "the controller ends")
     assert run.exit_code == 2
@@ -186,6 +188,6 @@ def test_active_controller_exits_2_and_suggests_a_pause(database: Database, tmp_
 
 
 def test_selector_without_running_pods_exits_2(database: Database) -> None:
-    run = tried(database, "-l", "app=none")
+    run = run_conformance(database, "-l", "app=none")
     assert run.exit_code == 2
     assert "needs 1 running pod(s) matching 'app=none'" in run.stderr

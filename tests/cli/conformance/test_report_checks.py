@@ -33,12 +33,12 @@ _STORED: Final[dict[str, Any]] = {
         ],
     },
 }
-_LAWFUL: Final = {"heartbeatTime": "2026-07-01T12:01:00Z", "message": "60 percent"}
+_VALID: Final = {"heartbeatTime": "2026-07-01T12:01:00Z", "message": "60 percent"}
 
 
-def judged(change: Callable[[dict[str, Any]], object]) -> set[Sentence]:
+def violated_requirements(change: Callable[[dict[str, Any]], object]) -> set[Sentence]:
     written = copy.deepcopy(_STORED)
-    written["status"]["responders"][0] |= _LAWFUL
+    written["status"]["responders"][0] |= _VALID
     manager = {"manager": NAME, "operation": "Apply", "time": "2026-07-01T12:01:01Z"}
     written["metadata"]["managedFields"].append(manager)
     change(written)
@@ -57,7 +57,7 @@ def _owns_start(written: dict[str, Any]) -> None:
 
 
 def test_valid_report_violates_no_requirement() -> None:
-    assert judged(lambda _: None) == set()
+    assert violated_requirements(lambda _: None) == set()
 
 
 @pytest.mark.parametrize(
@@ -74,4 +74,4 @@ def test_valid_report_violates_no_requirement() -> None:
 def test_invalid_report_names_the_violated_requirement(
     change: Callable[[dict[str, Any]], object], sentence: Sentence
 ) -> None:
-    assert sentence in judged(change)
+    assert sentence in violated_requirements(change)

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from rules.request_metadata import DRAIN_REQUESTER
-from tests.controller.program import Users, present, states
+from tests.controller.program import Users, now_timestamp, states
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.patience import PATIENCE
@@ -37,7 +37,7 @@ class Bed:
         eviction = f"pod-1-{name}"
         self.users.wait_for("evictions", eviction, lambda e: states(e).get(responder) == "Active")
         assert self.users.get("pods", name) is not None, "the pod has not waited"
-        self.users.report(eviction, responder, completionTime=present())
+        self.users.report(eviction, responder, completionTime=now_timestamp())
 
     @property
     def is_cordoned(self) -> bool:

@@ -10,7 +10,7 @@ import pytest
 from rules.api import RESPONDERS_ANNOTATION
 from tests.cli.drain.bed import FAILOVER, PROXY, Bed
 from tests.cli.drain.terminal import Terminal
-from tests.controller.program import Program, cluster, controller, present
+from tests.controller.program import Program, cluster, controller, now_timestamp
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
@@ -89,7 +89,7 @@ def test_a_drain_is_taken_back(bed: Bed) -> None:
         bed.users.wait_for(
             "evictions", "pod-2-db-0", lambda e: "targetResponders" in e.get("status", {})
         )
-        bed.users.report("pod-2-db-0", FAILOVER, completionTime=present())
+        bed.users.report("pod-2-db-0", FAILOVER, completionTime=now_timestamp())
         assert drain.result().returncode == 0
 
 

@@ -11,7 +11,7 @@ import yaml
 
 from rules.policies import POLICY_API_VERSION
 from tests.cli.drain.bed import Bed
-from tests.controller.program import prepared, running
+from tests.controller.program import prepared_cluster, running
 from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
@@ -98,7 +98,7 @@ RIGHTS: Final = [each for each in _ALL if each not in _OPTIONAL]
 def bed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bed]:
     """A node with a pod, and a controller that leads."""
     with (
-        prepared(Mode.CRD_1_34) as cluster,
+        prepared_cluster(Mode.CRD_1_34) as cluster,
         running(cluster, tmp_path_factory.mktemp("rights")) as own,
     ):
         own.wait_for_lead()

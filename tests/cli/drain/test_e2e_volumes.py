@@ -7,7 +7,7 @@ import pytest
 from tests.cli.drain.bed import Bed
 from tests.cli.drain.terminal import Terminal
 from tests.cli.drain.test_e2e_rights import RULES, VOLUME_RIGHTS, _account
-from tests.controller.program import prepared, running
+from tests.controller.program import prepared_cluster, running
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 
@@ -21,7 +21,7 @@ FLAGS = ("--force", "--ignore-daemonsets")
 @pytest.fixture(scope="module", params=[Mode.CRD_1_30], ids=str)
 def cluster(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("volumes")
-    with prepared(request.param) as cluster, running(cluster, folder) as controller:
+    with prepared_cluster(request.param) as cluster, running(cluster, folder) as controller:
         controller.wait_for_lead()
         yield cluster
 

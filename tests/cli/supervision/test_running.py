@@ -39,7 +39,7 @@ signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))
 print("began:", os.getpid(), flush=True)
 """
 _IDLE: Final = f"{_LASTING}signal.pause()"
-_HUNGRY: Final = f"""{_LASTING}
+_USES_MUCH_MEMORY: Final = f"""{_LASTING}
 from time import sleep
 taken = []
 while True:
@@ -112,7 +112,7 @@ def test_sigterm_during_the_restart_backoff_exits_0(begin: Begin) -> None:
     assert supervised.end() == 0
 
 
-class _Tiring(BaseHTTPRequestHandler):
+class _FailsLater(BaseHTTPRequestHandler):
     """A health endpoint that succeeds for longer than the allowed silence, and then fails."""
 
     asked: list[str]
@@ -128,19 +128,19 @@ class _Tiring(BaseHTTPRequestHandler):
 
 
 def test_hanging_program_is_killed(begin: Begin) -> None:
-    _Tiring.asked = []
-    with HTTPServer(("localhost", 0), _Tiring) as server:
+    _FailsLater.asked = []
+    with HTTPServer(("localhost", 0), _FailsLater) as server:
         Thread(target=server.serve_forever, daemon=True).start()
         supervised = begin(_IDLE, port=server.server_port, silence=5)
         supervised.line("began")
         assert supervised.line("ended") == "unresponsive: /livez has failed for 5 s 0"
         server.shutdown()
-    assert set(_Tiring.asked) == {"/livez"}
-    assert len(_Tiring.asked) > _Tiring.good
+    assert set(_FailsLater.asked) == {"/livez"}
+    assert len(_FailsLater.asked) > _FailsLater.good
 
 
 def test_program_is_killed_before_its_container_runs_out_of_memory(begin: Begin) -> None:
-    supervised = begin(_HUNGRY, limit=str(100 * 2**20))
+    supervised = begin(_USES_MUCH_MEMORY, limit=str(100 * 2**20))
     supervised.line("began")
     assert supervised.line("ended").startswith("out of memory: 9")
 

@@ -49,7 +49,7 @@ def site(world: World, tmp_path: Path) -> Iterator[Running]:
         yield running
 
 
-def told(answer: Answer) -> str:
+def hold_message(answer: Answer) -> str:
     """Return the message of a held call, or "" if the call is admitted."""
     response = answer.response
     if response["allowed"]:
@@ -82,11 +82,11 @@ def calls(site: Running, answer: str, reason: str) -> float:
 def begin(world: World, site: Running) -> None:
     """Call for a pod with two responders, and let the first one begin."""
     world.put_pod(FAILOVER, MESH)
-    assert told(call(site))
+    assert hold_message(call(site))
     eventually(world.requests)
     world.grant()
     world.put(EVICTIONS, under_way())
-    eventually(lambda: "failing over" in told(call(site)))
+    eventually(lambda: "failing over" in hold_message(call(site)))
     world.asked.clear()
 
 
@@ -96,16 +96,16 @@ def begin(world: World, site: Running) -> None:
 def test_pod_without_responders_is_admitted_without_a_write(world: World, site: Running) -> None:
     world.put_pod()
     answer = call(site)
-    assert not told(answer)
+    assert not hold_message(answer)
     assert "warnings" not in answer.response
     assert world.writes() == []
     assert calls(site, "admit", "no-responders") == 1
 
 
 def test_deleted_or_replaced_pod_is_admitted(world: World, site: Running) -> None:
-    assert not told(call(site))
+    assert not hold_message(call(site))
     world.put_pod(FAILOVER)
-    assert not told(call(site, {"preconditions": {"uid": OTHER_UID}}))
+    assert not hold_message(call(site, {"preconditions": {"uid": OTHER_UID}}))
     assert world.writes() == []
 
 
@@ -113,11 +113,11 @@ def test_evictors_and_break_glass_users_are_admitted(world: World, tmp_path: Pat
     world.put_pod(FAILOVER)
     policy = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
     with gated(tmp_path, world, policy=policy) as site:
-        assert not told(call(site, userInfo={"username": "usher"}))
+        assert not hold_message(call(site, userInfo={"username": "usher"}))
         assert world.asked == []
         jane = {"username": "jane", "groups": ["on-call"]}
         answer = call(site, userInfo=jane)
-        assert not told(answer)
+        assert not hold_message(answer)
         assert answer.response["auditAnnotations"] == {"gate": "admit", "reason": "break-glass"}
         assert world.writes() == []
 
@@ -127,7 +127,7 @@ def test_pod_with_invalid_responders_is_admitted_with_a_warning(
 ) -> None:
     world.put_pod("no-domain")
     answer = call(site)
-    assert not told(answer)
+    assert not hold_message(answer)
     (warning,) = answer.response["warnings"]
     assert warning.startswith("pod web-0 is evicted without its responders")
     eventually(lambda: world.writes() == ["create events RespondersUnreadable"])
@@ -140,7 +140,7 @@ def test_pod_is_admitted_with_a_warning_if_the_lifecycle_api_is_missing(
     world.put_pod(FAILOVER)
     with gated(tmp_path, world) as site:  # it is ready all the same
         answer = call(site)
-    assert not told(answer)
+    assert not hold_message(answer)
     assert "does not serve lifecycle.k8s.io" in answer.response["warnings"][0]
 
 
@@ -150,7 +150,7 @@ def test_pod_is_admitted_with_a_warning_if_the_lifecycle_api_is_missing(
 def test_first_call_creates_an_eviction_request_and_a_hold(world: World, site: Running) -> None:
     world.put_pod(FAILOVER, MESH)
     world.put(NODES, {"metadata": {"name": "node-0"}, "spec": {"unschedulable": True}})
-    message = told(call(site))
+    message = hold_message(call(site))
     assert FAILOVER in message
     assert MESH in message
     (request,) = world.requests()
@@ -176,13 +176,13 @@ def test_first_call_creates_an_eviction_request_and_a_hold(world: World, site: R
 def test_new_pod_missing_from_the_watch_cache_is_held(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
     world.is_behind = True
-    assert told(call(site))
+    assert hold_message(call(site))
 
 
 def test_terminating_pod_is_reread_from_storage(world: World, site: Running) -> None:
     """Its successor may already exist, but not be in the cache yet."""
     world.put_pod(FAILOVER, metadata={"deletionTimestamp": "2026-07-01T12:00:00Z"})
-    assert not told(call(site))
+    assert not hold_message(call(site))
     assert world.asked == 2 * ["get pods/web-0"]
 
 
@@ -198,7 +198,7 @@ def test_retries_make_no_api_request_and_name_the_active_responder(
 ) -> None:
     begin(world, site)
     answer = call(site)
-    message = told(answer)
+    message = hold_message(answer)
     assert f"responder {FAILOVER} (1 of 2)" in message
     assert "began 2m ago" in message
     assert message.endswith(": failing over to replica 2 of 3")
@@ -215,7 +215,7 @@ def test_retries_update_the_last_call_time(
     begin(world, site)
     world.time.moment = NOW + timedelta(seconds=46)
     for _ in range(3):
-        assert told(call(site))
+        assert hold_message(call(site))
     eventually(world.writes)
     assert world.writes() == [f"merge evictionrequests/gate-{POD_UID}"]
     assert world.asked.count("get pods/web-0") == 1
@@ -232,9 +232,9 @@ def test_held_pod_stays_held_when_api_server_is_unreachable(
     world.is_silent = True
     world.time.moment = NOW + timedelta(seconds=45)
     for _ in range(3):
-        assert told(call(site))
+        assert hold_message(call(site))
     world.time.moment = NOW + timedelta(seconds=75)  # the cached pod may have been replaced
-    assert told(call(site))
+    assert hold_message(call(site))
     assert "connection refused" in denial(call(site, pod="web-1"))
 
 
@@ -246,13 +246,13 @@ def test_held_pod_stays_held_when_api_server_times_out(
     begin(world, site)
     world.is_stuck = True
     world.time.moment = NOW + timedelta(seconds=75)
-    assert "failing over" in told(call(site))
+    assert "failing over" in hold_message(call(site))
 
 
 def test_pod_is_admitted_after_its_last_responder(world: World, site: Running) -> None:
     begin(world, site)
     world.put(EVICTIONS, under_way(EVICTOR))
-    eventually(lambda: not told(call(site)))
+    eventually(lambda: not hold_message(call(site)))
     assert calls(site, "admit", "evicting") >= 1
     eventually(lambda: "create events EvictionAdmitted" in world.asked)
     assert site.metric("usher_webhook_gate_held_pods") == 0
@@ -272,7 +272,7 @@ def end(world: World, reason: str) -> None:
 def test_pod_is_admitted_after_the_deadline(world: World, site: Running) -> None:
     begin(world, site)
     end(world, "DeadlineExceeded")
-    eventually(lambda: not told(call(site)))
+    eventually(lambda: not hold_message(call(site)))
     assert calls(site, "admit", "failed") >= 1
 
 
@@ -284,29 +284,29 @@ def test_call_after_a_withdrawal_requests_the_eviction_again(world: World, site:
     withdrawn["metadata"]["generation"] = 2
     world.put(EVICTION_REQUESTS, withdrawn)
     world.put(EVICTIONS, ended("CanceledDueToNoRequesters"))
-    eventually(lambda: told(call(site)) and QUEUED_ANNOTATION in annotations(world))
+    eventually(lambda: hold_message(call(site)) and QUEUED_ANNOTATION in annotations(world))
     world.grant()
     assert world.requests()[0]["metadata"]["generation"] == 3
     # The old cancellation is still visible for a moment, and must not admit the pod.
     end(world, "CanceledDueToNoRequesters")
     for _ in range(3):
-        assert told(call(site))
+        assert hold_message(call(site))
 
 
 def test_recreated_pod_is_not_held_for_its_predecessors_responders(
     world: World, site: Running
 ) -> None:
     begin(world, site)
-    assert told(call(site, {"preconditions": {"uid": POD_UID}}))
+    assert hold_message(call(site, {"preconditions": {"uid": POD_UID}}))
     assert world.asked == []
     world.put_pod(metadata={"uid": OTHER_UID})
-    assert not told(call(site, {"preconditions": {"uid": OTHER_UID}}))
+    assert not hold_message(call(site, {"preconditions": {"uid": OTHER_UID}}))
 
 
 def test_call_joins_an_eviction_that_is_in_progress(world: World, site: Running) -> None:
     world.put_pod(FAILOVER, MESH)
     world.put(EVICTIONS, under_way())
-    eventually(lambda: "failing over" in told(call(site)))
+    eventually(lambda: "failing over" in hold_message(call(site)))
     assert len(world.requests()) == 1
 
 
@@ -321,7 +321,7 @@ def drain(world: World, site: Running, source: str) -> list[str]:
     pods = [f"api-{number}" for number in range(2 * PREFETCH_THRESHOLD)]
     for pod in pods:
         world.put_pod(metadata={"name": pod, "uid": f"uid-{pod}"})
-    assert not any(told(call(site, pod=each)) for each in pods[:PREFETCH_THRESHOLD])
+    assert not any(hold_message(call(site, pod=each)) for each in pods[:PREFETCH_THRESHOLD])
     looked_up = PREFETCH_THRESHOLD if source == "cluster" else 0
     eventually(lambda: site.metric("usher_webhook_facts_total", source=source) == looked_up + 1)
     world.asked.clear()
@@ -331,16 +331,16 @@ def drain(world: World, site: Running, source: str) -> list[str]:
 def test_pods_of_a_drained_node_are_read_with_one_list(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
     for pod in drain(world, site, "cluster"):
-        assert not told(call(site, pod=pod))
+        assert not hold_message(call(site, pod=pod))
     assert world.asked == []
-    assert told(call(site))
+    assert hold_message(call(site))
 
 
 def test_pods_are_read_one_by_one_without_the_list_permission(world: World, site: Running) -> None:
     world.lists_pods = False
     others = drain(world, site, "failed")
     for pod in others:
-        assert not told(call(site, pod=pod))
+        assert not hold_message(call(site, pod=pod))
     assert world.asked == [f"get pods/{pod}" for pod in others]
 
 
@@ -350,7 +350,7 @@ def test_responders_added_during_a_drain_hold_the_pod(
     monkeypatch.setattr("cluster.facts.EVICTEE_SECONDS", 0.1)
     pod = drain(world, site, "cluster")[0]
     world.put_pod(FAILOVER, metadata={"name": pod, "uid": POD_UID})
-    eventually(lambda: told(call(site, pod=pod)))
+    eventually(lambda: hold_message(call(site, pod=pod)))
 
 
 # --- dry runs, warnings, failures ---------------------------------------------------------------
@@ -358,10 +358,10 @@ def test_responders_added_during_a_drain_hold_the_pod(
 
 def test_dry_runs_write_nothing(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
-    assert f"{FAILOVER}, but a dry run" in told(call(site, dryRun=True))
-    assert told(call(site, {"dryRun": ["All"]}, dryRun=True))
+    assert f"{FAILOVER}, but a dry run" in hold_message(call(site, dryRun=True))
+    assert hold_message(call(site, {"dryRun": ["All"]}, dryRun=True))
     answer = call(site, {"dryRun": ["All"]})
-    assert not told(answer)
+    assert not hold_message(answer)
     warning = f"pod web-0 would be held: it has the responders {FAILOVER}"
     assert answer.response["warnings"] == [warning]
     assert world.writes() == []
@@ -371,14 +371,14 @@ def test_gate_in_warn_mode_admits_with_a_warning(world: World, tmp_path: Path) -
     world.put_pod(FAILOVER)
     with gated(tmp_path, world, GateMode.WARN) as site:
         answer = call(site)
-    assert not told(answer)
+    assert not hold_message(answer)
     assert FAILOVER in answer.response["warnings"][0]
     assert world.writes() == []
 
 
 def test_disabled_gate_admits_without_a_lookup(world: World, tmp_path: Path) -> None:
     with gated(tmp_path, world, GateMode.OFF) as site:
-        assert not told(call(site))
+        assert not hold_message(call(site))
         assert site.metric("usher_webhook_requests_total", webhook="gate") == 1
     assert world.asked == []
 
@@ -433,7 +433,7 @@ def test_slow_write_holds_the_pod_and_creates_one_request(
     world.put_pod(FAILOVER)
     world.is_slow = True
     for _ in range(3):
-        assert FAILOVER in told(call(site))
+        assert FAILOVER in hold_message(call(site))
     world.is_slow = False
     eventually(world.requests)
     assert len([each for each in world.asked if each.startswith("create evictionr")]) == 1
@@ -449,9 +449,9 @@ def test_no_call_waits_for_the_writes_of_others(
     for pod in (*first, last):
         world.put_pod(FAILOVER, metadata={"name": pod, "uid": f"uid-{pod}"})
     for pod in first:
-        assert told(call(site, pod=pod))
+        assert hold_message(call(site, pod=pod))
     monkeypatch.setattr(background, "WRITE_WAIT_SECONDS", 10 * PATIENCE)
-    assert told(call(site, pod=last))
+    assert hold_message(call(site, pod=last))
     world.is_slow = False
     eventually(lambda: len(world.requests()) == MAX_CONCURRENT_WRITES + 1)
 
@@ -462,7 +462,7 @@ def test_write_is_retried_after_a_connection_reset(
     monkeypatch.setattr(background, "WRITE_WAIT_SECONDS", 0.05)
     world.put_pod(FAILOVER)
     world.failure = Unreachable("connection reset by peer")
-    assert told(call(site))
+    assert hold_message(call(site))
     world.failure = None
     eventually(world.requests)
 
@@ -476,7 +476,7 @@ def test_persistent_connection_failure_is_reported_to_the_next_call(
     monkeypatch.setattr(request_writer, "WRITE_RETRY_SECONDS", 0.5)
     world.put_pod(FAILOVER)
     world.failure = Unreachable("connection reset by peer")
-    assert told(call(site))
+    assert hold_message(call(site))
     eventually(lambda: "connection reset" in call(site).response["status"]["message"])
 
 
@@ -492,15 +492,15 @@ def test_malformed_eviction_is_a_400(site: Running) -> None:
 
 def test_pending_pod_is_admitted(world: World, site: Running) -> None:
     world.put_pod(FAILOVER, status={"phase": "Pending"})
-    assert not told(call(site))
+    assert not hold_message(call(site))
     assert world.writes() == []
     world.put_pod(FAILOVER)
-    assert told(call(site)), "the cached phase must not admit a running pod"
+    assert hold_message(call(site)), "the cached phase must not admit a running pod"
 
 
 def test_blocked_call_names_the_cause_and_a_retry_claims_the_offer(world, site) -> None:
     world.put_pod(FAILOVER)
-    assert told(call(site))
+    assert hold_message(call(site))
     world.patch_request({BLOCKER_ANNOTATION: "pod web-1 is first"})
     eventually(lambda: call(site).response["auditAnnotations"]["reason"] == "queued")
     assert denial(call(site)) == "the eviction is queued: pod web-1 is first"
@@ -513,10 +513,12 @@ def test_blocked_call_names_the_cause_and_a_retry_claims_the_offer(world, site) 
 def test_without_slots_the_webhook_activates_the_request(world: World, tmp_path: Path) -> None:
     world.put_pod(FAILOVER)
     with gated(tmp_path, world, gate_slots=False) as site:
-        assert told(call(site))
+        assert hold_message(call(site))
         assert world.requests()[0]["spec"]["intent"] == "Eviction"
         world.patch_request({}, intent="Withdrawn")
-        eventually(lambda: told(call(site)) and world.requests()[0]["spec"]["intent"] == "Eviction")
+        eventually(
+            lambda: hold_message(call(site)) and world.requests()[0]["spec"]["intent"] == "Eviction"
+        )
     assert QUEUED_ANNOTATION not in annotations(world)
 
 
@@ -527,7 +529,7 @@ def test_background_protocol_needs_both_caller_and_pod(world, site, is_deschedul
     marks = {EVICT_ONLY_ANNOTATION: ""} if is_annotated else {}
     world.put_pod(metadata={"annotations": declared | marks})
     by = {"requested-by": "sigs.k8s.io/descheduler"} if is_descheduler else {}
-    assert told(call(site, {"gracePeriodSeconds": 0}, annotations=by))
+    assert hold_message(call(site, {"gracePeriodSeconds": 0}, annotations=by))
     stored = [annotations(world).get(n) for n in (BACKGROUND_ANNOTATION, DELETE_OPTIONS_ANNOTATION)]
     is_background = is_descheduler and is_annotated
     assert stored == (["true", '{"gracePeriodSeconds":0}'] if is_background else [None, None])
@@ -536,9 +538,9 @@ def test_background_protocol_needs_both_caller_and_pod(world, site, is_deschedul
 def replace_pod(world: World, site: Running, *responders: str, **changes: Any) -> None:
     """Replace a pod whose responders have finished, while no controller ends its Eviction."""
     begin(world, site)
-    assert told(call(site, userInfo={"username": "kured"}))
+    assert hold_message(call(site, userInfo={"username": "kured"}))
     world.put(EVICTIONS, under_way(EVICTOR))
-    eventually(lambda: not told(call(site)))
+    eventually(lambda: not hold_message(call(site)))
     world.put_pod(*responders, metadata={"uid": OTHER_UID}, **changes)
 
 
@@ -564,7 +566,7 @@ def test_call_that_means_the_successor_is_held(world: World, site: Running, case
     world.put(NODES, {"metadata": {"name": "node-0"}, "spec": spec})
     world.time.moment += timedelta(minutes=2 if case == "much later" else 0)
     options = {"preconditions": {"uid": OTHER_UID}} if case == "by UID" else None
-    assert told(
+    assert hold_message(
         call(site, options, userInfo={"username": "joe" if case == "other user" else "jane"})
     )
     assert len(world.requests()) == 2
@@ -575,13 +577,13 @@ def test_pause_holds_a_pod_whose_responders_have_finished(world: World, tmp_path
     with gated(tmp_path, world, leases=(Key("elsewhere", "x"), Key(**lease))) as site:
         begin(world, site)
         world.put(EVICTIONS, under_way(EVICTOR))
-        eventually(lambda: not told(call(site)))
+        eventually(lambda: not hold_message(call(site)))
         world.put(LEASES, {"metadata": lease | {"annotations": {"usher.dev/paused": "incident"}}})
         assert denial(call(site)).endswith("`usher resume`: incident")
         world.put_pod(metadata={"name": "plain", "uid": OTHER_UID})
-        assert not told(call(site, pod="plain"))
+        assert not hold_message(call(site, pod="plain"))
         world.put(LEASES, {"metadata": dict(lease)})
-        assert not told(call(site))
+        assert not hold_message(call(site))
 
 
 @pytest.mark.parametrize("paused", ["leftover", "own"])
@@ -590,7 +592,7 @@ def test_pause_is_read_from_the_lease_that_was_renewed_last(world, tmp_path, pau
     with gated(tmp_path, world, leases=tuple(Key(each, "x") for each in renewals)) as site:
         begin(world, site)
         world.put(EVICTIONS, under_way(EVICTOR))
-        eventually(lambda: not told(call(site)))
+        eventually(lambda: not hold_message(call(site)))
         for namespace, time in renewals.items():
             annotations = {"usher.dev/paused": ""} if namespace == paused else {}
             metadata = {"namespace": namespace, "name": "x", "annotations": annotations}

@@ -31,7 +31,7 @@ WAITING = {
 }
 HOLDS_EVICTORS = {PodState.PAUSED, PodState.AWAITS_RETRY}
 STALLED = {PodState.UNKNOWN, PodState.OVERLOADED, PodState.UNRECORDED, *HOLDS_EVICTORS}
-HOPELESS = {EvictionState.INVALID, EvictionState.UNSERVED}
+CANNOT_PROCEED = {EvictionState.INVALID, EvictionState.UNSERVED}
 CELLS = list(product(PodState, EvictionState, CallerKind, GateMode))
 
 
@@ -50,7 +50,7 @@ def test_call_is_held_in_exactly_the_expected_states() -> None:
 def test_call_gets_a_warning_whenever_its_responders_are_skipped() -> None:
     warned = {cell for cell in CELLS if decide(*cell).answer is Answer.WARN}
     listened = [CallerKind.ANYBODY, CallerKind.BREAK_GLASS], [GateMode.HOLD, GateMode.WARN]
-    hopeless = set(product([PodState.GUARDED], HOPELESS, *listened))
+    hopeless = set(product([PodState.GUARDED], CANNOT_PROCEED, *listened))
     unreadable = set(product([PodState.UNREADABLE], EvictionState, *listened))
     assert warned == hopeless | unreadable | waiting(GateMode.WARN) | replaced(GateMode.WARN)
 

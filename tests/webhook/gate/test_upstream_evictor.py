@@ -8,7 +8,7 @@ from rules.api import EVICTOR
 from rules.callers import EVICTORS
 from rules.progress import AWAITING_RETRY_MESSAGE
 from rules.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
-from tests.webhook.gate.test_calls import begin, denial, told
+from tests.webhook.gate.test_calls import begin, denial, hold_message
 from tests.webhook.gate.world import FAILOVER, World, call, gated, under_way
 from tests.webhook.running import eventually
 
@@ -38,21 +38,21 @@ def at_the_evictor(*requesters):
 def test_pause_holds_the_upstream_evictor_for_any_pod(world, site, user, responders):
     evictor = {"username": user}
     world.put_pod(*responders)
-    assert not told(call(site, userInfo=evictor))
+    assert not hold_message(call(site, userInfo=evictor))
 
     world.put(LEASES, {"metadata": LEASE | {"annotations": {"usher.dev/paused": "incident"}}})
     assert denial(call(site, userInfo=evictor)).endswith("`usher resume`: incident")
-    assert not told(call(site, userInfo=evictor, pod="gone"))
+    assert not hold_message(call(site, userInfo=evictor, pod="gone"))
 
     world.put(LEASES, {"metadata": dict(LEASE)})
-    assert not told(call(site, userInfo=evictor))
+    assert not hold_message(call(site, userInfo=evictor))
     assert world.writes() == []
 
 
 def test_pod_that_only_the_gate_requested_is_left_to_the_callers_retry(world, site):
     begin(world, site)
     world.put(EVICTIONS, at_the_evictor(GATE_REQUESTER))
-    eventually(lambda: not told(call(site)))
+    eventually(lambda: not hold_message(call(site)))
     assert denial(call(site, userInfo=UPSTREAM)) == AWAITING_RETRY_MESSAGE
 
     world.put(EVICTIONS, at_the_evictor(GATE_REQUESTER, "acme.io/drain"))
@@ -62,7 +62,7 @@ def test_pod_that_only_the_gate_requested_is_left_to_the_callers_retry(world, si
 def test_upstream_evictor_evicts_for_the_descheduler_which_does_not_retry(world, site):
     begin(world, site)
     world.put(EVICTIONS, at_the_evictor(GATE_REQUESTER))
-    eventually(lambda: not told(call(site)))
+    eventually(lambda: not hold_message(call(site)))
     assert not call(site, userInfo=UPSTREAM).response["allowed"]
 
     world.patch_request({BACKGROUND_ANNOTATION: "true"})

@@ -25,7 +25,7 @@ from rules.evaluate import Policy
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.request_metadata import GATE_LABEL, GATE_REQUESTER, QUEUED_ANNOTATION
 from rules.times import format_time
-from tests.webhook.gate.test_calls import OTHER_UID, annotations, begin, denial, told
+from tests.webhook.gate.test_calls import OTHER_UID, annotations, begin, denial, hold_message
 from tests.webhook.gate.world import FAILOVER, World, call, ended, gated, merged, under_way
 from tests.webhook.reviews import NOW, POD_UID
 from tests.webhook.running import eventually
@@ -224,7 +224,7 @@ def test_responders_start_after_the_wait_and_lose_their_slot_to_a_new_one(world,
 def test_conditions_do_not_prolong_an_outage(world, site):
     begin(world, site)
     put_runner(world, FAILOVER)
-    assert "failing over" in told(call(site))
+    assert "failing over" in hold_message(call(site))
     world.put(EVICTIONS, under_way(EVICTOR))
     eventually(lambda: is_admitted(site))
     eventually(lambda: "create events EvictionWaitSkipped" in world.asked)
@@ -398,7 +398,7 @@ def test_failed_eviction_of_a_harmless_responder_does_not_end_the_wait(world, si
 @pytest.mark.parametrize(("state", "intent"), [("Active", "Eviction"), ("Inactive", "Withdrawn")])
 def test_pod_that_is_busy_again_keeps_a_surge_that_has_started(world, site, state, intent):
     put_runner(world, SURGE_RESPONDER, busy=False)
-    assert told(call(site))
+    assert hold_message(call(site))
     eventually(world.requests)
     world.grant()
     eviction = under_way()
@@ -445,7 +445,7 @@ def test_missing_permission_warns_and_leaves_a_listed_wait_to_the_controller(wor
     with gated(tmp_path, world) as site:
         assert "gate ignores policies" in call(site).response["warnings"][0]
         put_runner(world, WAIT_RESPONDER, name="web-1", uid=OTHER_UID)
-        assert WAIT_RESPONDER in told(call(site, pod="web-1"))
+        assert WAIT_RESPONDER in hold_message(call(site, pod="web-1"))
 
 
 @pytest.mark.parametrize("responders", [(), (FAILOVER,)])
@@ -539,7 +539,7 @@ def test_caller_that_was_held_for_the_successor_never_gets_404(world, site):
     eventually(lambda: is_admitted(site))
     world.put(NODES, {"metadata": {"name": "node-1"}, "spec": {"unschedulable": True}})
     world.put_pod(FAILOVER, metadata={"uid": OTHER_UID}, spec={"nodeName": "node-1"})
-    assert told(call(site))
+    assert hold_message(call(site))
     eventually(lambda: len(world.requests()) == 2)
     world.put(NODES, {"metadata": {"name": "node-1"}, "spec": {}})
-    assert told(call(site))
+    assert hold_message(call(site))
