@@ -107,7 +107,7 @@ def roll_out_the_guards(cluster, terminal):
     assert Release(cluster).webhooks()["validate.usher.dev"]["failurePolicy"] == "Fail"
 
 
-def test_guide_from_top_to_bottom(cluster, tmp_path):
+def test_webhook_guide_works_from_install_to_cleanup(cluster, tmp_path):
     terminal = Terminal(cluster, tmp_path)
     install(cluster, terminal)
     see_a_denial(terminal)

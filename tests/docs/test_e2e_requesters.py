@@ -29,14 +29,14 @@ def typed(users: Users, folder: Path, script: str) -> subprocess.CompletedProces
     return run
 
 
-def test_asking_and_waiting(users: Users, tmp_path: Path) -> None:
+def test_documented_request_evicts_the_pod(users: Users, tmp_path: Path) -> None:
     users.create_pod("db-0")
     run = typed(users, tmp_path, ASK)
     assert "drain-db-0 condition met" in run.stdout
     assert users.get("pods", "db-0") is None
 
 
-def test_taking_it_back(users: Users, tmp_path: Path) -> None:
+def test_documented_withdrawal_cancels_the_eviction(users: Users, tmp_path: Path) -> None:
     users.create_pod("db-0", FAILOVER)
     begin, _, _ = ASK.partition("kubectl wait")
     typed(users, tmp_path / "ask", begin)

@@ -39,7 +39,9 @@ def _answer(release: Release) -> str:
     return "a refusal" if run.status else "a warning"
 
 
-def test_from_audit_to_deny(cluster: Cluster, release: Release, tmp_path: Path) -> None:
+def test_documented_steps_go_from_audit_to_deny(
+    cluster: Cluster, release: Release, tmp_path: Path
+) -> None:
     (tmp_path / "values.yaml").write_text(yaml.safe_dump(_OURS))
     for block in blocks(PAGE, "yaml"):
         (tmp_path / block.partition("\n")[0].removeprefix("# ")).write_text(block)

@@ -114,7 +114,7 @@ def _is_on_the_page(*texts: str) -> None:
         assert text in PAGE
 
 
-def test_nobody_listens(plane: ControlPlane) -> None:
+def test_connection_refused_error_matches_the_page(plane: ControlPlane) -> None:
     expected = "connect: connection refused"
     printed = _printed(plane, expected, url=f"https://{HOST}:{_closed_port()}/validate")
     start = f'failed calling webhook "{WEBHOOK}":'
@@ -122,20 +122,20 @@ def test_nobody_listens(plane: ControlPlane) -> None:
     _is_on_the_page(start, expected)
 
 
-def test_there_is_no_service(plane: ControlPlane) -> None:
+def test_missing_service_error_matches_the_page(plane: ControlPlane) -> None:
     expected = 'service "usher" not found'
     _printed(plane, expected, service={"namespace": "usher-system", "name": "usher"})
     _is_on_the_page(expected)
 
 
-def test_nobody_answers(plane: ControlPlane) -> None:
+def test_timeout_error_matches_the_page(plane: ControlPlane) -> None:
     expected = "context deadline exceeded"
     with _listening() as port:
         _printed(plane, expected, url=f"https://{HOST}:{port}/validate")
     _is_on_the_page(expected)
 
 
-def test_another_ca(plane: ControlPlane, usher: Usher) -> None:
+def test_unknown_ca_error_matches_the_page(plane: ControlPlane, usher: Usher) -> None:
     expected = "x509: certificate signed by unknown authority"
     other = issue_authority(now()).pem_key_pair.certificate
     url = f"https://{HOST}:{usher.port}/validate"
@@ -143,7 +143,7 @@ def test_another_ca(plane: ControlPlane, usher: Usher) -> None:
     _is_on_the_page(expected)
 
 
-def test_another_name(plane: ControlPlane, usher: Usher) -> None:
+def test_wrong_host_name_error_matches_the_page(plane: ControlPlane, usher: Usher) -> None:
     expected = "x509: certificate is valid for "
     url = f"https://{OTHER_ADDRESS}:{usher.port}/validate"
     bundle = _trusting(usher.authority.pem_key_pair.certificate)
@@ -152,7 +152,7 @@ def test_another_name(plane: ControlPlane, usher: Usher) -> None:
     _is_on_the_page(expected)
 
 
-def test_guards_get_no_answer(plane: ControlPlane, usher: Usher) -> None:
+def test_failed_lookup_error_matches_the_page(plane: ControlPlane, usher: Usher) -> None:
     expected = "a required API server lookup failed; see the webhook's log"
     url = f"https://{HOST}:{usher.port}/validate"
     bundle = _trusting(usher.authority.pem_key_pair.certificate)

@@ -18,7 +18,7 @@ def test_the_page_is_up_to_date() -> None:
     assert written == page(), "run 'make docs'"
 
 
-def test_every_metric_says_what_it_is() -> None:
+def test_every_metric_has_a_unique_name_and_help_text() -> None:
     programs = (webhook(), controller(), certificates())
     for program in programs:
         assert len({family.name for family in program}) == len(program)

@@ -39,7 +39,7 @@ def _value(path: str) -> bool:
 
 
 @pytest.mark.parametrize("path", PAGES, ids=lambda path: path.name)
-def test_values_of_the_chart_exist(path: Path) -> None:
+def test_documented_chart_values_exist(path: Path) -> None:
     text = _text(path)
     named = set(re.findall(r"--set ([\w.]+)=", text))
     spans = re.findall(r"`([A-Za-z]+\.[A-Za-z.]+)(?:=[^`]*)?`", text)
@@ -48,13 +48,13 @@ def test_values_of_the_chart_exist(path: Path) -> None:
 
 
 @pytest.mark.parametrize("path", PAGES, ids=lambda path: path.name)
-def test_targets_of_make_exist(path: Path) -> None:
+def test_documented_make_targets_exist(path: Path) -> None:
     targets = set(re.findall(r"^([a-z][a-z0-9-]*):", MAKEFILE, re.MULTILINE))
     lines = "\n".join(re.findall(r"`make [^`]+`|^(?:\$ )?make .*", _text(path), re.MULTILINE))
     assert set(re.findall(r"\bmake ([a-z][a-z0-9-]*)", lines)) <= targets
 
 
-def test_flags_of_usher_exist() -> None:
+def test_documented_usher_flags_exist() -> None:
     text = "\n".join(map(_text, PAGES))
     commands = re.findall(
         r"(?:-- |`)usher ((?:certs )?[a-z]+)((?: --?[a-z-]+(?: [^-`\s]\S*)?)+)", text
@@ -88,13 +88,13 @@ def _registered() -> set[tuple[str, str]]:
     return {(e["kind"].lower(), e["metadata"]["name"]) for e in found if e["kind"] in kinds}
 
 
-def test_the_command_that_inspects_names_all_configurations_of_the_chart() -> None:
+def test_documented_certs_inspect_command_names_every_webhook_configuration() -> None:
     (command,) = re.findall(r"^usher certs inspect [^`]*", page("incidents.md"), re.MULTILINE)
     named = set(re.findall(r"--(validating|mutating) (\S+)", command))
     assert {(f"{kind}webhookconfiguration", name) for kind, name in named} == _registered()
 
 
-def test_the_page_of_the_webhook_names_what_is_registered_for_it() -> None:
+def test_webhook_page_lists_every_validating_configuration() -> None:
     rows = re.findall(
         r"^\| `([a-z-]+)` \| (?:CREATE|UPDATE|DELETE) ", page("webhook.md"), re.MULTILINE
     )
@@ -125,14 +125,14 @@ def test_guards_that_pages_name_exist() -> None:
     assert named & set(GUARDS)
 
 
-def test_what_is_only_asked_for_is_warned_about() -> None:
+def test_api_recommendations_are_enforced_as_warnings() -> None:
     _, section = page("deviations.md").split("## Recommendations of the API\n")
     named = re.findall(r"\| `([a-z-]+)`", section.partition("\n## ")[0])
     assert len(named) == 4
     assert {RULES[name].enforcement for name in named} == {Enforcement.WARN}
 
 
-def test_refusals_are_in_the_words_of_the_program() -> None:
+def test_quoted_error_messages_exist_in_the_source() -> None:
     sources = "\n".join(_sources())
     for text in _quoted():
         for fragment in filter(None, (part.strip(" '\"`:;") for part in text.split("…"))):

@@ -15,12 +15,12 @@ DOCS: Final = ROOT / "docs"
 
 
 @pytest.mark.parametrize("name", pictures())
-def test_it_is_up_to_date(name: str) -> None:
+def test_generated_picture_is_up_to_date(name: str) -> None:
     assert (DOCS / name).read_text(encoding="utf-8") == pictures()[name], "run 'make docs'"
 
 
 @pytest.mark.parametrize("path", sorted(DOCS.glob("*.svg")), ids=lambda path: path.name)
-def test_it_stands_on_a_page_and_fetches_nothing(path: Path) -> None:
+def test_picture_is_used_on_a_page_and_loads_no_external_resource(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     assert "url(http" not in text
     assert "@import" not in text

@@ -32,7 +32,7 @@ def _openshift() -> Any:
     ],
     ids=["argo", "flux", "openshift"],
 )
-def test_the_chart_takes_the_values(values: Any) -> None:
+def test_chart_renders_with_the_documented_values(values: Any) -> None:
     rendered = render(values)
     for each in rendered.all("Deployment"):
         context = each["spec"]["template"]["spec"]["securityContext"]
@@ -45,7 +45,7 @@ def test_the_same_values_give_the_same_manifests() -> None:
     assert render(values).text == render(values).text
 
 
-def test_the_backup_calls_a_command_that_exists_with_the_rights_that_it_needs() -> None:
+def test_backup_cron_job_has_a_valid_command_and_its_permissions() -> None:
     pod = OBJECTS["CronJob"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     name, *arguments = container["args"]

@@ -46,5 +46,5 @@ def test_every_refusal_is_explained() -> None:
     assert all(any(message.startswith(begin) for message in said) for begin in told)
 
 
-def test_roles_of_labels() -> None:
+def test_page_lists_every_participant_role() -> None:
     assert re.findall(r"^\| `([a-z-]+)` \|", PAGE, re.MULTILINE) == list(ParticipantRole)

@@ -65,7 +65,7 @@ def pages(site: Path) -> dict[Path, _Page]:
     return {path: _Page(path.read_text(encoding="utf-8")) for path in site.rglob("*.html")}
 
 
-def test_every_page_of_docs_is_in_it(site: Path) -> None:
+def test_site_contains_every_docs_page(site: Path) -> None:
     written = {path.relative_to(ROOT / "docs") for path in (ROOT / "docs").rglob("*.md")}
     assert len(written) > 20
     assert all((site / path.with_suffix(".html")).exists() for path in written)
@@ -79,7 +79,7 @@ def test_nothing_is_fetched_from_other_hosts(site: Path, pages: dict[Path, _Page
         assert not re.search(r"(?:url\(|@import)\s*[\"']?(?:https?:)?//", text), style
 
 
-def test_everything_that_is_fetched_is_there(site: Path, pages: dict[Path, _Page]) -> None:
+def test_every_referenced_asset_exists(site: Path, pages: dict[Path, _Page]) -> None:
     for path, page in pages.items():
         for address in page.fetched:
             target = unquote(urlsplit(address).path)
@@ -115,7 +115,7 @@ def test_every_command_and_every_field_is_explained(site: Path) -> None:
     assert not re.search(r"<td>[^<]*</td>\n<td></td>\n</tr>", api), "a field without words"
 
 
-def test_blocks_and_lists_are_what_repositories_show(site: Path) -> None:
+def test_code_blocks_and_nested_lists_render_as_in_markdown(site: Path) -> None:
     for path in (ROOT / "docs").rglob("*.md"):
         source = path.read_text(encoding="utf-8")
         made = (site / path.relative_to(ROOT / "docs").with_suffix(".html")).read_text("utf-8")

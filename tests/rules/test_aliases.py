@@ -40,7 +40,7 @@ def test_moved_name_is_imported_on_first_use():
     assert cart.__loader__.get_source("shop.cart").startswith("class Cart")
 
 
-def test_moved_package_takes_its_modules_along():
+def test_submodules_of_a_moved_package_resolve_under_the_old_name():
     assert import_module("shop.old.prices").TAX == 19
 
 

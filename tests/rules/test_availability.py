@@ -70,11 +70,13 @@ def answered(answer, seen=None):
         ("StatefulSet/db", 1, False, True, Protection.NONE),
     ],
 )
-def test_protection(workload, size, has_pdb, has_surge, wanted):
+def test_protection_depends_on_workload_size_pdb_and_surge(
+    workload, size, has_pdb, has_surge, wanted
+):
     assert choose_protection(workload, size, has_pdb=has_pdb, has_surge=has_surge) is wanted
 
 
-def test_a_quarter_rounded_up_may_be_unavailable():
+def test_max_unavailable_is_a_quarter_rounded_up():
     assert [max_unavailable(size) for size in (2, 4, 5, 8, 9, 100)] == [1, 1, 2, 2, 3, 25]
 
 
@@ -83,7 +85,7 @@ def test_pod_is_ready_only_by_its_ready_condition():
     assert not is_ready([PodCondition("PodScheduled", "True"), PodCondition("Ready", "False")])
 
 
-def test_jobs_daemon_sets_and_bare_pods_are_no_services():
+def test_jobs_daemon_sets_and_bare_pods_are_not_services():
     assert not any(map(is_service, ("", "Job/export", "DaemonSet/logs")))
     assert all(map(is_service, (WEB, "StatefulSet/db", "Cluster/postgres")))
 

@@ -56,11 +56,11 @@ def reason(pod: PodForPdbCheck, *budgets: DisruptionBudget) -> str | None:
         POD._replace(labels={"app": "web"}),
     ],
 )
-def test_pods_that_no_budget_guards(pod: PodForPdbCheck) -> None:
+def test_pdbs_do_not_apply_to_pending_finished_or_unselected_pods(pod: PodForPdbCheck) -> None:
     assert pdbs_for_pod(pod, [budget()]) == ()
 
 
-def test_a_budget_without_a_selector_guards_nobody_and_an_empty_one_everybody() -> None:
+def test_pdb_without_a_selector_matches_no_pod_and_an_empty_selector_all() -> None:
     metadata = {"name": "all", "namespace": "db"}
     nobody = decode_model(DisruptionBudget, {"metadata": metadata})
     everybody = decode_model(DisruptionBudget, {"metadata": metadata, "spec": {"selector": {}}})
@@ -113,7 +113,9 @@ def test_a_budget_without_a_selector_guards_nobody_and_an_empty_one_everybody() 
         ),
     ],
 )
-def test_what_a_budget_says_to_a_healthy_pod(status: dict[str, Any], expected: str | None) -> None:
+def test_pdb_denial_of_a_healthy_pod_gives_the_reason(
+    status: dict[str, Any], expected: str | None
+) -> None:
     assert MOST_DISRUPTED == 2000
     assert reason(POD, budget(**status)) == expected
 
@@ -129,7 +131,7 @@ def test_what_a_budget_says_to_a_healthy_pod(status: dict[str, Any], expected: s
         ("", {"currentHealthy": 1, "disruptionsAllowed": 1}, None),
     ],
 )
-def test_what_a_budget_says_to_a_pod_that_is_not_ready(
+def test_eviction_of_an_unready_pod_follows_the_unhealthy_pod_policy(
     policy: str, status: dict[str, Any], expected: str | None
 ) -> None:
     assert reason(POD._replace(is_ready=False), budget(policy=policy, **status)) == expected
@@ -142,7 +144,7 @@ def test_api_server_counts_are_replaced_only_if_they_mislead() -> None:
     assert "other evictions" in clarify_counts(cause(1, 2))
 
 
-def test_two_budgets_refuse_whatever_they_allow() -> None:
+def test_pod_with_two_pdbs_is_always_refused() -> None:
     generous = (budget("b", disruptionsAllowed=5), budget("a", "AlwaysAllow"))
     refusal = find_pdb_denial(POD, pdbs_for_pod(POD, generous))
     assert refusal is not None
@@ -150,14 +152,14 @@ def test_two_budgets_refuse_whatever_they_allow() -> None:
     assert refusal.reason == "a pod with more than one PDB cannot be evicted"
 
 
-def test_a_budget_that_wants_all_pods_never_allows_one() -> None:
+def test_pdb_that_requires_all_pods_never_allows_a_disruption() -> None:
     assert budget(desiredHealthy=3).never_allows_disruption
     assert not budget().never_allows_disruption
     assert not budget(desiredHealthy=0, expectedPods=0).never_allows_disruption
 
 
 @given(st.booleans(), st.integers(-2, 3), st.integers(0, 3), st.integers(0, 3))
-def test_a_healthy_budget_keeps_no_pod_that_is_not_ready(
+def test_satisfied_pdb_allows_evicting_an_unready_pod(
     is_ready: bool,  # noqa: FBT001 - hypothesis passes them in order
     allowed: int,
     current: int,

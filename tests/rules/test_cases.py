@@ -36,7 +36,7 @@ def facts_for(case: Case, inquiry: Validation) -> Facts:
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
-def test_case(case: Case) -> None:
+def test_each_case_gives_its_expected_violations(case: Case) -> None:
     inquiry = Validation(as_request(case))
     verdict = inquiry.verdict(facts_for(case, inquiry))
     found = {

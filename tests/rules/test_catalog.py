@@ -43,7 +43,7 @@ def test_nothing_is_listed_twice() -> None:
     assert len(catalog.RULES) == len(modules()) + len(CONSTRAINTS)
 
 
-def test_every_constraint_is_a_rule() -> None:
+def test_every_schema_constraint_has_a_rule() -> None:
     def leaves(base: type[Constraint]) -> set[type[Constraint]]:
         below = base.__subclasses__()
         return {base} if not below else {leaf for sub in below for leaf in leaves(sub)}

@@ -17,7 +17,9 @@ def judged(reason: str, message: str) -> list[str]:
     ("field", "limit", "reason", "message"),
     [("reason", MAX_REASON, "r", ""), ("message", MAX_MESSAGE_BYTES, "", "m")],
 )
-def test_limits(field: str, limit: int, reason: str, message: str) -> None:
+def test_condition_reason_and_message_have_length_limits(
+    field: str, limit: int, reason: str, message: str
+) -> None:
     assert judged(reason * limit or "Reason", message * limit) == []
     more = limit + 1
     assert judged(reason * more or "Reason", message * more) == [f"status.conditions[0].{field}"]

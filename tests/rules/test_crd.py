@@ -83,7 +83,7 @@ LIMITS = [
 ]
 
 
-def test_there_are_definitions_of_two_groups() -> None:
+def test_crds_have_the_expected_groups_scopes_and_subresources() -> None:
     wanted = {
         "evictions.lifecycle.k8s.io": (API_VERSION, "Namespaced"),
         "evictionrequests.lifecycle.k8s.io": (API_VERSION, "Namespaced"),
@@ -103,11 +103,11 @@ def test_there_are_definitions_of_two_groups() -> None:
         assert version.get("subresources") == (None if is_hold else {"status": {}})
 
 
-def test_policies_can_be_had_alone() -> None:
+def test_policy_definitions_are_ushers_own_crds() -> None:
     assert policy_definitions() == definitions()[2:]
 
 
-def test_api_servers_accept_the_group() -> None:
+def test_crds_in_a_k8s_io_group_have_the_api_approved_annotation() -> None:
     for definition in definitions():
         annotations = definition["metadata"].get("annotations", {})
         approval = annotations.get("api-approved.kubernetes.io", "")
@@ -115,7 +115,7 @@ def test_api_servers_accept_the_group() -> None:
         assert approval.startswith("unapproved, ") is is_protected
 
 
-def test_output_is_the_same_every_time_and_nobody_shares_it() -> None:
+def test_definitions_are_deterministic_and_returned_as_copies() -> None:
     first = definitions()
     text = json.dumps(first)
     for definition in first:
@@ -124,7 +124,9 @@ def test_output_is_the_same_every_time_and_nobody_shares_it() -> None:
 
 
 @pytest.mark.parametrize(("kind", "path", "limit"), LIMITS)
-def test_every_limit_of_the_model_appears(kind: str, path: str, limit: Constraint) -> None:
+def test_every_limit_of_the_model_appears_in_the_crd_schema(
+    kind: str, path: str, limit: Constraint
+) -> None:
     nodes = dict(walk(schema_of(kind)))
     parent = nodes[path.rpartition(".")[0]]
     own, above = rules_named(nodes[path], limit.rule), rules_named(parent, limit.rule)
@@ -167,7 +169,7 @@ def test_schemas_are_structural_and_described(path: str, schema: Schema) -> None
 
 
 @pytest.mark.parametrize(("path", "schema"), NODES)
-def test_list_items_have_their_key(path: str, schema: Schema) -> None:
+def test_map_lists_require_their_keys(path: str, schema: Schema) -> None:
     if schema.get("type") == "array" and schema["x-kubernetes-list-type"] != "atomic":
         assert schema["x-kubernetes-list-type"] == "map"
         assert set(schema["x-kubernetes-list-map-keys"]) <= set(schema["items"]["required"])
@@ -184,7 +186,7 @@ def test_cel_rules_name_a_rule_and_an_existing_field(schema: Schema, rule: Schem
 
 
 @pytest.mark.parametrize(("schema", "rule"), CEL_RULES)
-def test_cel_rules_read_no_optional_field_unasked(schema: Schema, rule: Schema) -> None:
+def test_cel_rules_guard_optional_fields_with_has(schema: Schema, rule: Schema) -> None:
     # A stored object may lack any field; reading it would refuse every later write.
     text = re.sub(r"'[^']*'", "''", rule["rule"])
     for owner, field in re.findall(r"\b(\w+|value\(\))\.(\w+)\b(?!\()", text):
@@ -215,7 +217,7 @@ FORMATTED = [
         ("Eviction", "status.responders[].name", PrefixedKey),
     ],
 )
-def test_patterns_are_the_formats_of_the_rules(
+def test_schema_patterns_accept_the_same_strings_as_the_rules(
     kind: str, path: str, format_: type[Format], text: str
 ) -> None:
     node = dict(walk(schema_of(kind)))[path]
@@ -234,7 +236,7 @@ def test_patterns_are_the_formats_of_the_rules(
         "12026-07-01T12:00:00Z", "2026-07-01T12:00:00Z\n", "0000-01-01T00:00:00Z", "",
     ],
 )  # fmt: skip
-def test_times_are_what_the_rules_can_read(text: str) -> None:
+def test_timestamp_pattern_accepts_the_same_strings_as_the_parser(text: str) -> None:
     node = dict(walk(schema_of("Eviction")))["status.responders[].startTime"]
     assert node["format"] == "date-time"
     fits = re.search(node["pattern"].replace("$", r"\Z"), text) is not None
@@ -260,7 +262,7 @@ def test_admitted_vectors_fit_the_schema() -> None:
     assert refused == {}
 
 
-def test_columns() -> None:
+def test_crds_have_the_expected_printer_columns() -> None:
     columns = {
         kind: [c["name"] for c in definition["spec"]["versions"][0]["additionalPrinterColumns"]]
         for kind, definition in DEFINITIONS.items()
@@ -278,7 +280,7 @@ def test_columns() -> None:
     }  # fmt: skip
 
 
-def test_limits_and_types_that_nobody_thought_of_are_errors() -> None:
+def test_unknown_limit_or_type_raises_type_error() -> None:
     nothing: Any = object()
     for describe in (schema._openapi_keywords, lambda strange: schema._type_schema(strange, ())):
         with pytest.raises(TypeError, match="no schema for"):

@@ -33,7 +33,7 @@ from rules.times import parse_time
     ],
     ids=lambda text: repr(text[:20]),
 )  # fmt: skip
-def test_refused(text: bytes) -> None:
+def test_invalid_json_raises_decode_error(text: bytes) -> None:
     with pytest.raises(DecodeError) as error:
         load(text)
     assert str(error.value).startswith("must")
@@ -70,14 +70,16 @@ def test_nulls_are_absent_fields_at_any_depth() -> None:
         (Pod, {"metadata": {"generation": -(2**63) - 1}}, "metadata.generation", "must fit"),
     ],
 )  # fmt: skip
-def test_wrong_types(model: Any, document: Any, path: str, detail: str) -> None:
+def test_wrong_type_is_reported_with_its_field_path(
+    model: Any, document: Any, path: str, detail: str
+) -> None:
     with pytest.raises(DecodeError) as error:
         decode_model(model, document)
     assert error.value.path == path
     assert error.value.detail.startswith(detail)
 
 
-def test_a_template_is_found_in_its_workload() -> None:
+def test_pod_template_is_decoded_from_its_workload() -> None:
     spec = {"evictionResponders": [{"name": "a.io/x", "priority": 1}]}
     job = {"spec": {"jobTemplate": {"spec": {"template": {"spec": spec}}}}}
     shape = KIND_SCHEMAS["batch", "v1", "CronJob"]
@@ -102,7 +104,7 @@ def test_the_annotation_is_a_list_of_responders() -> None:
             decode_responders(text)
 
 
-def test_a_time_may_be_given_as_one() -> None:
+def test_datetime_value_is_accepted_as_a_timestamp() -> None:
     instant = parse_time("2026-07-01T12:00:00Z")
     meta = {"creationTimestamp": instant}
     assert decode_model(Pod, {"metadata": meta}).metadata.creation_timestamp == instant
@@ -135,20 +137,20 @@ def test_unknown_fields_are_named() -> None:
     ],
     ids=lambda part: repr(part[:30]),
 )
-def test_bytes_that_are_refused(text: bytes, detail: str) -> None:
+def test_invalid_bytes_raise_decode_error_with_the_cause(text: bytes, detail: str) -> None:
     with pytest.raises(DecodeError) as error:
         read(Eviction, text)
     assert detail in str(error.value)
 
 
-def test_bytes_mean_what_the_document_means() -> None:
+def test_decoding_bytes_equals_decoding_the_parsed_document() -> None:
     text = b'{"metadata": {"name": "a", "labels": null}, "spec": {"target": null}}'
     for shape in KIND_SCHEMAS.values():
         assert read_object(shape, text) == decode_object(shape, load(text))
     assert decode(Eviction, text) == decode(Eviction, load(text))
 
 
-def test_texts_that_nest_endlessly_are_refused() -> None:
+def test_excessively_nested_json_is_refused() -> None:
     with pytest.raises(DecodeError, match="must not nest so deeply"):
         read(_Anything, b'{"anything": ' + b"[" * 100_000)
 
@@ -158,11 +160,11 @@ class _Anything(ApiType):
     share: Annotated[float, Meta(ge=0.5)] = 1.0
 
 
-def test_a_number_out_of_bounds_is_told_the_bound() -> None:
+def test_out_of_range_number_is_reported_with_its_bound() -> None:
     with pytest.raises(DecodeError, match=r"share: must be at least 0\.5"):
         decode_model(_Anything, {"share": 0.25})
 
 
-def test_fields_that_no_rule_reads_are_known() -> None:
+def test_unused_kubernetes_fields_are_not_reported_as_unknown() -> None:
     document = {"metadata": {"managedFields": [], "selfLink": "", "manager": ""}}
     assert list(unknown_fields(Eviction, document)) == ["metadata.manager"]

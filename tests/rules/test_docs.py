@@ -32,11 +32,11 @@ def test_recipes_are_valid_and_cause_no_warning() -> None:
         assert evaluate(request(policy["kind"], read(policy))).violations == ()
 
 
-def test_there_is_a_policy_of_each_kind() -> None:
+def test_page_has_an_example_of_each_policy_kind() -> None:
     kinds = [policy["kind"] for policy in POLICIES]
     assert kinds == [ResponderPolicy.__name__, ClusterResponderPolicy.__name__]
 
 
 @pytest.mark.parametrize("policy", POLICIES, ids=lambda policy: policy["kind"])
-def test_the_policies_are_lawful(policy: dict[str, Any]) -> None:
+def test_documented_policies_are_valid(policy: dict[str, Any]) -> None:
     assert evaluate(request(policy["kind"], read(policy))).violations == ()

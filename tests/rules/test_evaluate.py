@@ -34,18 +34,18 @@ def test_a_guard_that_is_off_is_silent() -> None:
     assert enforcements(HEARTBEAT, Policy(off, audit_only=True)) == []
 
 
-def test_a_guard_that_is_off_asks_nothing() -> None:
+def test_disabled_guard_needs_no_lookup() -> None:
     request = as_request(BY_ID["target-exists: no such pod"])
     assert Validation(request, Policy()).needed_lookups()
     assert not Validation(request, Policy(dict.fromkeys(GUARDS, Enforcement.OFF))).needed_lookups()
 
 
-def test_the_api_s_own_rules_are_not_configurable() -> None:
+def test_built_in_rules_cannot_be_turned_off() -> None:
     policy = Policy({"immutable-fields": Enforcement.OFF})
     assert enforcements(TARGET, policy) == [("immutable-fields", "deny")]
 
 
-def test_audit_only_admits_everything_and_forgets_nothing() -> None:
+def test_audit_only_admits_everything_and_reports_the_same_violations() -> None:
     for case in BY_ID.values():
         strict = evaluate(as_request(case))
         lenient = evaluate(as_request(case), Policy(audit_only=True))
@@ -54,7 +54,7 @@ def test_audit_only_admits_everything_and_forgets_nothing() -> None:
         assert all(v.enforcement == Enforcement.AUDIT for v in lenient.violations)
 
 
-def test_denials_say_which_kind_they_are() -> None:
+def test_built_in_rule_violation_has_the_reason_invalid() -> None:
     (violation,) = evaluate(as_request(TARGET)).denied
     assert violation.outcome == DenialReason.INVALID
 
@@ -70,12 +70,12 @@ def test_denials_say_which_kind_they_are() -> None:
     ],
     ids=str,
 )
-def test_other_requests_are_admitted(changes: dict[str, object]) -> None:
+def test_requests_that_no_rule_covers_are_admitted(changes: dict[str, object]) -> None:
     request = as_request(TARGET)._replace(**changes)
     assert evaluate(request).violations == ()
 
 
-def test_judging_an_endless_object_stops() -> None:
+def test_validation_stops_at_the_maximum_number_of_violations() -> None:
     request = as_request(BY_ID["well-formed-conditions: an empty condition"])
     assert isinstance(request.object, Eviction)
     status = replace(request.object.status, conditions=(Condition(),) * 10_000)
@@ -90,7 +90,7 @@ def test_the_response_budget_is_configurable() -> None:
     assert enforcements(case, Policy(response_budget=6)) == []
 
 
-def test_rules_look_at_deletions_of_evictions_and_their_requests() -> None:
+def test_only_deletions_of_evictions_and_requests_are_validated() -> None:
     assert validates_deletion(Eviction)
     assert validates_deletion(EvictionRequest)
     assert not validates_deletion(Pod)

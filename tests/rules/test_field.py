@@ -18,14 +18,14 @@ from rules.times import parse_time
 FIELD = Path("status").child("responders").at(0)
 
 
-def test_paths_render_themselves() -> None:
+def test_field_paths_are_formatted_like_kubernetes() -> None:
     assert FIELD.child("name") == "status.responders[0].name"
     assert Path().child("metadata").child("annotations").key("a.io/b") == (
         "metadata.annotations[a.io/b]"
     )
 
 
-def test_messages() -> None:
+def test_field_error_messages_are_worded_like_kubernetes() -> None:
     assert required(FIELD).message == "Required value: must be set"
     assert required(FIELD, "say it").message == "Required value: say it"
     assert forbidden(FIELD, "not now").message == "Forbidden: not now"

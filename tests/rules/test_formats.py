@@ -17,13 +17,15 @@ from rules import formats
         (formats.is_condition_reason, ("A", "A:b,c_", "Ab9"), ("", "9a", "a,", "a b", "A\n")),
     ],
 )  # fmt: skip
-def test_formats(accepts: object, good: tuple[str, ...], bad: tuple[str, ...]) -> None:
+def test_each_format_accepts_valid_and_rejects_invalid_strings(
+    accepts: object, good: tuple[str, ...], bad: tuple[str, ...]
+) -> None:
     assert callable(accepts)
     assert [text for text in good if not accepts(text)] == []
     assert [text for text in bad if accepts(text)] == []
 
 
-def test_lengths_are_bytes() -> None:
+def test_lengths_are_counted_in_bytes() -> None:
     assert formats.fits_in_bytes("ä" * 5, 10)
     assert not formats.fits_in_bytes("ä" * 5, 9)
     assert formats.byte_length("\ud800") == 3

@@ -20,7 +20,7 @@ from rules.request_metadata import DELETE_OPTIONS_ANNOTATION
 @pytest.mark.parametrize(
     ("field", "questions"), [("status.responders", []), ("status.conditions", [USER_LOOKUP])]
 )
-def test_who_writes_matters_for_the_fields_of_controllers(
+def test_caller_is_checked_only_when_a_controller_field_changes(
     field: str, questions: list[Lookup]
 ) -> None:
     context: Any = SimpleNamespace(changed={Path(field)})

@@ -175,7 +175,7 @@ def test_pause_counts_as_a_call_and_the_hold_stays_waiting():
     assert record_pause(hold, LONG_JOB, at(304)) is hold
 
 
-def test_two_hours_count_from_the_end_of_the_pause():
+def test_two_hour_reset_counts_from_the_end_of_the_pause():
     hold = paused(LONG_JOB, 540)
     assert (limit(hold, LONG_JOB, 659), limit(hold, LONG_JOB, 660)) == (None, 1200)
 
@@ -269,5 +269,5 @@ def test_no_remedy_is_needed_without_a_denied_call_of_the_autoscaler():
         ({SCALE_DOWN_DISABLED: "true"}, True),
     ],
 )
-def test_owner_of_the_annotation(annotations, expected):
+def test_scale_down_annotation_that_usher_did_not_set_is_recognized(annotations, expected):
     assert is_set_by_others(annotations) is expected

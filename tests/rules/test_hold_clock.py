@@ -103,7 +103,7 @@ def test_request_that_no_controller_confirms_keeps_no_clock():
     assert limit(review(hold, DAY, requests=REQUESTED), BUSY, DAY) == DAY + 240
 
 
-def test_calls_on_the_gates_request_keep_the_clock():
+def test_calls_recorded_on_the_gates_request_keep_the_clock():
     hold = call(NEW, IDLE, step=Step.AWAIT)
     for half_minutes in range(1, 400):
         time = half_minutes / 2
@@ -120,7 +120,9 @@ def test_calls_on_the_gates_request_keep_the_clock():
     ("last_call", "idle_from", "idle_until", "is_reset"),
     [(0, 2, 3, True), (0, 2, 2.9, False), (2.5, 2, 3.4, False), (2.5, 2, 3.5, True)],
 )
-def test_met_minute_without_a_call_resets_the_clock(last_call, idle_from, idle_until, is_reset):
+def test_conditions_met_for_a_minute_without_a_call_reset_the_clock(
+    last_call, idle_from, idle_until, is_reset
+):
     hold = review(call(NEW, BUSY), idle_from, IDLE)
     if last_call:
         hold = call(hold, IDLE, last_call)
@@ -148,7 +150,7 @@ def test_window_that_was_open_for_a_minute_resets_its_clock():
 
 
 @pytest.mark.parametrize("period", [1.1, 5, 20])
-def test_record_outlives_its_clock_so_that_a_slow_caller_finds_a_yes(period):
+def test_record_outlives_its_clock_so_that_a_slow_caller_finds_the_passed_probe(period):
     seen = inputs("probe")
     hold = call(NEW, seen)
     for seconds in range(2, int(period * 60), 2):
@@ -176,7 +178,7 @@ def test_record_shows_the_limit_of_the_clock_that_is_left():
     assert review(hold, 2, inputs("busy", "job")).status.limit_time is None, "it is busy again"
 
 
-def test_policy_is_met_since_its_last_condition_was():
+def test_policy_counts_as_met_from_when_its_last_condition_was_met():
     both = policy("busy", minAge="1h")
     hold = review(call(NEW, inputs(both)), 1, inputs(both, busy=False))
     hold = review(hold, 60, inputs(both, busy=False))
@@ -204,7 +206,7 @@ def test_added_policy_does_not_inherit_a_clock_that_was_reset():
 @pytest.mark.parametrize(
     ("yes_from", "yes_until", "is_reset"), [(1, 2, True), (1, 1.9, False), (31, 32, True)]
 )
-def test_minute_of_yes_resets_a_probes_clock(yes_from, yes_until, is_reset):
+def test_probe_that_passes_for_a_minute_resets_its_clock(yes_from, yes_until, is_reset):
     seen = inputs("probe")
     hold = probe(probe(call(NEW, seen), 0.1, REFUSAL), yes_from)
     hold = probe(hold, yes_until, REFUSAL)
@@ -212,7 +214,7 @@ def test_minute_of_yes_resets_a_probes_clock(yes_from, yes_until, is_reset):
 
 
 @pytest.mark.parametrize(("answer", "is_reset"), [(None, True), ("", True), (REFUSAL, False)])
-def test_pod_that_waits_for_its_turn_counts_by_its_last_answer(answer, is_reset):
+def test_clock_of_a_pod_awaiting_its_turn_follows_its_last_probe_result(answer, is_reset):
     hold = call(NEW, inputs("probe"))
     if answer is not None:
         hold = probe(hold, 0.1, answer)
@@ -224,7 +226,7 @@ def test_pod_that_waits_for_its_turn_counts_by_its_last_answer(answer, is_reset)
     ("is_paused", "has_probes", "is_reset"),
     [(True, True, True), (False, True, False), (True, False, False)],
 )
-def test_probe_that_is_not_asked_during_a_pause_starts_again(is_paused, has_probes, is_reset):
+def test_probes_clock_is_reset_while_usher_is_paused(is_paused, has_probes, is_reset):
     seen = inputs("probe", has_probes=has_probes)
     hold = review(probe(call(NEW, seen), 0.1, REFUSAL), 1, seen, is_usher_paused=is_paused)
     assert limit(hold, seen, 10) == (40 if is_reset else 30)
@@ -259,7 +261,7 @@ def test_probes_clock_outlives_the_reset_of_another_policy():
     ],
     ids=["busy", "deferred probe", "responders", "idle", "one met", "probe", "released"],
 )
-def test_retries_are_recorded_often_only_while_a_silent_minute_matters(seen, step, seconds):
+def test_retries_are_recorded_often_only_while_a_one_minute_reset_is_possible(seen, step, seconds):
     hold = call(call(NEW, seen, step=Step.AWAIT), seen, step=step)
     assert call(hold, seen, (seconds - 1) / 60, step) is hold
     assert call(hold, seen, seconds / 60, step) is not hold

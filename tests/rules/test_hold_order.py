@@ -124,7 +124,7 @@ def test_pod_that_gets_a_sibling_while_it_goes_last_has_its_whole_limit():
         pytest.param(TURN._replace(protection=Protection.PDB), serving(), 0, False, id="a PDB"),
     ],
 )
-def test_which_neighbors_are_awaited(answer, seen, minutes, is_awaited):
+def test_pod_waits_only_for_neighbors_that_a_policy_still_holds(answer, seen, minutes, is_awaited):
     assert (neighbor(answer, seen, minutes) is not None) is is_awaited
 
 

@@ -120,7 +120,7 @@ def overridden(hold):
 
 @pytest.mark.parametrize("step", Step)
 @pytest.mark.parametrize("phase", Phase)
-def test_transition(phase, step):
+def test_each_step_leads_to_its_expected_phase(phase, step):
     is_new, is_denied = phase is Phase.NONE, step in (Step.HOLD, Step.AWAIT)
     expected = {
         Step.HOLD: Phase.WAITING,
@@ -147,7 +147,7 @@ def test_free_pod_gets_no_record_and_a_pod_that_has_left_no_new_phase():
     assert review(gone, 7, is_leaving=True) is None
 
 
-def test_record_follows_the_responders():
+def test_hold_phase_follows_the_responders_progress():
     hold = call(NEW, inputs(), step=Step.AWAIT)
     assert (hold.status.phase, hold.status.clocks.start_time) == ("Responding", None)
     assert review(hold, 0.1) == hold, "the request may not be in the controller's cache yet"
@@ -337,7 +337,7 @@ def test_pod_whose_conditions_cannot_be_read_is_held_to_the_cap():
     assert hold_to_limit("no answer", START, MINUTE, at(1)).is_expired
 
 
-def test_yes_releases_the_pod_briefly_and_is_renewed():
+def test_passed_probe_releases_the_pod_briefly_and_is_repeated():
     seen = inputs("probe")
     hold = probe(call(NEW, seen), 0, "it answered 503")
     assert "(it answered 503)" in decide_hold(hold, seen, START).message
@@ -389,7 +389,9 @@ def test_node_releases_its_pods_only_if_it_is_lost(state, cause):
     ],
     ids=["not ready", "unreadable", "ready", "not followed"],
 )
-def test_five_minutes_go_on_when_ready_changes_to_unknown(between, silent_minutes, is_released):
+def test_not_ready_timer_continues_when_the_condition_changes_to_unknown(
+    between, silent_minutes, is_released
+):
     hold = call(NEW, inputs("busy", node=node(status="False", lastTransitionTime=0)))
     hold = review(hold, 2, inputs("busy", node=between))
     unknown = inputs("busy", node=node(status="Unknown", lastTransitionTime=silent_minutes + 3))

@@ -56,7 +56,7 @@ def test_annotation_is_restored_and_the_result_is_admitted(stored, written, subr
     assert keep_stored_responders(update(result, old, subresource), Policy()) == UNCHANGED
 
 
-def test_only_annotation_is_restored():
+def test_annotation_is_restored_if_it_was_the_pods_only_one():
     assert patched(pod(), pod(TEXT)) == pod(TEXT)
 
 

@@ -68,7 +68,7 @@ def test_every_module_is_listed_under_its_own_name(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", MUTATIONS)
-def test_each_can_be_turned_off(name: str) -> None:
+def test_each_mutation_can_be_turned_off(name: str) -> None:
     off = MutationPolicy(on=frozenset(MUTATIONS) - {name})
     asked, document = due(name)
     assert (
@@ -92,7 +92,7 @@ def due(name: str) -> tuple[Any, Json]:
 
 @pytest.mark.parametrize("namespace", ["", "..", "a/b", "A"])
 @pytest.mark.parametrize("name", MUTATIONS)
-def test_what_no_namespace_can_hold_is_left_alone(name: str, namespace: str) -> None:
+def test_object_in_an_invalid_namespace_is_not_mutated(name: str, namespace: str) -> None:
     asked, document = due(name)
     draft = MutationRun(asked._replace(namespace=namespace), document)
     assert (draft.needed_lookups(), draft.build_patch().steps) == ({}, ())
@@ -105,7 +105,7 @@ def nameless(**changes: Any) -> Json:
     return change(REQUEST, changes.get("set", {}), changes.get("unset", ["spec.target.pod.uid"]))
 
 
-def test_a_missing_uid_is_that_of_the_pod_that_lives() -> None:
+def test_missing_uid_is_filled_in_from_the_live_pod() -> None:
     document = nameless()
     revision = revise(
         request("EvictionRequest", document), document, facts(pods={"web-0": LivePod(UID)})
@@ -115,13 +115,13 @@ def test_a_missing_uid_is_that_of_the_pod_that_lives() -> None:
     assert UID in revision.made[0].note
 
 
-def test_an_empty_uid_is_a_missing_one() -> None:
+def test_empty_uid_is_filled_in_like_a_missing_one() -> None:
     document = nameless(set={"spec.target.pod.uid": ""}, unset=[])
     known = facts(pods={"web-0": LivePod(UID)})
     assert revise(request("EvictionRequest", document), document, known).steps
 
 
-def test_where_there_is_no_such_pod_nothing_is_filled_in() -> None:
+def test_uid_is_not_filled_in_if_the_pod_does_not_exist() -> None:
     document = nameless()
     assert revise(request("EvictionRequest", document), document).steps == ()
 
@@ -137,7 +137,7 @@ def test_where_there_is_no_such_pod_nothing_is_filled_in() -> None:
         nameless(set={"spec.target.pod": {"name": "../secrets"}}, unset=[]),
     ],
 )
-def test_nothing_is_asked_where_no_uid_is_to_be_filled_in(document: Json) -> None:
+def test_no_lookup_is_needed_if_there_is_no_uid_to_fill_in(document: Json) -> None:
     draft = MutationRun(request("EvictionRequest", document), document)
     assert draft.needed_lookups() == {}
     assert draft.build_patch().steps == ()
@@ -150,7 +150,7 @@ def test_the_uid_of_a_stored_request_stays_as_it_is() -> None:
     assert draft.build_patch().steps == ()
 
 
-def test_the_pod_must_be_looked_up() -> None:
+def test_filling_in_a_uid_requires_the_pod_lookup() -> None:
     document = nameless()
     draft = MutationRun(request("EvictionRequest", document), document)
     assert draft.needed_lookups() == {PodLookup(NAMESPACE, "web-0"): True}
@@ -182,7 +182,7 @@ def trimmed(document: Json, old: Json = EVICTION) -> list[int] | None:
 WANTING, WITHDRAWN = "Eviction", "Withdrawn"
 
 
-def test_the_first_withdrawn_ones_go_first() -> None:
+def test_trimming_drops_the_first_withdrawn_requesters() -> None:
     crowd = [WITHDRAWN, WANTING, WITHDRAWN, WANTING, *[WANTING] * 96, WITHDRAWN, WITHDRAWN]
     assert trimmed(crowded(*crowd)) == [1, *range(3, 102)]
 
@@ -194,28 +194,28 @@ def test_trimming_a_huge_list_does_not_take_quadratic_time() -> None:
     assert process_time() - started < 5
 
 
-def test_whoever_wants_the_eviction_is_never_dropped() -> None:
+def test_trimming_never_drops_an_active_requester() -> None:
     crowd = [WANTING] * 101
     assert trimmed(crowded(*crowd)) is None
     assert trimmed(crowded(*crowd, WITHDRAWN)) == list(range(101))  # validation refuses these
 
 
 @pytest.mark.parametrize("count", [0, 1, 100])
-def test_what_fits_stays(count: int) -> None:
+def test_requesters_within_the_limit_are_not_trimmed(count: int) -> None:
     assert trimmed(crowded(*[WITHDRAWN] * count)) is None
 
 
-def test_a_list_that_does_not_change_stays() -> None:
+def test_unchanged_requester_list_is_not_trimmed() -> None:
     stored = crowded(*[WITHDRAWN] * 101)
     assert trimmed(change(stored, {"status.observedGeneration": 2}), stored) is None
 
 
-def test_writes_of_the_main_resource_keep_their_status() -> None:
+def test_requesters_are_trimmed_only_on_status_writes() -> None:
     document = crowded(*[WITHDRAWN] * 101)
     assert MutationRun(request("Eviction", document, EVICTION), document).build_patch().steps == ()
 
 
-def test_the_dropped_ones_are_named() -> None:
+def test_mutation_note_names_the_dropped_requesters() -> None:
     document = crowded(WITHDRAWN, *[WANTING] * 100)
     asked = request("Eviction", document, EVICTION, subresource="status")
     (made,) = revise(asked, document).made
@@ -225,32 +225,32 @@ def test_the_dropped_ones_are_named() -> None:
 # register-responders
 
 
-def test_natively_the_field_gets_the_responders() -> None:
+def test_native_mode_adds_responders_to_the_field() -> None:
     pod = revised_pod(POD, facts(policy("a", FAILOVER, DRAIN)), NATIVE)
     assert entries(pod) == [FAILOVER_ENTRY, DRAIN_ENTRY]
     assert "annotations" not in pod["metadata"]
 
 
-def test_elsewhere_the_annotation_gets_them() -> None:
+def test_crd_mode_adds_responders_to_the_annotation() -> None:
     pod = revised_pod(POD, facts(policy("a", FAILOVER)), CRD)
     assert json.loads(pod["metadata"]["annotations"][ANNOTATION]) == [FAILOVER_ENTRY]
     assert entries(pod) is None
 
 
 @pytest.mark.parametrize("native", [True, False])
-def test_where_they_go_can_be_asked(*, native: bool) -> None:
+def test_auto_mode_looks_up_whether_to_use_the_field_or_the_annotation(*, native: bool) -> None:
     pod = revised_pod(POD, facts(policy("a", FAILOVER), native=native), MutationPolicy())
     assert (entries(pod) is not None) is native
     assert ("annotations" in pod["metadata"]) is not native
 
 
-def test_other_annotations_stay() -> None:
+def test_adding_responders_keeps_other_annotations() -> None:
     annotated = change(POD, {"metadata.annotations": {"acme.io/x": "y"}})
     pod = revised_pod(annotated, facts(policy("a", FAILOVER)), CRD)
     assert pod["metadata"]["annotations"].keys() == {"acme.io/x", ANNOTATION}
 
 
-def test_a_pod_that_has_the_field_keeps_to_it() -> None:
+def test_responders_are_added_to_the_field_if_the_pod_already_uses_it() -> None:
     own = change(POD, {"spec.evictionResponders": [DRAIN_ENTRY]})
     for how in (NATIVE, CRD, MutationPolicy()):
         assert entries(revised_pod(own, facts(policy("a", FAILOVER)), how)) == [
@@ -259,7 +259,7 @@ def test_a_pod_that_has_the_field_keeps_to_it() -> None:
         ]
 
 
-def test_what_the_annotation_says_counts_natively_too() -> None:
+def test_native_mode_copies_annotated_responders_into_the_field() -> None:
     own = change(POD, {"metadata.annotations": {ANNOTATION: json.dumps([DRAIN_ENTRY])}})
     pod = revised_pod(own, facts(policy("a", FAILOVER)), NATIVE)
     assert entries(pod) == [DRAIN_ENTRY, FAILOVER_ENTRY]
@@ -267,7 +267,7 @@ def test_what_the_annotation_says_counts_natively_too() -> None:
 
 
 @pytest.mark.parametrize("how", [NATIVE, CRD])
-def test_the_pod_s_own_entries_win(how: MutationPolicy) -> None:
+def test_pods_own_responder_entries_override_those_of_policies(how: MutationPolicy) -> None:
     own = [{"name": FAILOVER[0], "priority": 20000, "x-unknown": 1}]
     text = {"metadata.annotations": {ANNOTATION: json.dumps(own)}}
     field = {"spec.evictionResponders": own}
@@ -281,7 +281,7 @@ def test_the_pod_s_own_entries_win(how: MutationPolicy) -> None:
 
 
 @pytest.mark.parametrize("how", [NATIVE, CRD])
-def test_what_few_can_write_is_kept(how: MutationPolicy) -> None:
+def test_unusual_json_values_in_the_pods_own_entries_are_preserved(how: MutationPolicy) -> None:
     own = [{"name": DRAIN[0], "priority": 5000, "x": [-(2**64) + 1, 2**64 - 1, 1e300, "\x7f😀"]}]
     text = {"metadata.annotations": {ANNOTATION: json.dumps(own)}}
     for where in (text, {"spec.evictionResponders": own}):
@@ -290,12 +290,12 @@ def test_what_few_can_write_is_kept(how: MutationPolicy) -> None:
         assert found == [*own, FAILOVER_ENTRY]
 
 
-def test_a_pod_that_has_them_all_stays_as_it_is() -> None:
+def test_pod_that_already_has_all_responders_is_unchanged() -> None:
     own = change(POD, {"spec.evictionResponders": [{"name": FAILOVER[0], "priority": 1000}]})
     assert revised_pod(own, facts(policy("a", FAILOVER))) == own
 
 
-def test_the_more_specific_policy_wins_and_then_the_name() -> None:
+def test_namespaced_policy_wins_over_cluster_policy_and_ties_go_by_name() -> None:
     name = FAILOVER[0]
     known = facts(
         policy("a", (name, 1000), ("acme.io/cluster", 1000), namespaceSelector={}),
@@ -321,7 +321,9 @@ def test_the_more_specific_policy_wins_and_then_the_name() -> None:
         ({"namespaceSelector": {}, "podSelector": {"matchLabels": {"app": "web"}}}, False),
     ],
 )
-def test_policies_apply_where_they_say(spec: Json, *, applies: bool) -> None:
+def test_policy_applies_only_to_the_pods_and_namespaces_it_selects(
+    spec: Json, *, applies: bool
+) -> None:
     pod = revised_pod(POD, facts(policy("a", FAILOVER, **spec), labels={"team": "data"}))
     assert (entries(pod) is not None) is applies
 
@@ -350,7 +352,7 @@ def test_an_annotation_that_cannot_be_read_is_left_to_validation(
 
 
 @pytest.mark.parametrize(("own", "added"), [(8, 2), (9, 1), (10, 0), (11, 0)])
-def test_a_pod_has_ten_places(own: int, added: int) -> None:
+def test_responders_are_added_only_up_to_the_limit_of_ten(own: int, added: int) -> None:
     mine = [{"name": f"acme.io/own-{number}", "priority": 1000} for number in range(own)]
     pod = change(POD, {"spec.evictionResponders": mine})
     known = facts(policy("a", FAILOVER, DRAIN))
@@ -359,7 +361,7 @@ def test_a_pod_has_ten_places(own: int, added: int) -> None:
     assert [f"no room for {DRAIN[0]}" in each.note for each in made] == [added == 1] * bool(added)
 
 
-def test_the_policies_are_named() -> None:
+def test_mutation_note_names_the_policy_of_each_responder() -> None:
     known = facts(policy("a", FAILOVER), policy("b", DRAIN, namespaceSelector={}))
     (made,) = revise(request("Pod", POD), POD, known, CRD).made
     assert made.note == (
@@ -375,7 +377,7 @@ ASKED: dict[Lookup, bool] = {
 }
 
 
-def test_all_that_is_asked_must_be_had() -> None:
+def test_responder_registration_is_skipped_if_any_lookup_is_missing() -> None:
     assert MutationRun(request("Pod", POD), POD, CRD).needed_lookups() == ASKED
     assert MutationRun(request("Pod", POD), POD).needed_lookups() == {
         **ASKED,
@@ -398,7 +400,7 @@ def test_all_that_is_asked_must_be_had() -> None:
         ("ResponderPolicy", policy("a", FAILOVER), None),
     ],
 )
-def test_only_new_pods_are_registered(kind: str, document: Json, old: Json | None) -> None:
+def test_only_new_pods_get_responders(kind: str, document: Json, old: Json | None) -> None:
     draft = MutationRun(
         request(kind, document, old), read(document), MutationPolicy(mode=ApiMode.CRD)
     )

@@ -45,7 +45,7 @@ def fields(new: dict[str, Any], old: dict[str, Any] | None, subresource: str = "
         ),
     ],
 )  # fmt: skip
-def test_create(changes: dict[str, Any], wanted: list[str]) -> None:
+def test_invalid_metadata_is_reported_on_create(changes: dict[str, Any], wanted: list[str]) -> None:
     assert fields(change(BASE, changes), None) == wanted
 
 
@@ -62,7 +62,9 @@ def test_create(changes: dict[str, Any], wanted: list[str]) -> None:
         ({"metadata.generateName": "a%"}, ["Invalid metadata.generateName"]),
     ],
 )
-def test_update(changes: dict[str, Any], wanted: list[str], subresource: str) -> None:
+def test_invalid_metadata_change_is_reported_on_update(
+    changes: dict[str, Any], wanted: list[str], subresource: str
+) -> None:
     assert fields(change(STORED, changes), STORED, subresource) == wanted
 
 

@@ -31,14 +31,14 @@ DOCUMENTS = st.recursive(
         ({"": {}}, ["", ""], PatchOperation("//", 7)),
     ],
 )
-def test_a_step_names_the_highest_parent_that_is_missing(
+def test_patch_operation_targets_the_highest_missing_parent(
     document: dict[str, object], way: list[str], step: PatchOperation
 ) -> None:
     assert set_field(document, way, 7)[1] == step
 
 
 @given(DOCUMENTS, st.lists(NAMES, min_size=1, max_size=4), st.integers() | st.lists(NAMES))
-def test_the_step_does_what_was_done_here_once_or_twice(
+def test_patch_reproduces_the_change_and_is_idempotent(
     document: dict[str, object], way: list[str], value: object
 ) -> None:
     before = json.dumps(document)
@@ -57,7 +57,7 @@ def test_the_step_does_what_was_done_here_once_or_twice(
     assert found == value
 
 
-def test_no_steps_are_an_empty_list() -> None:
+def test_empty_patch_renders_as_an_empty_list() -> None:
     assert render([]) == b"[]"
 
 
@@ -72,6 +72,6 @@ def test_no_steps_are_an_empty_list() -> None:
         b'[{"op": "move", "path": "/list", "from": "/a"}]',
     ],
 )
-def test_the_reference_is_strict(patch: bytes) -> None:
+def test_reference_patch_implementation_rejects_invalid_operations(patch: bytes) -> None:
     with pytest.raises(PatchError):
         apply_patch({"list": []}, patch)

@@ -54,7 +54,7 @@ def test_selectors_select_as_in_kubernetes(
     assert selector_matches(selector, LABELS) is selected
 
 
-def test_policies_come_by_name() -> None:
+def test_policies_are_sorted_by_name() -> None:
     documents = [policy("b"), policy("a"), policy("c")]
     assert [p.metadata.name for p in read_policies(ResponderPolicy, documents)] == ["a", "b", "c"]
 
@@ -78,7 +78,7 @@ def test_policies_come_by_name() -> None:
     ],
     ids=lambda broken: str(broken)[:40],
 )
-def test_a_policy_that_the_rules_refuse_does_nothing(broken: object) -> None:
+def test_invalid_policy_is_ignored(broken: object) -> None:
     whole = policy("whole", ("acme.io/x", 1000), namespaceSelector={})
     (kept,) = read_policies(ClusterResponderPolicy, [broken, whole])
     assert kept.metadata.name == "whole"

@@ -83,7 +83,7 @@ def reasons(subject, **installation):
         ({"responders": [{"name": "acme.com/db", "priority": 5000}, surge(5000)]}, {}, []),
     ],
 )
-def test_policy_warnings(spec, installation, wanted):
+def test_policy_gets_the_expected_warnings_for_its_installation(spec, installation, wanted):
     assert reasons(policy(**spec), **installation) == wanted
 
 
@@ -100,7 +100,7 @@ def test_policy_warnings(spec, installation, wanted):
         ("conformance.usher.dev/first", None),
     ],
 )
-def test_misspelled_built_in_responders(name, meant):
+def test_misspelled_built_in_responder_gets_a_suggestion(name, meant):
     warnings = list(policy_warnings(policy(responders=[{"name": name, "priority": 1000}])))
     assert [each.message.split("did you mean ")[1] for each in warnings] == (
         [f"'{meant}'?"] if meant else []
@@ -117,7 +117,7 @@ def test_misspelled_built_in_responders(name, meant):
         ("NotIn", []),
     ],
 )
-def test_cluster_policy_that_names_an_excluded_namespace(selector, wanted):
+def test_cluster_policy_that_names_an_excluded_namespace_gets_a_warning(selector, wanted):
     if isinstance(selector, str):
         term = {"key": NAME_LABEL, "operator": selector, "values": ["shop", "kube-system"]}
         selector = {"matchExpressions": [term]}
@@ -153,7 +153,7 @@ def test_longest_gap_matches_an_hourly_calendar():
     ("text", "seconds"),
     [("7d", 604_800), ("168h", 604_800), ("90", 90), ("1.4s", 1), ("", 0), ("9" * 20, 0)],
 )
-def test_policy_durations(text, seconds):
+def test_policy_duration_is_parsed_to_whole_seconds(text, seconds):
     assert policy_duration(text) == timedelta(seconds=seconds)
 
 
@@ -221,7 +221,7 @@ def test_cluster_policy_is_not_effective_for_pods_in_an_excluded_namespace():
          "spec.wait.until.httpGet.path: Too long"),
     ],
 )  # fmt: skip
-def test_status_of_an_invalid_stored_policy(spec, field):
+def test_invalid_stored_policy_gets_the_status_reason_invalid(spec, field):
     (condition,) = plan_status(policy(**spec), [], EXCLUDING, NOW).conditions
     assert condition.reason == "Invalid"
     assert condition.message.startswith(field)
@@ -253,7 +253,7 @@ def test_transition_time_changes_only_with_the_condition_status():
         ),
     ],
 )
-def test_stored_policy_with_a_slip_stays_valid_and_gets_a_warning(spec, reason, field):
+def test_stored_policy_with_a_likely_mistake_stays_valid_and_gets_a_warning(spec, reason, field):
     document = json.dumps({"spec": {"podSelector": {}, **spec}}).encode()
     subject, empty_fields = read_stored_policy(ResponderPolicy, document)
     assert not any(validate_wait(subject.spec.wait))
@@ -307,7 +307,7 @@ def test_control_characters_of_a_policy_are_escaped_in_its_status_and_holds(wait
         assert text.isprintable()
 
 
-def test_ordinary_spellings_of_a_window():
+def test_common_spellings_of_days_and_times_are_normalized():
     typed = {"days": ["saturday", "SUN", "Tuesday"], "from": "2:00", "for": "3h"}
     clean = MaintenanceWindow(("Sat", "Sun", "Tue"), "02:00", "3h")
     window = decode_model(MaintenanceWindow, typed)

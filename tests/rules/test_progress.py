@@ -32,7 +32,7 @@ def test_new_eviction_has_not_started():
         (EVICTOR, DEFERRED, (EvictionStage.DEFERRED, 12, "migrating")),
     ],
 )
-def test_active_responder_and_stored_message_decide(name, message, expected):
+def test_stage_follows_the_active_responder_and_its_message(name, message, expected):
     progress = classify_eviction(active(name, message))
     assert (progress.stage, progress.attempts, progress.rejection) == expected
     assert progress.turn.responder == name

@@ -29,7 +29,7 @@ STATUS = EvictionRequestStatus(
     ],
     ids=["camelCase", "snake_case", "model"],
 )
-def test_model_validate(status):
+def test_model_validate_builds_a_model_from_a_dict(status):
     metadata = {"labels": {"owner_references": "a"}, "unknown": 1}
     request = EvictionRequest.model_validate({"metadata": metadata, "status": status})
     assert request.status == STATUS
@@ -41,14 +41,14 @@ def test_model_validate_raises_a_value_error():
         ObjectMeta.model_validate({"name": 1})
 
 
-def test_model_copy():
+def test_model_copy_supports_update_and_deep():
     metadata = ObjectMeta(name="a", labels={"app": "db"})
     assert metadata.model_copy(update={"name": "b"}) == ObjectMeta(name="b", labels={"app": "db"})
     assert metadata.model_copy().labels is metadata.labels
     assert metadata.model_copy(deep=True).labels is not metadata.labels
 
 
-def test_model_dump():
+def test_model_dump_supports_the_released_options():
     assert STATUS.model_dump(exclude_none=True) == {
         "observed_generation": 2,
         "conditions": (

@@ -117,7 +117,7 @@ BEHAVIOURS: Final = [
 @pytest.mark.parametrize(
     "rule", [rule for rule in BEHAVIOURS if not rule.standing], ids=lambda rule: rule.name
 )
-def test_a_rule_has_nothing_to_say_about_what_it_does_not_judge(rule: Rule[Any]) -> None:
+def test_rule_reports_nothing_if_its_declared_fields_are_unchanged(rule: Rule[Any]) -> None:
     for look in looking(rule):
         new, old = look.request.object, look.request.old_object
         if look.slot == "create" or new is None or old is None:

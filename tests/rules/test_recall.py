@@ -11,19 +11,19 @@ def shouted(text: str) -> str:
     return text.upper()
 
 
-def test_an_answer_is_worked_out_once() -> None:
+def test_result_is_computed_once_per_argument() -> None:
     calls.clear()
     assert [shouted("a/x"), shouted("a/x"), shouted("b/y")] == ["A/X", "A/X", "B/Y"]
     assert calls == ["a/x", "b/y"]
 
 
-def test_long_texts_are_not_remembered() -> None:
+def test_long_strings_are_not_cached() -> None:
     calls.clear()
     assert shouted("x" * 321) == shouted("x" * 321) == "X" * 321
     assert len(calls) == 2
 
 
-def test_the_memory_is_bounded() -> None:
+def test_cache_size_is_bounded() -> None:
     for number in range(10_000):
         assert shouted(str(number)) == str(number)
     assert len(shouted.__self__) <= 2048  # type: ignore[attr-defined]

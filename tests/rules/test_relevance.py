@@ -22,7 +22,7 @@ def _relevant(*evictions: Eviction) -> str | None:
     return found.metadata.name if found else None
 
 
-def test_success_counts_before_work_and_work_before_failure() -> None:
+def test_succeeded_eviction_ranks_before_active_and_active_before_failed() -> None:
     failed = _eviction("pod-1-web", ended="Failed", at=2)
     active = _eviction("pod-2-web", created=1)
     succeeded = _eviction("pod-3-web", created=2, ended="TargetEvicted")
@@ -32,14 +32,14 @@ def test_success_counts_before_work_and_work_before_failure() -> None:
     assert _relevant(failed, active, succeeded) == "pod-3-web"
 
 
-def test_of_several_the_last_end_and_the_first_beginning_count() -> None:
+def test_ties_go_to_the_last_finished_or_first_started_eviction() -> None:
     ends = [_eviction(f"pod-{at}-web", ended="Failed", at=at) for at in range(3)]
     assert _relevant(*ends) == "pod-2-web"
     assert _relevant(_eviction("pod-10-web"), _eviction("pod-9-web")) == "pod-9-web"
     assert _relevant(_eviction("other"), _eviction("pod-9-web")) == "pod-9-web"
 
 
-def test_a_new_name_counts_on_and_is_never_too_long() -> None:
+def test_new_eviction_name_has_the_next_number_and_fits_253_characters() -> None:
     assert new_eviction_name("web", frozenset()) == "pod-1-web"
     assert new_eviction_name("web", frozenset({"pod-7-web", "pod-9-db", "web"})) == "pod-8-web"
     assert len(new_eviction_name("w" * 253, frozenset())) == 253

@@ -26,12 +26,12 @@ def test_instants_are_read_from_annotations() -> None:
     assert deadline_of(request) == last_eviction_call_time(request) == parse_time(TIME)
 
 
-def test_what_is_no_instant_counts_as_none() -> None:
+def test_missing_or_invalid_deadline_is_none() -> None:
     assert deadline_of(_request()) is None
     assert deadline_of(_request(**{DEADLINE_ANNOTATION: "tomorrow"})) is None
 
 
-def test_the_earliest_deadline_of_those_who_want_the_eviction_holds() -> None:
+def test_earliest_deadline_of_the_active_requests_applies() -> None:
     late = _request(**{DEADLINE_ANNOTATION: "2026-07-01T13:00:00Z"})
     early = _request(**{DEADLINE_ANNOTATION: TIME})
     withdrawn = EvictionRequest(
@@ -42,11 +42,11 @@ def test_the_earliest_deadline_of_those_who_want_the_eviction_holds() -> None:
     assert earliest_deadline([_request(), withdrawn]) is None
 
 
-def test_a_node_names_its_drain() -> None:
+def test_drain_label_is_the_node_name() -> None:
     assert drain_label("node-1.example") == "node-1.example"
 
 
-def test_long_names_of_nodes_that_begin_alike_are_told_apart() -> None:
+def test_long_node_names_with_a_common_prefix_get_distinct_valid_labels() -> None:
     begin = "nodes-4." * 10
     labels = {drain_label(f"{'n' * shift}{begin}{end}") for shift in range(8) for end in "ab"}
     assert len(labels) == 16
@@ -54,7 +54,7 @@ def test_long_names_of_nodes_that_begin_alike_are_told_apart() -> None:
     assert all(is_dns_subdomain(f"drain-{label}-1") for label in labels)
 
 
-def test_a_request_stands_until_it_is_withdrawn_or_deleted() -> None:
+def test_request_is_active_until_it_is_withdrawn_or_deleted() -> None:
     spec = EvictionRequestSpec(intent=Intent.EVICTION)
     assert wants_eviction(EvictionRequest(spec=spec))
     assert not wants_eviction(EvictionRequest(spec=EvictionRequestSpec(intent=Intent.WITHDRAWN)))

@@ -26,14 +26,16 @@ BOTH = pod(FIELD, text='[{"name": "mesh.acme.io/drain", "priority": 4000}]')
     ("mode", "responders"),
     [(ApiMode.AUTO, (FIELD,)), (ApiMode.NATIVE, (FIELD,)), (ApiMode.CRD, (ANNOTATED,))],
 )
-def test_one_place_counts(mode: ApiMode, responders: tuple[EvictionResponder, ...]) -> None:
+def test_api_mode_chooses_between_the_field_and_the_annotation(
+    mode: ApiMode, responders: tuple[EvictionResponder, ...]
+) -> None:
     declaration = effective_responders_pod(BOTH, mode)
     assert responders_of(declaration) == responders
     assert responder_list_error(declaration, NOW) is None
 
 
 @pytest.mark.parametrize("mode", ApiMode)
-def test_most_pods_have_none(mode: ApiMode) -> None:
+def test_pod_without_a_declaration_has_no_responders(mode: ApiMode) -> None:
     assert effective_responders_pod(pod(), mode) == Pod()
     assert responders_of(Pod()) == ()
     assert responder_list_error(Pod(), NOW) is None
@@ -48,11 +50,11 @@ def test_the_annotation_counts_where_there_is_no_field() -> None:
 @pytest.mark.parametrize(
     ("text", "problem"), [("{", "annotations"), ('[{"name": "drain"}]', "annotations")]
 )
-def test_what_the_rules_would_refuse_is_broken(text: str, problem: str) -> None:
+def test_invalid_responder_list_gives_an_error(text: str, problem: str) -> None:
     assert problem in str(responder_list_error(effective_responders_pod(pod(text=text)), NOW))
 
 
-def test_facts_tell_of_the_pod_that_was_asked_about() -> None:
+def test_facts_return_the_pod_for_its_lookup() -> None:
     lookup, evictee = PodToEvictLookup("db", "web-0"), PodToEvict(LivePod("1"), BOTH)
     assert Facts({lookup: evictee}).pod_to_evict(lookup) == evictee
     assert Facts({lookup: None}).pod_to_evict(lookup) is None

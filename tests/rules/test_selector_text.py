@@ -18,6 +18,6 @@ from rules.policies import LabelRequirement, LabelSelector
         ("Lt", ("1",), "tier<1"),
     ],
 )
-def test_requirement_follows_the_labels(operator, values, text):
+def test_selector_expressions_are_formatted_after_the_labels(operator, values, text):
     selector = LabelSelector({"app": "web"}, (LabelRequirement("tier", operator, values),))
     assert format_selector(selector) == f"app=web,{text}"

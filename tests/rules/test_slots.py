@@ -85,7 +85,7 @@ def budget(healthy, desired, name="db", policy="", *, opt_in="", **status):
         ([budget(3, 4)], {"phase": "Pending"}, 5),
     ],
 )
-def test_how_many_of_five_pods_start(budgets, changes, slots):
+def test_number_of_started_pods_is_limited_by_the_available_slots(budgets, changes, slots):
     started = []
     for number in range(5):
         candidate = pod(f"db-{number}", **changes)
@@ -183,7 +183,7 @@ def test_replica_sets_of_one_deployment_are_one_workload():
         (False, "DeletionCandidateOfClusterAutoscaler", NodeDrainState.NONE),
     ],
 )
-def test_who_drains_a_node(cordoned, taint, drain):
+def test_node_drain_state_follows_the_cordon_and_taints(cordoned, taint, drain):
     assert (
         node_drain_state({"spec": {"unschedulable": cordoned, "taints": [{"key": taint}]}}) is drain
     )
@@ -196,7 +196,7 @@ def request(annotations, requester=GATE_REQUESTER, intent="Eviction"):
     )
 
 
-def test_queued_request_and_its_withdrawal():
+def test_withdrawal_removes_the_queue_annotations_of_a_request():
     marks = {"queued-time": "2026-07-01T12:00:00Z", "blocked-by": "a PDB"}
     queued = request(marks, intent="Withdrawn")
     assert (is_queued(queued), queued_reason(queued), allows_default_evictor(queued)) == (

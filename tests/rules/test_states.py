@@ -17,7 +17,7 @@ def test_ties_are_ordered_by_domain_from_the_top_label_down() -> None:
         assert tuple(responder.name for responder in ordered) == EXAMPLE
 
 
-def test_priority_comes_first_and_unset_last() -> None:
+def test_responders_sort_by_priority_with_unset_priority_last() -> None:
     responders = [
         TargetResponder(name="a.io/none"),
         TargetResponder(name=EVICTOR, priority=100),

@@ -14,9 +14,9 @@ def test_a_text_that_is_too_long_ends_in_an_ellipsis() -> None:
     ("text", "shown"),
     [("plain", "plain"), ("é…", "é…"), ("a\x1b[2J", "a\\x1b[2J"), ("a\nb\x85", "a\\x0ab\\x85")],
 )
-def test_control_characters_are_written_out(text: str, shown: str) -> None:
+def test_control_characters_are_escaped(text: str, shown: str) -> None:
     assert printable(text) == shown
 
 
-def test_numbers_of_things() -> None:
+def test_pluralize_adds_an_s_except_for_one() -> None:
     assert [pluralize(number, "pod") for number in (0, 1, 2)] == ["0 pods", "1 pod", "2 pods"]

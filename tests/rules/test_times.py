@@ -22,7 +22,7 @@ from rules.times import ZERO, format_duration, format_time, parse_duration, pars
         ("2024-02-29T00:00:00Z", "2024-02-29T00:00:00Z"),
     ],
 )
-def test_accepted(text: str, instant: str) -> None:
+def test_timestamp_that_go_accepts_is_parsed(text: str, instant: str) -> None:
     assert format_time(parse_time(text)) == instant
 
 
@@ -37,7 +37,7 @@ def test_accepted(text: str, instant: str) -> None:
         "",
     ],
 )  # fmt: skip
-def test_refused(text: str) -> None:
+def test_timestamp_that_go_rejects_raises_value_error(text: str) -> None:
     with pytest.raises(ValueError):  # noqa: PT011 - Python words some of these
         parse_time(text)
 
@@ -59,7 +59,7 @@ def test_years_beyond_python_keep_their_place_in_the_order() -> None:
         ("\u0661s", 0.0), ("1s" * 10_000, 0.0),
     ],
 )  # fmt: skip
-def test_durations(text: str, seconds: float) -> None:
+def test_go_duration_is_parsed(text: str, seconds: float) -> None:
     assert parse_duration(text) == pytest.approx(seconds)
 
 
@@ -71,5 +71,5 @@ def test_durations(text: str, seconds: float) -> None:
         ({}, "0s"), ({"seconds": -5}, "0s"), ({"minutes": 1}, "1m"),
     ],
 )  # fmt: skip
-def test_durations_are_told_in_two_units(span: dict[str, float], text: str) -> None:
+def test_duration_is_formatted_with_at_most_two_units(span: dict[str, float], text: str) -> None:
     assert format_duration(timedelta(**span)) == text

@@ -26,6 +26,6 @@ from rules._disruption.tolerations import tolerates
         ("sla", "Unknown", "950", False),
     ],
 )
-def test_toleration_of_the_taint_sla_950(key, operator, value, expected):
+def test_toleration_matches_a_taint_by_key_operator_and_value(key, operator, value, expected):
     toleration = SimpleNamespace(key=key, operator=operator, value=value)
     assert tolerates(toleration, "sla", "950") is expected

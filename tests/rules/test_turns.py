@@ -23,18 +23,18 @@ def _status(*states: str, **report: Any) -> EvictionStatus:
     return decode_model(EvictionStatus, {"targetResponders": targets[::-1], "responders": reports})
 
 
-def test_nobody_is_at_work_before_the_beginning_and_after_the_end() -> None:
+def test_no_responder_is_active_before_the_start_or_after_the_end() -> None:
     assert find_active_responder(EvictionStatus()) is None
     assert find_active_responder(_status("Completed", "Completed", "Completed")) is None
 
 
-def test_the_evictor_is_no_responder_of_the_pod() -> None:
+def test_default_evictor_does_not_count_as_a_pods_responder() -> None:
     assert has_responders(_status("Completed", "Completed", "Active"))
     evictor = decode_model(EvictionStatus, {"targetResponders": [{"name": EVICTOR}]})
     assert not has_responders(evictor)
 
 
-def test_a_turn_tells_its_place_its_report_and_who_is_next() -> None:
+def test_turn_has_its_position_timeout_and_next_responder() -> None:
     turn = find_active_responder(
         _status("Completed", "Active", "Inactive", startTime=START, heartbeatTime=HEARTBEAT)
     )
@@ -58,7 +58,7 @@ def test_the_evictor_comes_after_all_responders() -> None:
     assert (turn.place, turn.total, turn.next_responder) == (3, 2, None)
 
 
-def test_a_report_without_any_time_has_no_end_of_silence() -> None:
+def test_report_without_a_timestamp_has_no_heartbeat_deadline() -> None:
     turn = find_active_responder(_status("Completed", "Active", "Inactive", message="begins"))
     assert turn is not None
     assert (turn.message, turn.silent_until) == ("begins", None)

@@ -56,7 +56,7 @@ def test_scheduling_conflict_hands_over_unless_the_pdb_refuses(words, is_refused
 
 
 @pytest.mark.parametrize("count", [2, 3])
-def test_replacements_that_kubelets_keep_rejecting(count):
+def test_surge_gives_up_after_kubelets_reject_three_replacements(count):
     world = surging(1, "web-1")
     old = Replica("old", "old", START - MINUTE, is_available=False, trouble=NO_ROOM)
     world.facts["failed_pods"] = [old, *[old._replace(created=START)] * count]
@@ -65,7 +65,7 @@ def test_replacements_that_kubelets_keep_rejecting(count):
 
 @pytest.mark.parametrize("max_surge", [1, 2])
 @pytest.mark.parametrize("problem", [NO_ROOM, UNREADY, QUOTA], ids=lambda each: each.reason)
-def test_a_deployment_waits_out_one_timeout(problem, max_surge):
+def test_failing_deployment_waits_for_one_timeout_for_all_its_pods(problem, max_surge):
     world = World(4, max_surge)
     world.trouble = problem if problem is QUOTA else None
     originals = list(world.pods)
@@ -211,7 +211,7 @@ def test_scale_down_is_repeated_if_it_is_reverted_before_the_old_pod_is_deleted(
     assert (set(world.pods), world.replicas, world.surge) == ({"web-2"}, 1, None)
 
 
-def test_autoscaler_that_leaves_room_for_one_of_two_replacements():
+def test_surge_finishes_if_the_autoscaler_leaves_room_for_one_of_two_replacements():
     world = World(2, 2, Autoscaler(1, 6))
     world.ask("web-1", "web-2")
     converge(world)

@@ -28,7 +28,7 @@ def settled(world: World) -> None:
 
 @pytest.mark.parametrize("is_made", [False, True], ids=["before", "after"])
 @pytest.mark.parametrize("number", range(1, WRITES + 1))
-async def test_killed_at_any_write(number: int, *, is_made: bool) -> None:
+async def test_surge_finishes_after_a_crash_at_any_write(number: int, *, is_made: bool) -> None:
     world = World(web=1)
     world.crash_at = number, is_made
     with suppress(CrashError):
@@ -42,7 +42,9 @@ async def test_killed_at_any_write(number: int, *, is_made: bool) -> None:
 
 @pytest.mark.parametrize("is_made", [False, True], ids=["before", "after"])
 @pytest.mark.parametrize("number", range(1, WRITES))
-async def test_killed_at_any_write_and_canceled_meanwhile(number: int, *, is_made: bool) -> None:
+async def test_canceled_surge_is_undone_after_a_crash_at_any_write(
+    number: int, *, is_made: bool
+) -> None:
     world = World(web=1)
     world.crash_at = number, is_made
     with pytest.raises(CrashError):
@@ -54,7 +56,7 @@ async def test_killed_at_any_write_and_canceled_meanwhile(number: int, *, is_mad
 
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.slow
-async def test_many_replacements_and_a_crash_every_few_writes(seed: int) -> None:
+async def test_many_surges_finish_despite_repeated_crashes(seed: int) -> None:
     chance = random.Random(seed)
     world = World(**{f"web{number}": chance.randint(1, 3) for number in range(MANY)})
     pods = [world.pods(name)[0]["metadata"]["uid"] for name in world.users]
@@ -73,7 +75,7 @@ async def test_many_replacements_and_a_crash_every_few_writes(seed: int) -> None
     assert not [uid for uid in pods if any(uid == key.name for _, key in world.stored)]
 
 
-async def test_given_up_all_is_as_before_and_the_reason_is_told() -> None:
+async def test_failed_surge_is_undone_and_reports_its_reason() -> None:
     world = World(web=1)
     world.is_ready = False
     leader = Leader(world, timedelta(seconds=30))
@@ -96,7 +98,9 @@ async def test_given_up_all_is_as_before_and_the_reason_is_told() -> None:
         (Unreachable("connection refused"), "connection refused"),
     ],
 )
-async def test_who_waits_is_told_what_fails(failure: Forbidden | Unreachable, words: str) -> None:
+async def test_api_failure_is_reported_in_the_responders_message(
+    failure: Forbidden | Unreachable, words: str
+) -> None:
     world = World(web=1)
     leader = Leader(world)
     task = asyncio.create_task(leader.lead(["web-rs-1"]))

@@ -42,7 +42,7 @@ def pod(*conditions: dict[str, Any], **status: Any) -> ReplicaPod:
 
 
 @pytest.mark.parametrize(("seconds", "is_available"), [(0, True), (30, True), (31, False)])
-def test_available_is_ready_for_long_enough(seconds: int, *, is_available: bool) -> None:
+def test_pod_is_available_after_min_ready_seconds(seconds: int, *, is_available: bool) -> None:
     found = summarize_deployment(deployment(minReadySeconds=seconds), [pod(READY)], None, NOW)
     assert found.pods[0] == ("1", "web-1", CREATED, is_available, "7", None)
 
@@ -74,7 +74,7 @@ def test_available_is_ready_for_long_enough(seconds: int, *, is_available: bool)
     ],
     ids=["unschedulable", "image", "starting"],
 )
-def test_people_are_told_what_is_missing(
+def test_unavailable_replacement_is_reported_with_its_cause(
     found: ReplicaPod, reason: FailureReason, words: str
 ) -> None:
     trouble = summarize_deployment(deployment(), [found], None, NOW).pods[0].trouble
@@ -82,7 +82,7 @@ def test_people_are_told_what_is_missing(
     assert (trouble.reason, trouble.message) == (reason, words)
 
 
-def test_a_quota_shows_in_the_deployment() -> None:
+def test_exceeded_quota_is_read_from_the_replica_failure_condition() -> None:
     failure = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota: pods"}
     trouble = summarize_deployment(deployment({"conditions": [failure]}), [], None, NOW).trouble
     assert trouble is not None
@@ -97,7 +97,7 @@ def test_a_quota_shows_in_the_deployment() -> None:
         ({"observedGeneration": 1}, "it has just been changed"),
     ],
 )
-def test_a_rollout_is_one_until_no_old_pod_is_left(status: dict[str, Any], words: str) -> None:
+def test_rollout_lasts_until_no_old_pod_is_left(status: dict[str, Any], words: str) -> None:
     assert summarize_deployment(deployment(status), [], None, NOW).rollout == words
 
 
@@ -117,7 +117,7 @@ STUCK = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineEx
         (deployment({"observedGeneration": 1, "conditions": [STUCK]}), None),
     ],
 )
-def test_what_keeps_a_replacement_from_being_made(
+def test_deployment_that_cannot_surge_is_reported_with_the_reason(
     found: DeploymentObject, words: str | None
 ) -> None:
     trouble = surge_blocker(found)
@@ -144,11 +144,11 @@ def test_only_pods_of_deployments_are_replaced() -> None:
         ),
     ],
 )
-def test_pods_that_have_ended_or_go_do_not_count(pod: ReplicaPod, *, is_active: bool) -> None:
+def test_finished_and_terminating_pods_are_not_active(pod: ReplicaPod, *, is_active: bool) -> None:
     assert pod.is_active is is_active
 
 
-def test_selectors_as_kubectl_has_them() -> None:
+def test_selector_is_formatted_in_kubectls_syntax() -> None:
     expressions = [
         {"key": "tier", "operator": "In", "values": ["a", "b"]},
         {"key": "old", "operator": "DoesNotExist"},

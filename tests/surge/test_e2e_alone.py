@@ -101,7 +101,9 @@ def test_without_a_replacement_the_next_responder_follows(cluster: Cluster, tmp_
             eventually(lambda shop=shop: "NoReplacement" in shop.events("Pod"), "it is an Event")
 
 
-def test_killed_again_and_again(shop: Shop, tmp_path: Path) -> None:
+def test_surges_finish_although_the_controller_is_killed_repeatedly(
+    shop: Shop, tmp_path: Path
+) -> None:
     names = [f"web-{number}" for number in range(MANY)]
     shop.deploy(*names)
     shop.protect(*names)
@@ -155,7 +157,7 @@ async def responding(cluster: client.Cluster) -> AsyncIterator[None]:
         await asyncio.wait([work])
 
 
-async def test_it_keeps_to_the_protocol(shop: Shop) -> None:
+async def test_surge_passes_the_responder_conformance_scenarios(shop: Shop) -> None:
     shop.open()
     # A replacement takes so long that it can be stopped half way.
     strategy = {"rollingUpdate": {"maxSurge": 2}}

@@ -498,7 +498,7 @@ def results(cluster, tmp_path_factory, request):
 
 
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_scenario(results, name):
+def test_handover_scenario_ends_as_expected(results, name):
     results[name].result()
 
 

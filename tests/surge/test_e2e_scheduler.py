@@ -102,7 +102,7 @@ def shop(cluster):
     return Zones(cluster)
 
 
-def test_draining_the_replacements_node_too(shop):
+def test_draining_the_replacements_node_too_loses_no_ready_pod(shop):
     shop.deploy_one_on_first_node(5)
     shop.protect(least=5)
     shop.set_min_ready(NEVER_AVAILABLE)

@@ -55,7 +55,7 @@ def test_kubectl_drains_a_single_replica_without_an_outage(shop: Shop, tmp_path:
     assert {"ReplacingPod", "ReplacementReady"} <= shop.events("Deployment")
 
 
-def test_the_page_shows_what_is_printed(shop: Shop, tmp_path: Path) -> None:
+def test_documented_transcripts_match_kubectls_output(shop: Shop, tmp_path: Path) -> None:
     """Without a responder the budget never lets the pod go; with it the same drain ends."""
     before, after = blocks(page("surge.md"), "console")[:2]
     shop.deploy(template={"metadata": {"labels": {"app": "web"}}, "spec": PLAIN})
@@ -84,14 +84,16 @@ def _lines(transcript: str) -> set[str]:
     return {line for line in text.splitlines() if not line.startswith("$ ")}
 
 
-def test_pods_get_the_responder_by_their_label(shop: Shop) -> None:
+def test_surge_policy_selects_pods_by_the_surge_label(shop: Shop) -> None:
     path = "/apis/usher.dev/v1alpha1/clusterresponderpolicies/usher-controller-surge"
     spec = eventually(lambda: shop.cluster.api("GET", path).body.get("spec"), "there is a policy")
     assert spec["podSelector"] == {"matchLabels": {"usher.dev/surge": "true"}}
 
 
 @pytest.mark.parametrize("max_surge", [1, "25%"])
-def test_three_of_five_leave_in_turns(shop: Shop, max_surge: int | str) -> None:
+def test_three_of_five_pods_are_replaced_with_five_always_ready(
+    shop: Shop, max_surge: int | str
+) -> None:
     shop.open()
     strategy = {"rollingUpdate": {"maxSurge": max_surge, "maxUnavailable": 0}}
     shop.deploy(replicas=5, strategy=strategy)
@@ -104,7 +106,7 @@ def test_three_of_five_leave_in_turns(shop: Shop, max_surge: int | str) -> None:
     assert shop.course(before) == (5, 3)
 
 
-def test_many_deployments_at_once(shop: Shop) -> None:
+def test_many_deployments_are_surged_at_once_without_an_outage(shop: Shop) -> None:
     names = [f"web-{number}" for number in range(MANY)]
     shop.deploy(*names)
     shop.protect(*names)
@@ -119,7 +121,7 @@ def test_many_deployments_at_once(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("number", [1, 5])
-def test_who_scales_meanwhile_has_the_last_word(shop: Shop, number: int) -> None:
+def test_replica_count_that_a_user_sets_during_a_surge_is_kept(shop: Shop, number: int) -> None:
     shop.open()
     shop.deploy(replicas=3)
     shop.cordon(shop.other)  # no new pod finds a place
@@ -131,7 +133,7 @@ def test_who_scales_meanwhile_has_the_last_word(shop: Shop, number: int) -> None
     shop.wait_until_settled(number)
 
 
-def test_canceled_it_is_as_before(shop: Shop) -> None:
+def test_withdrawal_restores_the_replica_count_and_keeps_the_old_pods(shop: Shop) -> None:
     """The replacement of one pod has begun, the other one waits for its turn."""
     shop.deploy(replicas=2)
     pods = _names(shop)
@@ -150,7 +152,7 @@ def _waits_for_its_turn(eviction: Object) -> bool:
     return "waiting for its turn; pods before it: 1" in str(eviction.get("status"))
 
 
-def test_canceled_at_the_last_moment(shop: Shop) -> None:
+def test_withdrawal_just_after_the_scale_down_keeps_the_old_pod(shop: Shop) -> None:
     """Nobody deletes the pod, because Kubernetes' own controllers are away."""
     shop.deploy()
     (pod,) = _names(shop)
@@ -171,7 +173,7 @@ def test_canceled_at_the_last_moment(shop: Shop) -> None:
     assert _names(shop) == {pod}
 
 
-def test_canceled_while_replacements_run(shop: Shop) -> None:
+def test_withdrawal_removes_running_replacements_and_keeps_the_old_pods(shop: Shop) -> None:
     """By their age alone a ReplicaSet could not tell them apart."""
     names = [f"web-{number}" for number in range(MANY)]
     shop.deploy(*names, minReadySeconds=300)
@@ -191,7 +193,7 @@ def _names(shop: Shop, *deployments: str) -> set[str]:
     return {pod["metadata"]["name"] for name in deployments or ("web",) for pod in shop.pods(name)}
 
 
-def test_an_autoscaler_leaves_the_replacement_alone(shop: Shop) -> None:
+def test_hpa_minimum_is_raised_during_a_surge_and_then_restored(shop: Shop) -> None:
     serve_metrics(shop.cluster)
     shop.deploy()
     autoscale(shop)
@@ -222,7 +224,7 @@ def _minimum_owners(shop: Shop) -> list[str]:
     return [e["manager"] for e in entries if "f:minReplicas" in e["fieldsV1"].get("f:spec", {})]
 
 
-def test_a_rollout_is_waited_for(shop: Shop) -> None:
+def test_surge_waits_for_a_running_rollout(shop: Shop) -> None:
     shop.deploy(strategy={"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}})
     shop.cordon(shop.name)
     template = {"metadata": {"annotations": {"version": "2"}}}
@@ -246,7 +248,7 @@ def test_a_rollout_is_waited_for(shop: Shop) -> None:
     ],
     ids=["paused", "Recreate"],
 )
-def test_a_deployment_that_makes_no_pod_first_is_left_alone(
+def test_surge_gives_up_on_a_paused_or_recreate_deployment(
     shop: Shop, changes: Object, words: str
 ) -> None:
     shop.deploy()
@@ -263,7 +265,7 @@ def test_a_deployment_that_makes_no_pod_first_is_left_alone(
 
 
 @pytest.mark.parametrize("kind", ["StatefulSet", "DaemonSet", "Job", "ReplicaSet"])
-def test_pods_of_others_are_left_alone(shop: Shop, kind: str) -> None:
+def test_surge_gives_up_on_pods_of_other_workload_kinds(shop: Shop, kind: str) -> None:
     shop.cordon(shop.name)  # as long as it does not run, no pod of a Job ends
     pod = shop.create_pod("db-0", NAME, node=None, labels={"app": "db"})
     shop.own(kind, pod)
@@ -272,7 +274,7 @@ def test_pods_of_others_are_left_alone(shop: Shop, kind: str) -> None:
     shop.wait_until_drained(["pod-1-db-0"])
 
 
-def test_a_pod_of_nobody_is_left_alone(shop: Shop) -> None:
+def test_surge_gives_up_on_a_bare_pod(shop: Shop) -> None:
     shop.create_pod("db-0", NAME, node=shop.name)
     (eviction,) = shop.ask()
     assert "the pod belongs to no workload" in shop.wait_for_message(eviction, "Gave up: ")

@@ -106,7 +106,7 @@ def test_missing_capacity_is_reported_and_waited_out():
     assert not planned.given_up
 
 
-def test_quota_for_one_of_two_replacements():
+def test_quota_for_one_of_two_replacements_gives_up_only_the_second():
     world = surging(2, "web-1", "web-2", max_surge=2)
     del world.pods["web-4"]
     world.trouble = ReplacementProblem(FailureReason.NOT_CREATED, "exceeded quota")

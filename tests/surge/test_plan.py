@@ -150,7 +150,7 @@ class World:
         raise AssertionError(f"no end: {planned}")
 
 
-def test_one_replica_is_never_missing() -> None:
+def test_single_replica_stays_available_during_its_replacement() -> None:
     world = World(replicas=1)
     world.ask("web-1")
     assert world.settle().progress["web-1"] == "waiting for a new pod"
@@ -166,7 +166,7 @@ def test_one_replica_is_never_missing() -> None:
     assert (world.replicas, world.surge, world.made, world.least_available) == (1, None, 2, 1)
 
 
-def test_as_many_at_once_as_the_strategy_allows() -> None:
+def test_concurrent_replacements_are_limited_by_max_surge() -> None:
     world = World(replicas=5, max_surge=2)
     world.ask("web-1", "web-2", "web-3")
     told = world.settle().progress
@@ -180,7 +180,7 @@ def test_as_many_at_once_as_the_strategy_allows() -> None:
 
 
 @pytest.mark.parametrize("number", [1, 5])
-def test_who_scales_meanwhile_has_the_last_word(number: int) -> None:
+def test_replica_count_that_a_user_sets_during_a_surge_is_kept(number: int) -> None:
     world = World(replicas=3)
     world.ask("web-1")
     world.settle()
@@ -193,7 +193,7 @@ def test_who_scales_meanwhile_has_the_last_word(number: int) -> None:
     assert (world.replicas, world.surge) == (number, None)
 
 
-def test_no_replacement_in_time_is_told_with_the_reason_and_undone() -> None:
+def test_timed_out_replacement_is_undone_and_reports_its_reason() -> None:
     world = World(replicas=1)
     world.ask("web-1")
     world.trouble = ReplacementProblem(
@@ -227,7 +227,7 @@ def test_a_canceled_replacement_is_undone_and_a_cost_restored() -> None:
     assert (set(world.pods), world.surge) == ({"web-1", "web-2"}, None)
 
 
-def test_an_autoscaler_does_not_take_the_replica_away() -> None:
+def test_autoscaler_minimum_is_raised_during_a_surge_and_then_restored() -> None:
     world = World(replicas=1, autoscaler=Autoscaler(1, 3))
     world.ask("web-1")
     world.settle()
@@ -239,7 +239,7 @@ def test_an_autoscaler_does_not_take_the_replica_away() -> None:
     assert (world.replicas, world.autoscaler, world.surge) == (1, Autoscaler(1, 3), None)
 
 
-def test_an_autoscaler_at_its_maximum_leaves_no_room() -> None:
+def test_surge_gives_up_if_the_autoscaler_is_at_its_maximum() -> None:
     world = World(replicas=3, autoscaler=Autoscaler(1, 3))
     world.ask("web-1")
     assert "no more than 3" in world.settle().given_up["web-1"].message
@@ -249,7 +249,7 @@ def test_an_autoscaler_at_its_maximum_leaves_no_room() -> None:
 WAITS = "waiting for the rollout of its Deployment: 0 of 1 pods are new"
 
 
-def test_a_rollout_is_waited_for() -> None:
+def test_surge_waits_for_a_running_rollout() -> None:
     world = World(replicas=1, rollout="0 of 1 pods are new")
     world.ask("web-1")
     planned = world.settle()
@@ -257,7 +257,7 @@ def test_a_rollout_is_waited_for() -> None:
     assert (world.replicas, world.surge) == (1, None)
 
 
-def test_nothing_is_begun_where_a_rollout_is_stuck() -> None:
+def test_surge_gives_up_at_once_if_the_rollout_is_stuck() -> None:
     world = World(replicas=1, rollout="0 of 1 pods are new")
     world.obstacle = ReplacementProblem(
         reason=FailureReason.ROLLOUT, message="its rollout is stuck"
@@ -267,7 +267,7 @@ def test_nothing_is_begun_where_a_rollout_is_stuck() -> None:
     assert world.replicas == 1
 
 
-def test_the_pod_is_the_first_to_go_before_there_is_one_too_many() -> None:
+def test_deletion_cost_is_set_before_the_scale_up() -> None:
     world = World(replicas=1)
     world.ask("web-1")
     while world.replicas == 1:
@@ -275,7 +275,7 @@ def test_the_pod_is_the_first_to_go_before_there_is_one_too_many() -> None:
     assert world.pods["web-1"].cost == FIRST_TO_GO
 
 
-def test_another_pod_that_is_deleted_costs_a_second_round() -> None:
+def test_surge_is_repeated_if_the_scale_down_removes_another_pod() -> None:
     world = World(replicas=2)
     world.ask("web-1")
     world.settle()
@@ -294,7 +294,7 @@ def test_another_pod_that_is_deleted_costs_a_second_round() -> None:
 
 
 @pytest.mark.parametrize("seed", range(300))
-def test_whatever_happens_the_users_number_stands_in_the_end(seed: int) -> None:
+def test_users_replica_count_is_restored_after_random_events(seed: int) -> None:
     chance = random.Random(seed)
     number = chance.randint(1, 5)
     scaler = Autoscaler(1, 8) if chance.random() < 0.3 else None
@@ -339,7 +339,7 @@ def test_whatever_happens_the_users_number_stands_in_the_end(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", range(100))
-def test_available_pods_never_fall_below_the_users_number(seed: int) -> None:
+def test_available_pods_never_fall_below_the_users_replica_count(seed: int) -> None:
     chance = random.Random(seed)
     world = World(chance.randint(1, 5), chance.randint(1, 3))
     number = world.replicas
@@ -352,7 +352,7 @@ def test_available_pods_never_fall_below_the_users_number(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", range(300))
-def test_whom_nobody_wants_gone_any_more_stays(seed: int) -> None:
+def test_pod_whose_eviction_is_withdrawn_is_never_deleted(seed: int) -> None:
     """Even where the ReplicaSet would begin with the oldest ones, as it does here."""
     chance = random.Random(seed)
     world = World(chance.randint(1, 5), chance.randint(1, 3))
@@ -370,5 +370,5 @@ def test_whom_nobody_wants_gone_any_more_stays(seed: int) -> None:
     assert (world.turns, world.surge) == ({}, None)
 
 
-def test_phases_are_words_of_the_cluster() -> None:
+def test_stored_phase_names_are_stable() -> None:
     assert [str(phase) for phase in ReplacementPhase] == ["Adding", "Leaving", "GivenUp", "Surplus"]

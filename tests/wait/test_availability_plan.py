@@ -143,7 +143,7 @@ def troubled(names, unready, since=-10, new="", **changes):
         pytest.param(troubled("abcd", "d", new="d"), 0, "", id="unknown replicas"),
     ],
 )
-def test_which_unready_pods_keep_their_places(state, seconds, wanted):
+def test_broken_pod_counts_as_unavailable_for_only_half_of_at_most(state, seconds, wanted):
     answers = plan(state, "ab", seconds=seconds, first_call=at(0), at_most=timedelta(minutes=10))
     assert turns(answers) == wanted
 

@@ -420,5 +420,5 @@ def outcomes(request, cluster, tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_scenario(outcomes, name):
+def test_clock_scenario_ends_as_expected(outcomes, name):
     outcomes[name].result()

@@ -100,7 +100,7 @@ def window_policy(node, opens_in):
 
 
 @pytest.mark.parametrize("has_window", [False, True], ids=["alone", "after-a-window"])
-async def test_drain_waits_for_a_yes_and_asks_the_next_pod_again(
+async def test_drain_waits_for_a_passing_probe_of_each_pod(
     cluster, aiohttp_server, tmp_path, has_window
 ):
     node, pods, is_caught_up = Node(cluster), [], asyncio.Event()
@@ -160,7 +160,9 @@ def test_two_hours_reset_the_clock_without_a_controller(cluster):
     assert node.evict("runner").code == 429
 
 
-async def test_minute_of_yes_resets_the_clock_of_an_old_call(cluster, aiohttp_server):
+async def test_probe_that_passes_for_a_minute_resets_the_clock_of_an_old_call(
+    cluster, aiohttp_server
+):
     """The control's endpoint says no all the time. Both clocks have run out by then."""
     answers = {"called": 503, "control": 503}
     node, wait = Node(cluster), UNTIL | {"atMost": "5m"}

@@ -25,7 +25,7 @@ def turn():
     return turn
 
 
-def test_yes_blocks_the_other_pods_until_it_has_lapsed(turn):
+def test_passed_probe_blocks_the_other_pods_until_it_expires(turn):
     assert turn.blocker("a", at(2)) == ""
     assert turn.blocker("b", at(14)) == "pod db-0 of StatefulSet/db goes first"
     assert turn.blocker("b", at(15)) == ""
@@ -104,7 +104,7 @@ def test_pod_whose_caller_has_stopped_does_not_take_the_turn_back():
     assert admitted[0] < 160
 
 
-def test_pod_whose_endpoint_no_longer_says_yes_loses_its_place_in_line(turn):
+def test_pod_whose_probe_stops_passing_loses_its_place_in_line(turn):
     for second in (0, 30):
         turn.note_yes("db-1", "b", at(second), at(second))
     assert turn.blocker("c", at(44)) == "pod db-1 of StatefulSet/db goes first"

@@ -38,7 +38,7 @@ def problems(monkeypatch):
 
 @pytest.mark.parametrize("period", [30, 90, 1200])
 @in_virtual_time
-async def test_pod_whose_endpoint_says_yes_goes_at_the_second_call(world, problems, period):
+async def test_pod_whose_probe_passes_is_admitted_at_the_second_call(world, problems, period):
     world.add_pod("db", [PROBE])
     async with usher(world, wait=PROBING) as gate:
         assert await gate.admit("descheduler", "db", "") == 429

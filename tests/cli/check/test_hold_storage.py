@@ -60,7 +60,7 @@ def test_full_quota_affects_only_new_holds_in_its_namespace():
         ({"pods": "1"}, {"pods": "1"}, False),
     ],
 )
-def test_full_quotas(hard, used, is_full):
+def test_quota_is_full_when_its_hold_count_is_used_up(hard, used, is_full):
     metadata = {"name": "objects", "namespace": "shop"}
     quota = decode_model(
         ResourceQuota, {"metadata": metadata, "status": {"hard": hard, "used": used}}

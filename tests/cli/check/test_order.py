@@ -78,7 +78,7 @@ def test_pod_that_must_go_down_has_the_limit_of_its_neighbor(pods, facts):
         pytest.param([pod(DB, spec=NEVER), pod(JOB), HOLD], id="runs to completion"),
     ],
 )
-def test_pod_does_not_go_last(objects):
+def test_pod_does_not_go_last_unless_a_policy_holds_a_neighbor(objects):
     assert notes(cluster(*NODES, *objects, *KEPT, **deployment(paused=True)), "goes-last") == []
 
 

@@ -73,7 +73,7 @@ def leader(**arguments):
         ({"webhooks": None, "missing_permissions": ["x"]}, ["missing-permission"], "held", "held"),
     ],
 )
-def test_installation_decides_what_a_drain_does(change, problems, job, db):
+def test_predicted_outcomes_follow_the_installations_settings(change, problems, job, db):
     report = build_report(cluster(*PROTECTED, **change))
     assert [problem.name for problem in report.problems + report.notes] == problems
     assert [workload.outcome for workload in report.workloads] == [job, db]

@@ -65,7 +65,7 @@ def report(*objects, **facts):
         ),
     ],
 )
-def test_single_replica_either_goes_down_or_runs_twice(target, facts, remedy):
+def test_single_replica_is_reported_as_going_down_or_as_surged(target, facts, remedy):
     found = report(target, **facts)
     assert [each.remedy for each in found.verdict.outages] == ([remedy] if remedy else [])
     assert (found.verdict.runs_twice, found.verdict.may_go_down) == (() if remedy else (WEB,), ())

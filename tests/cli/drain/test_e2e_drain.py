@@ -49,7 +49,7 @@ def test_a_drain_waits_for_the_responders(bed: Bed) -> None:
     assert [line for line in lines if "/db-0" in line][-1].endswith("/db-0: gone")
 
 
-def test_the_live_view_and_how_it_goes_on(bed: Bed) -> None:
+def test_interrupted_drain_shows_progress_and_resumes_without_new_requests(bed: Bed) -> None:
     bed.create_pod("db-0", FAILOVER)
     bed.create_pod("web-0")
     with Terminal(bed.command("drain", bed.node, "--force")) as terminal:
@@ -70,7 +70,7 @@ def test_the_live_view_and_how_it_goes_on(bed: Bed) -> None:
     assert len(requests) == 2, "nobody is asked twice"
 
 
-def test_a_drain_is_taken_back(bed: Bed) -> None:
+def test_drain_can_be_withdrawn_and_started_again(bed: Bed) -> None:
     bed.create_pod("db-0", FAILOVER)
     assert bed.drain("--timeout", "1s").returncode == 1
     bed.users.wait_for(
@@ -93,7 +93,7 @@ def test_a_drain_is_taken_back(bed: Bed) -> None:
         assert drain.result().returncode == 0
 
 
-def test_a_budget_refuses_until_it_allows(bed: Bed) -> None:
+def test_drain_shows_a_blocking_pdb_and_finishes_once_it_is_deleted(bed: Bed) -> None:
     labels = {"app": "db"}
     bed.create_pod("db-0", labels=labels)
     spec = {"minAvailable": 1, "selector": {"matchLabels": labels}}
@@ -118,7 +118,7 @@ def test_a_deadline_ends_the_turns_and_then_pods_are_evicted(bed: Bed) -> None:
     assert "usher.dev/deadline" in request["metadata"]["annotations"]
 
 
-def test_single_pods(bed: Bed) -> None:
+def test_evict_removes_only_the_named_pod_and_does_not_cordon(bed: Bed) -> None:
     bed.create_pod("web-0")
     bed.create_pod("web-1")
     run = bed.run("evict", "web-0", "-n", bed.users.namespace, "--force", "-o", "json")
@@ -130,7 +130,7 @@ def test_single_pods(bed: Bed) -> None:
     assert not bed.is_cordoned
 
 
-def test_what_no_flag_permits_is_refused_before_anything_is_written(bed: Bed) -> None:
+def test_bare_pod_without_force_stops_the_drain_before_any_write(bed: Bed) -> None:
     bed.create_pod("bare")
     run = bed.run("drain", bed.node)
     assert run.returncode == 1
@@ -177,7 +177,7 @@ def test_the_preflight_tells_what_would_block(bed: Bed) -> None:
 
 
 @native_only  # other API servers have no field for responders
-def test_responders_in_the_wrong_place(bed: Bed) -> None:
+def test_preflight_fails_for_misplaced_responders(bed: Bed) -> None:
     declared = json.dumps([{"name": FAILOVER, "priority": 9000}])
     bed.create_pod("db-0", annotations={RESPONDERS_ANNOTATION: declared})
     run = bed.drain(CLIENT)
@@ -203,7 +203,7 @@ def _written(bed: Bed) -> set[str]:
     }
 
 
-def test_a_pod_that_is_replaced_under_its_name(bed: Bed) -> None:
+def test_evict_leaves_a_recreated_pod_with_the_same_name_alone(bed: Bed) -> None:
     """Who has asked for the one has not asked for the other."""
     bed.create_pod("db-0", FAILOVER)
     with ThreadPoolExecutor(1) as pool:
@@ -218,7 +218,7 @@ def test_a_pod_that_is_replaced_under_its_name(bed: Bed) -> None:
     assert bed.users.get("pods", "db-0") is not None
 
 
-def test_nobody_is_there_to_drain(bed: Bed) -> None:
+def test_missing_node_or_pod_exits_2(bed: Bed) -> None:
     run = bed.run("drain", "no-such-node")
     assert (run.returncode, run.stderr) == (2, "Error: there is no node 'no-such-node'\n")
     assert bed.run("drain", "-l", "pool=none").returncode == 2

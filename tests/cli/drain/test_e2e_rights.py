@@ -140,7 +140,7 @@ def _named(right: Right) -> str:
     return f"the permission to {right} of API group"
 
 
-def test_one_right_less_fails_with_its_name(bed: Bed) -> None:
+def test_each_missing_permission_fails_and_is_named(bed: Bed) -> None:
     """What is granted last is known last: by then all accounts have theirs."""
     accounts = {
         right: _account(bed.cluster, f"lacks-{place}", right.taken_from(RULES))
@@ -238,7 +238,7 @@ def test_either_right_on_leases_finds_the_controller(bed: Bed) -> None:
     assert _named(get) in said
 
 
-def test_the_role_is_enough(bed: Bed) -> None:
+def test_drainer_role_is_sufficient_for_drain_evict_and_status(bed: Bed) -> None:
     account = _account(bed.cluster, "drains", RULES)
     eventually(
         lambda: bed.run("status", bed.node, kubeconfig=account).returncode == 0, "it has its rights"

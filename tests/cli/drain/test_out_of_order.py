@@ -83,12 +83,12 @@ def test_unready_standby_moves_first():
         pytest.param([PRIMARY, FIRST], BY_PDB, id="another standby is moving"),
     ],
 )
-def test_standby_waits_for_its_node(started, protection):
+def test_standby_is_not_moved_early_if_that_would_not_unblock_the_drain(started, protection):
     assert movable_standbys(waiting_for(*started, later=[LAST]), protection) == []
 
 
 @pytest.mark.parametrize("owners", [[], [owner("Job", "batch/v1")]], ids=["bare pods", "Job"])
-def test_workloads_without_standbys(owners):
+def test_jobs_and_bare_pods_have_no_standby_to_move(owners):
     held, other = (placed(node, node, ownerReferences=owners) for node in NODES[:2])
     protection = Protection([], held={held.metadata.uid})
     assert movable_standbys(waiting_for(held, later=[other]), protection) == []

@@ -37,7 +37,7 @@ def lines(progress: DrainProgress, columns: int, rows: int = ROWS) -> list[str]:
 
 
 @pytest.mark.parametrize("columns", [80, 140])
-def test_each_pod_has_one_line_that_fits(columns: int) -> None:
+def test_each_pod_gets_one_line_within_the_terminal_width(columns: int) -> None:
     shown = lines(progress(BARE), columns)
     assert all(len(line) <= columns for line in shown)
     header = next(place for place, line in enumerate(shown) if line.startswith("POD "))
@@ -49,19 +49,19 @@ def test_each_pod_has_one_line_that_fits(columns: int) -> None:
     assert spans == sorted(spans), "the slow ones come first"
 
 
-def test_a_small_screen_has_the_slowest_and_how_many_more() -> None:
+def test_small_terminal_shows_the_slowest_pods_and_counts_the_rest() -> None:
     shown = lines(progress(), 80, rows=8)
     assert len(shown) < 8
     assert shown[-1] == "and 3 more"
 
 
-def test_the_sum_and_the_estimate() -> None:
+def test_summary_line_shows_counts_and_the_estimated_end() -> None:
     assert progress_text.summary_line(progress(BARE)) == (
         "30 of 38 pods are gone; 1 not evicted; responders expect to finish in 5m"
     )
 
 
-def test_nobody_leads_or_the_controller_is_paused() -> None:
+def test_missing_leader_or_paused_controller_gives_a_warning() -> None:
     silent = scene.read_leader_status(scene.LEASE, scene.lease(silent=60), scene.NOW)
     (warning,) = progress_text.warnings(scene.overview(leadership=silent))
     assert "no leader" in warning
@@ -87,7 +87,9 @@ def test_a_pipe_gets_a_line_for_each_change(capsys: pytest.CaptureFixture[str]) 
     assert sum("waiting for" in line for line in told) == 3
 
 
-def test_programs_get_objects(capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_output_has_one_object_per_change_and_a_summary(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     screen = DrainPrinter(as_json=True)
     with screen.progress() as show:
         show(progress(BARE))
@@ -104,7 +106,7 @@ def test_programs_get_objects(capsys: pytest.CaptureFixture[str]) -> None:
     assert len(last["left"]) == len(GOING) + 2
 
 
-def test_the_preflight_of_a_pod() -> None:
+def test_preflight_shows_a_pods_responders_pdb_timeout_and_remarks() -> None:
     surroundings = PreflightContext(NOW, budgets=(budget(),), heard=frozenset({PROXY}))
     outlook = check_pod(pod("db-0", annotations=annotated(FAILOVER, PROXY)), surroundings)
     console = Console(width=140)
@@ -173,7 +175,9 @@ def test_dry_run_without_a_refusal_begins_with_the_pods():
         (["evict"], "Missing argument 'POD...'"),
     ],
 )
-def test_bad_usage(usher: Usher, arguments: list[str], message: str) -> None:
+def test_bad_arguments_exit_2_with_a_message(
+    usher: Usher, arguments: list[str], message: str
+) -> None:
     run = usher(*arguments, "--kubeconfig", "none")
     assert run.exit_code == 2
     assert message in run.stderr

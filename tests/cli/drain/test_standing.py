@@ -79,7 +79,7 @@ def stands(
     return plan_drain(outlooks, requests or {}, evictions or {}, order, memory or DrainHistory(NOW))
 
 
-def test_pods_are_asked_once() -> None:
+def test_eviction_of_each_pod_is_requested_once() -> None:
     assert stands(WEB).due == (WEB,)
     assert stands(WEB, requests=stored(WEB)).waiting == (WEB,)
     assert stands(WEB, requests=withdrawn(WEB)).due == (WEB,)
@@ -89,14 +89,14 @@ def test_pods_are_asked_once() -> None:
     assert (asked.due, asked.waiting, asked.is_over) == ((), (WEB,), False)
 
 
-def test_another_deadline_is_asked_for_anew_and_none_leaves_the_one_that_is_there() -> None:
+def test_request_is_rewritten_for_a_new_deadline_and_kept_without_one() -> None:
     urgent = replace(ORDER, deadline=DEADLINE)
     assert stands(WEB, requests=stored(WEB), order=urgent).due == (WEB,)
     assert stands(WEB, requests=stored(WEB, urgent), order=urgent).waiting == (WEB,)
     assert stands(WEB, requests=stored(WEB, urgent)).waiting == (WEB,)
 
 
-def test_pods_of_others_are_nobodys_business() -> None:
+def test_pods_outside_the_drain_are_not_requested() -> None:
     elsewhere = decode_model(DrainedPod, {"spec": {"nodeName": "node-2"}})
     ended, daemon = pod(phase="Succeeded"), pod(ownerReferences=[owner("DaemonSet")])
     assert stands(elsewhere, ended).is_over
@@ -104,7 +104,7 @@ def test_pods_of_others_are_nobodys_business() -> None:
     assert [left.uid for left in stands(daemon).left] == [daemon.metadata.uid]
 
 
-def test_who_is_being_deleted_is_waited_for_and_not_asked() -> None:
+def test_terminating_pod_is_awaited_and_not_requested() -> None:
     going = pod(deletionTimestamp=DELETED)
     assert stands(going).waiting == (going,)
     memory = DrainHistory(NOW, refusals={going.metadata.uid: "no"})
@@ -124,14 +124,16 @@ def test_who_is_being_deleted_is_waited_for_and_not_asked() -> None:
         ),
     ],
 )
-def test_who_was_asked_in_vain_is_left_behind(requests: Any, evictions: Any, reason: str) -> None:
+def test_pod_with_a_withdrawn_or_failed_request_is_reported_as_not_evicted(
+    requests: Any, evictions: Any, reason: str
+) -> None:
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
     standing = stands(WEB, requests=requests, evictions=evictions, memory=memory)
     assert [left.reason for left in standing.left] == [reason]
     assert standing.is_over
 
 
-def test_what_failed_before_a_pod_was_asked_anew_does_not_count() -> None:
+def test_failure_from_before_a_new_request_is_ignored() -> None:
     """The controller has not begun again yet."""
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: NOW + timedelta(seconds=1)})
     overdue = eviction_of(WEB, failed("DeadlineExceeded"))
@@ -143,13 +145,13 @@ def test_what_failed_before_a_pod_was_asked_anew_does_not_count() -> None:
 
 
 @pytest.mark.parametrize("reason", ["NoFurtherResponder", "CanceledDueToNoRequesters"])
-def test_after_other_failures_the_controller_begins_anew(reason: str) -> None:
+def test_pod_is_still_awaited_after_a_failure_that_the_controller_retries(reason: str) -> None:
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
     evictions = eviction_of(WEB, failed(reason))
     assert stands(WEB, requests=stored(WEB), evictions=evictions, memory=memory).waiting == (WEB,)
 
 
-def test_after_the_deadline_pods_are_waited_for_if_they_are_to_be_evicted_then() -> None:
+def test_pod_is_still_awaited_after_the_deadline_with_then_evict() -> None:
     order = replace(ORDER, deadline=DEADLINE, then_evict=True)
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
     evictions = eviction_of(WEB, failed("DeadlineExceeded"))
@@ -159,7 +161,7 @@ def test_after_the_deadline_pods_are_waited_for_if_they_are_to_be_evicted_then()
     assert standing.waiting == (WEB,)
 
 
-def test_pods_that_appear_after_the_cordon() -> None:
+def test_pod_created_well_after_the_cordon_is_not_evicted() -> None:
     """The scheduler may have chosen the node before; whoever comes later ignores the cordon."""
     soon, late = (
         pod(name, creationTimestamp=format_time(NOW + SETTLING + timedelta(seconds=more)))
@@ -174,14 +176,14 @@ def test_pods_that_appear_after_the_cordon() -> None:
     assert stands(late, order=single).due == (late,)
 
 
-def test_a_namesake_does_not_stand_for_the_pod_that_has_gone() -> None:
+def test_recreated_pod_counts_as_new_and_its_predecessor_as_gone() -> None:
     memory = DrainHistory(NOW, asked={"uid-of-web-0": ZERO}, seen={"uid-of-web-0": WEB})
     namesake = pod(uid="another")
     standing = stands(namesake, requests=stored(WEB), memory=memory)
     assert (standing.gone, standing.due) == (1, (namesake,))
 
 
-def test_the_requests_of_a_drain_and_of_a_single_pod() -> None:
+def test_request_names_and_labels_differ_between_drain_and_evict() -> None:
     document = replace(ORDER, deadline=DEADLINE).request_document(WEB)
     assert document["metadata"] == {
         "namespace": "shop",
@@ -237,11 +239,13 @@ SOON: Final = format_time(NOW + timedelta(minutes=2))
         (at_work("Completed", "Completed", "Active", startTime=START), None),
     ],
 )
-def test_how_long_it_may_take(status: Any, expected: TimeEstimate | None) -> None:
+def test_remaining_time_is_estimated_from_the_responders_reports(
+    status: Any, expected: TimeEstimate | None
+) -> None:
     assert estimate_time_left(eviction_of(WEB, status).values(), NOW) == expected
 
 
-def test_what_remains_when_nobody_waits_any_longer() -> None:
+def test_summary_gives_a_reason_for_each_remaining_pod() -> None:
     asked, going, due = pod("asked"), pod("going", deletionTimestamp=DELETED), pod("due")
     evictions = eviction_of(
         asked, at_work("Active", "Inactive", "Inactive", startTime=START)
@@ -256,7 +260,7 @@ def test_what_remains_when_nobody_waits_any_longer() -> None:
 
 
 @given(st.lists(st.sampled_from("abcdef"), unique=True), st.sets(st.sampled_from("abcdef")))
-def test_each_pod_is_in_one_place_only(present: list[str], asked: set[str]) -> None:
+def test_each_pod_is_in_exactly_one_state(present: list[str], asked: set[str]) -> None:
     pods = [pod(name) for name in present]
     requests = {
         key: each for one in pods if one.metadata.name in asked for key, each in stored(one).items()

@@ -52,7 +52,7 @@ def test_every_module_is_listed_once_under_its_own_name(module: pkgutil.ModuleIn
     assert [reason.name for reason in REASONS].count(name) == 1
 
 
-def test_the_page_has_all_reasons_in_their_order() -> None:
+def test_rules_page_lists_all_reasons_in_order() -> None:
     section = page("rules.md").partition("## Reasons of 'usher drain'")[2].partition("\n## ")[0]
     assert re.findall(r"^### (.+)", section, re.MULTILINE) == [reason.name for reason in REASONS]
 
@@ -95,7 +95,9 @@ def test_the_page_has_all_reasons_in_their_order() -> None:
         ),
     ],
 )
-def test_what_the_flags_permit(one: DrainedPod, strict: Any, lenient: Any) -> None:
+def test_drain_flags_decide_which_pods_are_refused(
+    one: DrainedPod, strict: Any, lenient: Any
+) -> None:
     assert remarks(check_pod(one, STRICT)) == strict
     if lenient is not ...:
         assert remarks(check_pod(one, LENIENT)) == lenient
@@ -118,12 +120,16 @@ def test_what_the_flags_permit(one: DrainedPod, strict: Any, lenient: Any) -> No
         (pod(annotations=annotated()), ApiMode.NATIVE, False),
     ],
 )
-def test_where_responders_stand(one: DrainedPod, mode: ApiMode, is_misplaced: bool) -> None:  # noqa: FBT001
+def test_responders_in_a_place_that_the_api_mode_ignores_block_the_drain(
+    one: DrainedPod,
+    mode: ApiMode,
+    is_misplaced: bool,  # noqa: FBT001
+) -> None:
     found = remarks(check_pod(one, replace(STRICT, mode=mode)))
     assert found == ([("misplaced-responders", "block")] if is_misplaced else [])
 
 
-def test_budgets() -> None:
+def test_exhausted_or_overlapping_pdbs_are_reported() -> None:
     def looked(*budgets: Any) -> PreflightResult:
         return check_pod(pod(), replace(STRICT, budgets=budgets))
 
@@ -142,7 +148,7 @@ def test_budgets() -> None:
     assert [each.metadata.name for each in looked(budget("b"), budget("a")).budgets] == ["a", "b"]
 
 
-def test_responders_that_nobody_has_heard_from() -> None:
+def test_responders_that_never_reported_get_a_warning() -> None:
     one = pod(annotations=annotated(FAILOVER, PROXY))
     assert remarks(check_pod(one, STRICT)) == []
     known = replace(STRICT, heard=frozenset({PROXY}))
@@ -157,7 +163,7 @@ def test_responders_that_nobody_has_heard_from() -> None:
     assert "waits 40m if" in both.text
 
 
-def test_built_in_responders_are_known() -> None:
+def test_built_in_responders_get_no_warning() -> None:
     one = pod(annotations=annotated(SURGE_RESPONDER, WAIT_RESPONDER))
     assert remarks(check_pod(one, replace(STRICT, heard=frozenset()))) == []
 
@@ -181,7 +187,7 @@ def test_surge_unblocks_a_pdb(kind: str, desired: int, effect: str) -> None:
     assert remarks(check_pod(one, surroundings)) == [("spent-budget", effect)]
 
 
-def test_a_started_turn_is_no_sign_of_life() -> None:
+def test_start_time_alone_does_not_count_as_a_report() -> None:
     instant = "2026-07-01T12:00:00Z"
     reports = [
         {"name": "a.io/started", "startTime": instant},
@@ -192,7 +198,7 @@ def test_a_started_turn_is_no_sign_of_life() -> None:
     assert responders_that_reported([eviction]) == {"a.io/alive", "a.io/swift"}
 
 
-def test_the_outlook_of_a_pod_with_responders() -> None:
+def test_preflight_lists_a_pods_responders_and_their_total_timeout() -> None:
     outlook = check_pod(pod(annotations=annotated(FAILOVER, PROXY)), STRICT)
     assert outlook.responders == (PROXY, FAILOVER)
     assert outlook.total_timeout == timedelta(minutes=40)
@@ -215,7 +221,7 @@ PODS: Final = st.builds(
 
 
 @given(PODS, FLAGS, st.lists(st.builds(budget, allowed=st.integers(-1, 2)), max_size=2))
-def test_flags_only_ever_permit_more(
+def test_adding_a_flag_never_refuses_more_pods(
     one: DrainedPod, permits: AcceptedRisks, budgets: list[Any]
 ) -> None:
     """And a pod that stays is never one of those for whose sake anything else happens."""
