@@ -13,7 +13,7 @@ from tests.gate.scene import controlled, gated
 from tests.surge import keda
 from tests.surge.autoscaling import QUICK_SCALE_DOWN, autoscale, report_memory, serve_metrics
 from tests.surge.bed import VALUES
-from tests.surge.test_e2e_alone import ALONE
+from tests.surge.test_e2e_failures import ALONE
 from tests.surge.test_e2e_handover import UNSCHEDULED, Scene
 
 pytestmark = pytest.mark.e2e

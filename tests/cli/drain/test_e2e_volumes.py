@@ -6,7 +6,7 @@ import pytest
 
 from tests.cli.drain.bed import Bed
 from tests.cli.drain.terminal import Terminal
-from tests.cli.drain.test_e2e_rights import RULES, VOLUME_RIGHTS, _account
+from tests.cli.drain.test_e2e_permissions import RULES, VOLUME_RIGHTS, _account
 from tests.controller.program import prepared_cluster, running
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually

@@ -19,7 +19,7 @@ from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector
 from rules.times import format_time
-from tests.cli.drain.test_standing import stands
+from tests.cli.drain.test_planning import stands
 from tests.cli.preflight.objects import NOW, budget, owner, pod
 
 NODES = ("node-1", "node-2", "node-3")
