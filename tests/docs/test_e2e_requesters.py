@@ -1,4 +1,4 @@
-"""What docs/requesters.md has its readers type works, in both modes."""
+"""The commands of docs/requesters.md work in both modes."""
 
 import subprocess
 from pathlib import Path

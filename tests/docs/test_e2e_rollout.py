@@ -29,7 +29,7 @@ _ANSWERS: Final = {
     "4-responders.yaml": "a warning",
     "5-requesters.yaml": "a refusal",
 }
-"""What somebody who asks for an eviction under a name of others is told about that name."""
+"""The responses to a user who requests an eviction under a foreign requester name."""
 
 
 def _answer(release: Release) -> str:

@@ -1,4 +1,4 @@
-"""docs/troubleshooting.md: what it says that kubectl prints is what a real API server says."""
+"""The kubectl errors in docs/troubleshooting.md match those of a real API server."""
 
 import base64
 import json
@@ -35,7 +35,7 @@ spec:
 
 @pytest.fixture(scope="module")
 def plane() -> Iterator[ControlPlane]:
-    """A cluster of its own: what is installed here fails everybody's writes."""
+    """A separate cluster, because the webhooks that are registered here fail every write."""
     try:
         with running_cluster(Mode.CRD_1_34) as cluster:
             yield cluster.plane
@@ -45,7 +45,7 @@ def plane() -> Iterator[ControlPlane]:
 
 @pytest.fixture(scope="module")
 def usher(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Usher]:
-    """A webhook that knows a cluster which does not answer, and listens at a second address."""
+    """A webhook whose API server does not answer. It also listens at a second address."""
     folder = tmp_path_factory.mktemp("usher")
     silent = plane.kubeconfig().read_text().replace(f":{plane.port}", f":{_closed_port()}")
     (folder / "kubeconfig").write_text(silent)
@@ -65,7 +65,7 @@ def _closed_port() -> int:
 
 @contextmanager
 def _listening() -> Iterator[int]:
-    """The port of somebody who never says a word."""
+    """A port that accepts connections but never answers."""
     with socket.create_server((HOST, 0)) as server:
         yield server.getsockname()[1]
 
@@ -156,7 +156,7 @@ def test_failed_lookup_error_matches_the_page(plane: ControlPlane, usher: Usher)
     expected = "a required API server lookup failed; see the webhook's log"
     url = f"https://{HOST}:{usher.port}/validate"
     bundle = _trusting(usher.authority.pem_key_pair.certificate)
-    # Of an administrator nobody asks what he may.
+    # An administrator's permissions need no lookup.
     grant = ("create", "clusterrolebinding", "all", "--clusterrole=cluster-admin", "--user=drainer")
     plane.kubectl(*grant, check=True)
     _printed(plane, expected, identity="drainer", url=url, caBundle=bundle)

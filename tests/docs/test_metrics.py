@@ -1,4 +1,4 @@
-"""docs/metrics.md is what the registries say, and pages name what is measured."""
+"""docs/metrics.md matches the metric registries, and pages name only existing metrics."""
 
 import re
 from pathlib import Path

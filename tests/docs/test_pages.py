@@ -1,4 +1,4 @@
-"""What pages tell their readers to type exists, and what they quote is said."""
+"""The commands, values and flags in the manual exist, and so do its quoted messages."""
 
 import re
 from collections.abc import Iterator
@@ -140,7 +140,7 @@ def test_quoted_error_messages_exist_in_the_source() -> None:
 
 
 _FOREIGN: Final = {
-    # API servers; test_e2e_troubleshooting.py hears them, or can't bring them about.
+    # API servers. test_e2e_troubleshooting.py checks those that it can provoke.
     'failed calling webhook "validate.usher.dev',
     'failed calling webhook "withdrawals.validate.usher.dev',
     "NamespaceDeletionContentFailure",

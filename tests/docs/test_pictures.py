@@ -1,4 +1,4 @@
-"""Pictures of docs/ show what the code says, and are described to who can't see them."""
+"""The pictures in docs/ match the code, and have text descriptions."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The site: built strictly, whole, and read without asking other hosts for anything."""
+"""The site builds in strict mode, is complete, and loads nothing from other hosts."""
 
 import os
 import re
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 # Element → the attribute by which a browser fetches something, without being asked to.
 _FETCHED: Final = {"script": "src", "img": "src", "link": "href", "iframe": "src", "source": "src"}
-# Kinds of <link> that only say something.
+# Kinds of <link> that fetch nothing.
 _TOLD: Final = {"canonical", "next", "prev", "alternate"}
 
 

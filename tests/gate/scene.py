@@ -116,7 +116,7 @@ class Node(Users):
         return [each["message"] for each in found if each["reason"] == reason]
 
     def check_order(self) -> None:
-        """By the audit log: who has responders goes after their reports, others at first call."""
+        """Check in the audit log that pods left after their responders, or at the first call."""
         evicted: dict[str, str] = {}
         reports: dict[str, list[str]] = defaultdict(list)
         for event in self._events():

@@ -1,4 +1,4 @@
-"""Requests under revision: what the tests of mutations have in common."""
+"""Helpers for the tests of mutations."""
 
 import json
 from collections.abc import Mapping
@@ -111,7 +111,7 @@ def revise(
     known: Facts = NO_FACTS,
     how: MutationPolicy = MutationPolicy(),
 ) -> MutationResult:
-    """Return the revision by ``known``, in which nothing that is asked may be missing."""
+    """Return the mutations' result for the facts ``known``, which must answer every lookup."""
     draft = MutationRun(asked, document, how)
     lookups = (question for question in draft.needed_lookups() if isinstance(question, PodLookup))
     absent = {lookup: None for lookup in lookups if lookup not in known.answers}

@@ -1,4 +1,4 @@
-"""Which writes are judged, and what a policy makes of a broken rule."""
+"""Which writes are validated, and how the enforcement policy treats a violation."""
 
 import pytest
 from msgspec.structs import replace

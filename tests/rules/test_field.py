@@ -1,4 +1,4 @@
-"""Field errors speak Kubernetes' words."""
+"""Field errors use Kubernetes' wording."""
 
 from rules.api import PodReference, Target
 from rules.field import (

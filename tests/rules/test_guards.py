@@ -1,4 +1,4 @@
-"""Guards ask about callers only where the answer matters."""
+"""Guards check the caller only where that can change the verdict."""
 
 from types import SimpleNamespace
 from typing import Any

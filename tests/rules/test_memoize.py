@@ -1,4 +1,4 @@
-"""What is remembered is right, and bounded."""
+"""Memoized results are correct, and the cache is bounded."""
 
 from rules.memoize import memoized
 

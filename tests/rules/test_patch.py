@@ -45,7 +45,7 @@ def test_patch_reproduces_the_change_and_is_idempotent(
     try:
         changed, step = set_field(document, way, value)
     except TypeError:
-        return  # the way leads through a number, which no shape lets pass
+        return  # the path leads through a number, which no schema allows
     patch = render([step])
     assert json.dumps(document) == before
     assert apply_patch(document, patch) == changed

@@ -1,4 +1,4 @@
-"""A rule looks at an update by what it declares to read and to judge: both are true."""
+"""A rule's declarations of the fields that it reads and validates are both correct."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""What others wrote is cut, and can't steer a terminal."""
+"""Untrusted text is truncated, and its control characters are escaped."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Who is at work on an eviction, and how long that may take."""
+"""Which responder of an eviction is active, and when it times out."""
 
 from datetime import timedelta
 from typing import Any

@@ -87,7 +87,7 @@ def test_pod_is_probed_only_when_nothing_else_holds_it():
 
 
 def test_pod_is_still_probed_after_its_limit():
-    """A minute of yes resets a clock that has expired, too."""
+    """A probe that passes for a minute also resets a clock that has expired."""
     assert decide(pod(UNTIL), START + 240 * MINUTE).probes == (HttpGet("admin", "/safe"),)
 
 

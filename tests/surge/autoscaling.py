@@ -1,4 +1,4 @@
-"""A HorizontalPodAutoscaler, and in place of a metrics server what tests say that pods use."""
+"""A HorizontalPodAutoscaler, and a stand-in for metrics-server whose values the tests set."""
 
 from datetime import UTC, datetime
 from typing import Final
@@ -36,13 +36,13 @@ _DEFINITION: Final = {
         ],
     },
 }
-"""The resource metrics API, as autoscalers read it; others would compute what is stored here."""
+"""The resource metrics API as a CRD. A real metrics server would compute the stored values."""
 QUICK_SCALE_DOWN: Final = {"scaleDown": {"stabilizationWindowSeconds": 1}}
 """An HPA's ``behavior`` with which only its minimum keeps it from deleting a replacement."""
 
 
 def serve_metrics(cluster: Cluster) -> None:
-    """Return when it can be told what pods use."""
+    """Install the metrics API, and wait until it accepts values."""
     definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
     answer = cluster.api("POST", definitions, _DEFINITION)
     assert answer.ok, answer.message
@@ -52,7 +52,7 @@ def serve_metrics(cluster: Cluster) -> None:
 def autoscale(
     shop: Shop, name: str = "web", maximum: int = 3, behavior: Object | None = QUICK_SCALE_DOWN
 ) -> None:
-    """Have a Deployment scaled: one pod is enough as long as each uses half of what it may."""
+    """Create an HPA that wants one pod as long as each pod is at half of its target usage."""
     spec = autoscaler_spec(name, 1, maximum) | {"behavior": behavior}
     document = {"metadata": {"name": name}, "spec": spec}
     shop.call("POST", shop.path("horizontalpodautoscalers"), document)
@@ -69,7 +69,7 @@ def autoscaler_spec(name: str, minimum: int, maximum: int) -> Object:
 
 
 def use_half(shop: Shop, pod: Object) -> None:
-    """Say that ``pod`` uses half of what it may."""
+    """Report ``pod`` at half of its target usage."""
     report_memory(shop, pod, "50Mi")
 
 

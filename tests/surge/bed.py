@@ -1,4 +1,4 @@
-"""Deployments on nodes that are drained: a scheduler of a few lines, and what a watch has told."""
+"""Deployments on nodes that are drained, with a minimal scheduler and a history from a watch."""
 
 import json
 import threading
@@ -28,7 +28,7 @@ _UNSCHEDULABLE: Final = {
     "message": "0/2 nodes are available",
 }
 _BROKEN: Final = "broken"
-"""The annotation of nodes on which no image can be had."""
+"""The annotation of nodes on which every image pull fails."""
 _NO_IMAGE: Final = {"reason": "ErrImagePull", "message": "no such image"}
 _STUCK: Final = {
     # The fake kubelet leaves pods alone that have an address.
@@ -94,10 +94,10 @@ class Scheduler:
 
 
 class Course(NamedTuple):
-    """What a watch of the pods of a namespace has told."""
+    """A summary of the watch events of a namespace's pods."""
 
     least_ready: int
-    """Ready pods that nobody has deleted, at any moment."""
+    """The lowest number of ready, non-terminating pods at any moment."""
     made: int
     """Pods that were made."""
 
@@ -143,7 +143,7 @@ class Shop(Node):
         return self.ready(name) == replicas
 
     def own(self, kind: str, pod: Object) -> None:
-        """Have a new workload take ``pod`` for its own; it is called ``db``."""
+        """Create a workload named ``db`` that adopts ``pod``."""
         labels = pod["metadata"]["labels"]
         plain = {"containers": [{"name": "c", "image": "c"}], "restartPolicy": "Always"}
         spec: Object = {"selector": {"matchLabels": labels}}
@@ -176,7 +176,7 @@ class Shop(Node):
             self.wait_for("poddisruptionbudgets", name, is_counted)
 
     def pods(self, name: str = "web") -> list[Object]:
-        """Its pods that nobody has deleted."""
+        """Return its pods that are not terminating."""
         return [
             pod
             for pod in self.list("pods")
@@ -196,7 +196,7 @@ class Shop(Node):
         self.patch(self.path("deployments", name, "scale"), {"spec": {"replicas": replicas}})
 
     def ask(self) -> list[str]:
-        """Ask the pods of the first node to go; returns the names of the Evictions."""
+        """Request the eviction of the first node's pods. Return the names of the Evictions."""
         self.cordon(self.name)
         leaving = [pod for pod in self.list("pods") if pod["spec"].get("nodeName") == self.name]
         for pod in leaving:
@@ -223,7 +223,7 @@ class Shop(Node):
         return {each["reason"] for each in found if each["involvedObject"]["kind"] == kind}
 
     def version(self) -> str:
-        """The present, for :meth:`course`."""
+        """Return the current resource version, for :meth:`course`."""
         found = self.call("GET", self.path("pods")).body
         return str(found["metadata"]["resourceVersion"])
 
@@ -240,7 +240,7 @@ class Shop(Node):
         return Course(least, len(pods) - len(listed))
 
     def _events_since(self, version: str) -> list[Object]:
-        """Nothing if the watch has ended before it had told the present."""
+        """Return no events if the watch ends before it has caught up."""
         versions = {pod["metadata"]["resourceVersion"] for pod in self.list("pods")}
         path = f"{self.path('pods')}?watch=1&resourceVersion={version}&timeoutSeconds=1"
         text = self.cluster.plane.kubectl("get", "--raw", path, check=True).stdout
@@ -254,7 +254,7 @@ class Shop(Node):
         return {pod["name"] for pod in found if FIRST_TO_GO in pod.get("annotations", {}).values()}
 
     def nothing_is_left(self) -> bool:
-        """Whether nothing is remembered, and no pod has a cost."""
+        """Whether no surge is stored, and no pod has a deletion cost."""
         memory = self.cluster.api("GET", MEMORY)
         entries = map(json.loads, memory.body.get("data", {}).values() if memory.ok else ())
         return all(each["namespace"] != self.namespace for each in entries) and not self.marked()
@@ -270,7 +270,7 @@ class Shop(Node):
 
 
 def is_ready(pod: Object) -> bool:
-    """Whether it is Ready, and nobody has deleted it."""
+    """Whether the pod is Ready and not terminating."""
     conditions = pod.get("status", {}).get("conditions", [])
     is_deleted = "deletionTimestamp" in pod["metadata"]
     return not is_deleted and any(
@@ -280,6 +280,6 @@ def is_ready(pod: Object) -> bool:
 
 @contextmanager
 def surging() -> Iterator[Cluster]:
-    """A cluster with Deployments behind the gate, and the rights that the chart gives."""
+    """A cluster with Deployments behind the gate, and the chart's permissions."""
     with gated(Mode.CRD_1_34, VALUES, workloads=True) as (cluster, _), Scheduler(cluster).running():
         yield cluster

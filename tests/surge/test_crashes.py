@@ -13,13 +13,15 @@ from controller.surge.model import FailureReason
 from tests.surge.world import CrashError, Leader, World
 
 WRITES = 7
-"""That the replacement of one pod takes: memory, mark, number; memory, number; memory. One more
-than there are, where nothing crashes."""
+"""The writes of one pod's replacement: state, mark, replicas; state, replicas; state.
+
+This is one more than their number, for the case without a crash.
+"""
 MANY = 100
 
 
 def settled(world: World) -> None:
-    """Nobody has noticed anything."""
+    """Assert that the surge has left no trace."""
     assert world.left() == []
     assert {name: world.replicas(name) for name in world.users} == world.users
     assert {name: world.ready(name) for name in world.users} == world.users

@@ -1,4 +1,4 @@
-"""What plans go by, read from what API servers say."""
+"""How the planner's inputs are read from API objects."""
 
 from datetime import UTC, datetime
 from typing import Any

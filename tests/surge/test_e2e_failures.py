@@ -1,4 +1,4 @@
-"""Surges with a controller for each test: in vain, killed, and driven through the protocol."""
+"""Surges with a controller for each test: failed replacements, crashes and conformance."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -41,7 +41,7 @@ from tests.surge.bed import Shop, surging
 pytestmark = pytest.mark.e2e
 MANY = 20
 ALONE = ("--no-leader-elect", "--lease-namespace", NAMESPACE, "--surge")
-"""So that nobody waits for the Lease of whoever was killed."""
+"""So that no controller waits for the Lease of a killed one."""
 
 
 @pytest.fixture(scope="module")
@@ -76,7 +76,7 @@ IN_VAIN: Final = (
     (over_quota, "NotCreated", "exceeded quota: pods"),
     (without_image, "NotReady", "ErrImagePull: no such image"),
 )
-"""What keeps a replacement from being made, the reason in metrics, and what people read."""
+"""What prevents a replacement, its reason in the metrics, and its message."""
 
 
 def test_without_a_replacement_the_next_responder_follows(cluster: Cluster, tmp_path: Path) -> None:
@@ -116,7 +116,7 @@ def test_surges_finish_although_the_controller_is_killed_repeatedly(
     def done() -> int:
         return MANY - sum(pod["spec"].get("nodeName") == shop.name for pod in shop.list("pods"))
 
-    # At first no new pod finds a place: nothing can be done before a kill.
+    # At first no new pod can be scheduled, so no surge can finish before a kill.
     kills = [(begun, 1), (begun, MANY // 2), (begun, MANY), (done, 1), (done, MANY // 2)]
     for count, enough in kills:
         if count is done:
@@ -132,7 +132,7 @@ def test_surges_finish_although_the_controller_is_killed_repeatedly(
 
 @asynccontextmanager
 async def responding(cluster: client.Cluster) -> AsyncIterator[None]:
-    """The responder without the rest of the controller, which would care for the Evictions, too."""
+    """Run only the surge responder, because the full controller would also handle the Evictions."""
     queue, metrics = WorkQueue[WorkItem](), Metrics()
     surges = SurgeReconciler(
         SurgeSettings(Key("default", "surge"), responder.run),

@@ -56,7 +56,7 @@ def test_kubectl_drains_a_single_replica_without_an_outage(shop: Shop, tmp_path:
 
 
 def test_documented_transcripts_match_kubectls_output(shop: Shop, tmp_path: Path) -> None:
-    """Without a responder the budget never lets the pod go; with it the same drain ends."""
+    """Without a responder, the PDB never allows the eviction. With surge, the same drain ends."""
     before, after = blocks(page("surge.md"), "console")[:2]
     shop.deploy(template={"metadata": {"labels": {"app": "web"}}, "spec": PLAIN})
     shop.protect()
@@ -79,7 +79,7 @@ def test_documented_transcripts_match_kubectls_output(shop: Shop, tmp_path: Path
 
 
 def _lines(transcript: str) -> set[str]:
-    """What was printed, whatever the names of pods and nodes, and the time."""
+    """Return the output's lines without pod names, node names and times."""
     text = re.sub(r"web-\w+-\w+|node-\w+|\b\d+s\b", "…", transcript)
     return {line for line in text.splitlines() if not line.startswith("$ ")}
 
@@ -153,7 +153,7 @@ def _waits_for_its_turn(eviction: Object) -> bool:
 
 
 def test_withdrawal_just_after_the_scale_down_keeps_the_old_pod(shop: Shop) -> None:
-    """Nobody deletes the pod, because Kubernetes' own controllers are away."""
+    """The pod is not deleted, because Kubernetes' own controllers are stopped."""
     shop.deploy()
     (pod,) = _names(shop)
     (eviction,) = shop.ask()
@@ -189,7 +189,7 @@ def test_withdrawal_removes_running_replacements_and_keeps_the_old_pods(shop: Sh
 
 
 def _names(shop: Shop, *deployments: str) -> set[str]:
-    """Of the pods that nobody has deleted."""
+    """Return the names of the pods that are not terminating."""
     return {pod["metadata"]["name"] for name in deployments or ("web",) for pod in shop.pods(name)}
 
 
@@ -204,7 +204,7 @@ def test_hpa_minimum_is_raised_during_a_surge_and_then_restored(shop: Shop) -> N
     use_half(shop, next(pod for pod in shop.pods() if "nodeName" not in pod["spec"]))
 
     def is_held(autoscaler: Object) -> bool:
-        # It wants one replica, and may not have it.
+        # The HPA wants one replica, but its raised minimum prevents that.
         return "TooFewReplicas" in reasons(autoscaler)
 
     held = shop.wait_for("horizontalpodautoscalers", "web", is_held)

@@ -1,4 +1,4 @@
-"""Replacing pods first: by example, and whatever users, pods, autoscalers and crashes do."""
+"""The surge planner, by example and under random users, pods, autoscalers and crashes."""
 
 import random
 from dataclasses import dataclass, field
@@ -33,7 +33,7 @@ UNREADY: Final = ReplacementProblem(reason=FailureReason.NOT_READY, message="it 
 
 @dataclass
 class World:
-    """A Deployment, its ReplicaSet and its autoscaler, moved on by hand."""
+    """A Deployment, its ReplicaSet and its autoscaler, which the test advances step by step."""
 
     replicas: int
     max_surge: int = 1
@@ -302,7 +302,7 @@ def test_users_replica_count_is_restored_after_random_events(seed: int) -> None:
     users = [number]
 
     def scale() -> None:
-        # The number that stands already cannot be told from ours, and stays nobody's.
+        # If the user sets the current count, that cannot be told from surge's own write.
         standing = world.surge.replicas if world.surge else None
         ours = (standing.previous, standing.wanted) if standing else ()
         wanted = chance.choice([n for n in range(1, 7) if n not in ours])
@@ -312,7 +312,7 @@ def test_users_replica_count_is_restored_after_random_events(seed: int) -> None:
         world.turns.pop(chance.choice([*world.turns, ""]), None)
 
     happenings = [
-        *[world.step] * 8,  # a crash between two steps loses nothing: nothing is remembered
+        *[world.step] * 8,  # the planner is stateless, so a crash loses nothing
         *[world.fill] * 3,
         *[world.make_ready] * 2,
         lambda: world.ask(chance.choice([*world.pods])),
@@ -353,7 +353,7 @@ def test_available_pods_never_fall_below_the_users_replica_count(seed: int) -> N
 
 @pytest.mark.parametrize("seed", range(300))
 def test_pod_whose_eviction_is_withdrawn_is_never_deleted(seed: int) -> None:
-    """Even where the ReplicaSet would begin with the oldest ones, as it does here."""
+    """This holds even if the ReplicaSet deletes the oldest pods first, as it does here."""
     chance = random.Random(seed)
     world = World(chance.randint(1, 5), chance.randint(1, 3))
     world.ask(*chance.sample([*world.pods], chance.randint(1, world.replicas)))

@@ -37,7 +37,7 @@ class CrashError(Exception):
 
 
 class World:
-    """The API server; time goes on by hand."""
+    """The API server. The test advances its time."""
 
     def __init__(self, **deployments: int) -> None:
         """``deployments``: how many replicas each has, all ready."""
@@ -50,7 +50,7 @@ class World:
         self.crash_at: tuple[int, bool] | None = None
         """At which write the process ends, and whether the write is made."""
         self.failure: ClusterFailure | None = None
-        """What is answered to all requests."""
+        """The error that every request raises, if any."""
         self.writes = 0
         self.made = 0
         self.users = deployments

@@ -17,7 +17,7 @@ _numbers: Final = count(1)
 
 
 class Bed:
-    """A cordoned-off part of a cluster that others share."""
+    """One test's node and namespace in a shared cluster."""
 
     def __init__(self, cluster: Cluster, labels: dict[str, str] | None = None) -> None:
         self.cluster = cluster
@@ -46,7 +46,7 @@ class Bed:
         return bool(spec.get("unschedulable"))
 
     def intents(self) -> dict[str, str]:
-        """Name of a pod → what the drain wants of it."""
+        """Return the intent of each pod's EvictionRequest, by pod name."""
         return {
             request["spec"]["target"]["pod"]["name"]: request["spec"]["intent"]
             for request in self.users.list("evictionrequests")

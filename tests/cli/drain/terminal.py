@@ -21,7 +21,7 @@ _LOOK_SECONDS: Final = 0.05
 
 
 class Terminal:
-    """``text`` is everything that was written, one picture after the other."""
+    """``text`` is all of the output, frame after frame."""
 
     def __init__(self, command: Sequence[str], columns: int = 80, rows: int = 24) -> None:
         self._master, slave = pty.openpty()
@@ -54,7 +54,7 @@ class Terminal:
 
     @property
     def text(self) -> str:
-        """What was written so far, without what moves the cursor or gives colours."""
+        """The output so far, without cursor movements and colors."""
         return _controls.sub("", self.raw)
 
     @property
@@ -63,12 +63,12 @@ class Terminal:
         while select.select([self._master], [], [], _LOOK_SECONDS)[0]:
             try:
                 self._written += os.read(self._master, 2**16).decode(errors="replace")
-            except OSError:  # nobody is left at the other end
+            except OSError:  # the other end is closed
                 break
         return self._written
 
     def wait_for(self, text: str) -> None:
-        """Return when ``text`` is to be seen."""
+        """Wait until the output contains ``text``."""
         eventually(lambda: text in self.text, f"{text!r} in the terminal")
 
     def interrupt(self) -> None:
@@ -76,7 +76,7 @@ class Terminal:
         os.write(self._master, b"\x03")
 
     def has_ended(self) -> bool:
-        """Whether the program has ended. What it writes is read: nobody waits for it for ever."""
+        """Whether the program has ended. Reads its output, so that it never blocks on a write."""
         return self.text is not None and self._process.poll() is not None
 
     def end(self) -> int:
@@ -86,6 +86,6 @@ class Terminal:
 
 
 def _take_terminal() -> None:
-    """Let Ctrl-C reach the program, also where whoever runs the tests ignores it."""
+    """Let Ctrl-C reach the program, even if the test runner ignores it."""
     fcntl.ioctl(0, termios.TIOCSCTTY, 0)
     signal.signal(signal.SIGINT, signal.SIG_DFL)

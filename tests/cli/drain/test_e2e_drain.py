@@ -195,7 +195,7 @@ def test_a_dry_run_on_the_server_writes_nothing(bed: Bed) -> None:
 
 
 def _written(bed: Bed) -> set[str]:
-    """What was sent as a dry run, by the audit log."""
+    """Return the resources of the dry-run writes in the audit log."""
     return {
         event["objectRef"]["resource"]
         for event in bed.cluster.plane.audit_events()
@@ -204,7 +204,7 @@ def _written(bed: Bed) -> set[str]:
 
 
 def test_evict_leaves_a_recreated_pod_with_the_same_name_alone(bed: Bed) -> None:
-    """Who has asked for the one has not asked for the other."""
+    """The request is for the old pod's UID, so it does not cover the new pod."""
     bed.create_pod("db-0", FAILOVER)
     with ThreadPoolExecutor(1) as pool:
         eviction = pool.submit(bed.run, "evict", "db-0", "-n", bed.users.namespace, "--force")

@@ -1,4 +1,4 @@
-"""The ClusterRole ``usher-drainer`` is exactly enough for draining, evicting and looking on."""
+"""The ClusterRole ``usher-drainer`` is exactly enough for drain, evict and status."""
 
 import json
 from collections.abc import Iterator
@@ -36,7 +36,7 @@ def _drainer() -> list[Object]:
 
 
 class Right(NamedTuple):
-    """One permission, and where it stands."""
+    """One permission, and its position in the role."""
 
     rule: int
     resource: str
@@ -108,7 +108,7 @@ def bed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bed]:
 
 
 def _account(cluster: Cluster, name: str, rules: list[Object]) -> Path:
-    """The kubeconfig of a new service account with these rights and no others."""
+    """Return the kubeconfig of a new ServiceAccount with exactly these permissions."""
     assert cluster.api("POST", ACCOUNTS, {"metadata": {"name": name}}).ok
     role = {"metadata": {"name": name}, "rules": rules}
     assert cluster.api("POST", f"{RBAC}/clusterroles", role).ok
@@ -132,7 +132,7 @@ def _says(bed: Bed, kubeconfig: Path, *arguments: str) -> str:
 
 
 def _named(right: Right) -> str:
-    """How a refusal names it."""
+    """Return the permission as an error message names it."""
     if right.verb == "request":
         return f'resources: ["{right.resource}"]'
     if right.resource == "pods/eviction":
@@ -141,14 +141,14 @@ def _named(right: Right) -> str:
 
 
 def test_each_missing_permission_fails_and_is_named(bed: Bed) -> None:
-    """What is granted last is known last: by then all accounts have theirs."""
+    """Permissions take effect in order, so it is enough to wait for the last account's."""
     accounts = {
         right: _account(bed.cluster, f"lacks-{place}", right.taken_from(RULES))
         for place, right in enumerate(RIGHTS)
     }
     pods = ("-n", bed.users.namespace, "--force", "--dry-run=client")
     others = {
-        # Not needed to look; and in earnest it shows before anything is written.
+        # The preflight does not need it. A real drain names it before anything is written.
         **{str(right): ("drain", bed.node, "--force") for right in RIGHTS if right.verb == "watch"},
         "get nodes": ("drain", bed.node, "--force", "--dry-run=client"),
         "list resourcequotas": ("status", "-n", bed.users.namespace),

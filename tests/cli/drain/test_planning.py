@@ -1,4 +1,4 @@
-"""How a drain stands: whom it asks, waits for and leaves behind, and how long it may take."""
+"""Which pods a drain requests, waits for and leaves, and its estimate of the remaining time."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -59,7 +59,7 @@ def failed(reason: str) -> dict[str, Any]:
 
 
 def eviction_of(one: DrainedPod, status: dict[str, Any]) -> dict[str, PodEviction]:
-    """What is under way for ``one``, which has been asked to go."""
+    """Return the Eviction of ``one``, whose eviction has been requested."""
     target = {"pod": {"name": one.metadata.name, "uid": one.metadata.uid}}
     document = {"metadata": {"namespace": "shop"}, "spec": {"target": target}, "status": status}
     place = PodSummary(one.metadata.uid, one.spec.node_name)
@@ -134,7 +134,7 @@ def test_pod_with_a_withdrawn_or_failed_request_is_reported_as_not_evicted(
 
 
 def test_failure_from_before_a_new_request_is_ignored() -> None:
-    """The controller has not begun again yet."""
+    """The controller has not started a new Eviction yet."""
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: NOW + timedelta(seconds=1)})
     overdue = eviction_of(WEB, failed("DeadlineExceeded"))
     assert stands(WEB, requests=stored(WEB), evictions=overdue, memory=memory).waiting == (WEB,)
@@ -162,7 +162,7 @@ def test_pod_is_still_awaited_after_the_deadline_with_then_evict() -> None:
 
 
 def test_pod_created_well_after_the_cordon_is_not_evicted() -> None:
-    """The scheduler may have chosen the node before; whoever comes later ignores the cordon."""
+    """The scheduler may have chosen the node before the cordon. A later pod must tolerate it."""
     soon, late = (
         pod(name, creationTimestamp=format_time(NOW + SETTLING + timedelta(seconds=more)))
         for name, more in (("soon", 0), ("late", 1))

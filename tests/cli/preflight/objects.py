@@ -1,4 +1,4 @@
-"""Pods, budgets and Evictions as drains meet them, short to write."""
+"""Builders for the pods, PDBs and Evictions of a drain."""
 
 import json
 from datetime import UTC, datetime
@@ -19,7 +19,7 @@ def owner(kind: str = "ReplicaSet", api_version: str = "apps/v1") -> dict[str, A
 
 
 def declared(*names: str) -> list[dict[str, Any]]:
-    """The first one comes last."""
+    """Return the responders with ascending priority, so that the first one runs last."""
     return [{"name": name, "priority": 2000 + place} for place, name in enumerate(names)]
 
 
@@ -46,7 +46,7 @@ def pod(name: str = "web-0", *, phase: str = "Running", **more: Any) -> DrainedP
 
 
 def budget(name: str = "web", allowed: int = 0, **status: Any) -> DisruptionBudget:
-    """Of two pods, both of which are healthy, it wants one; ``status`` changes that."""
+    """A PDB that requires one of two healthy pods. ``status`` overrides its fields."""
     counted = {"currentHealthy": 1, "desiredHealthy": 1, "expectedPods": 2}
     value = {
         "metadata": {"name": name, "namespace": "shop"},

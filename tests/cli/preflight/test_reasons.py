@@ -224,7 +224,7 @@ PODS: Final = st.builds(
 def test_adding_a_flag_never_refuses_more_pods(
     one: DrainedPod, permits: AcceptedRisks, budgets: list[Any]
 ) -> None:
-    """And a pod that stays is never one of those for whose sake anything else happens."""
+    """Also, a pod that stays gets no other remark, no responders and no PDB."""
     surroundings = PreflightContext(NOW, permits, tuple(budgets), ApiMode.NATIVE, frozenset())
     outlook = check_pod(one, surroundings)
     lenient = check_pod(one, replace(surroundings, permits=LENIENT.permits))
