@@ -1,1 +1,4 @@
-"""``usher check``: what protects each workload, and whether a drain will finish."""
+"""The drain forecast of ``usher check``. docs/architecture.md lists its steps.
+
+``forecast.py`` combines the other modules' predictions, and ``catalog.py`` lists the findings.
+"""

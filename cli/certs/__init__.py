@@ -1,1 +1,1 @@
-"""Options and error handling shared by the ``usher certs`` commands."""
+"""Options, storage and error handling for ``usher certs``, and the certificate agent's process."""

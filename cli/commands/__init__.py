@@ -1,1 +1,1 @@
-"""One module per command. Shared code lives in the sibling packages."""
+"""One module or package per command. Shared code lives in the rest of ``cli``."""

@@ -1,4 +1,4 @@
-"""The output formats for findings. Each module has a ``render`` function."""
+"""The output formats for the findings in files and stored objects, and where they are written."""
 
 from collections.abc import Iterator
 from importlib import import_module

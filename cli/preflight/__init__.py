@@ -1,1 +1,1 @@
-"""Preflight checks: predict what a drain would do with each pod. No I/O."""
+"""Predict what a drain would do with each pod: its checks, its wait and its order. No I/O."""

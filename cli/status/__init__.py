@@ -1,1 +1,1 @@
-"""``usher status``: what each eviction is waiting for, and whether a controller is running."""
+"""``usher status``: what each eviction waits for, and who leads. ``usher drain`` shares it."""

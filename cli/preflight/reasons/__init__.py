@@ -1,1 +1,1 @@
-"""The preflight checks, one per module."""
+"""The preflight checks, one per module. Each is also a finding of ``usher check``."""
