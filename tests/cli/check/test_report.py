@@ -1,23 +1,17 @@
 """The report of ``usher check``, built without a cluster."""
 
 import json
-import pkgutil
-import re
 from dataclasses import replace
 from datetime import timedelta
-from importlib import import_module
 from io import StringIO
 
 import pytest
 from rich.console import Console
 
-from cli._check import findings
-from cli._check.catalog import FINDINGS
 from cli._check.report.as_json import report_json
 from cli._check.report.building import build_report
 from cli._check.report.text import render
 from cli.preflight._settings import ControllerSettings
-from cli.preflight.catalog import REASONS
 from cli.status.leadership import Leadership, read_leader_status
 from cluster._registration.probe import GateAnswer, Probe, read_gate_answer
 from cluster._registration.webhooks import Webhook
@@ -25,7 +19,6 @@ from cluster.controller_lease import PAUSED
 from rules.api import MIRROR_ANNOTATION
 from rules.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
 from tests.examples.shell import page
-from tools import ROOT
 from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, lease
 
@@ -284,32 +277,6 @@ def test_annotation_value_that_protects_nothing_is_a_problem(key, value, is_inva
     honoring = policy(WEB, wait={"atMost": "1h", "whileAnnotated": True})
     state = cluster(pod(WEB, annotations={key: value}), honoring)
     assert names(state) == ["invalid-annotation"] * is_invalid
-
-
-def test_every_finding_is_explained_and_documented(usher):
-    reasons = {each.name for each in REASONS}
-    assert reasons <= FINDINGS.keys()
-    for name in FINDINGS:
-        assert name in reasons or f"`{name}`" in page("check.md")
-        for output in ("text", "json", "markdown"):
-            run = usher("explain", name, "-o", output)
-            assert (run.exit_code, name in run.stdout) == (0, True)
-    assert "a note" in usher("explain", "not-fail-closed").stdout
-
-
-@pytest.mark.parametrize("module", [each.name for each in pkgutil.iter_modules(findings.__path__)])
-def test_catalog_lists_every_finding_under_a_name_of_its_own(module):
-    for finding in import_module(f"{findings.__name__}.{module}").FINDINGS:
-        assert FINDINGS[finding.name] is finding
-
-
-def test_every_warning_of_the_webhook_is_a_finding():
-    source = "".join((ROOT / f"rules/_warnings/{f}.py").read_text() for f in ("policies", "slips"))
-    reasons = set(re.findall(r'"((?:[A-Z][a-z]+){2,})"', source))
-    assert "MissingUnit" in reasons
-    covered_by_others = {"GateOff", "GateOnlyWarns", "NamespaceExcluded", "UpstreamController"}
-    names = {name.title().replace("-", "") for name in FINDINGS}
-    assert reasons - names - covered_by_others == {"SurgeLabelMisplaced"}  # not about pods
 
 
 def test_text_from_the_cluster_stays_text():

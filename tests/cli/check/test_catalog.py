@@ -1,0 +1,54 @@
+"""Every finding is listed, explained and documented. Each failure names the missing step."""
+
+import pkgutil
+import re
+from importlib import import_module
+
+import pytest
+
+from cli._check import findings
+from cli._check.catalog import FINDINGS
+from cli.preflight.catalog import REASONS
+from tests.examples.shell import page
+from tools import ROOT
+
+REASON_NAMES = {each.name for each in REASONS}
+
+
+@pytest.mark.parametrize("module", [each.name for each in pkgutil.iter_modules(findings.__path__)])
+def test_catalog_lists_every_finding_under_a_name_of_its_own(module):
+    declared = import_module(f"{findings.__name__}.{module}").FINDINGS
+    assert declared, f"decorate a function of {module}.py with @FINDINGS.problem or @FINDINGS.note"
+    for finding in declared:
+        assert finding.name in FINDINGS, f"add {module}.FINDINGS to cli/_check/catalog.py"
+        assert FINDINGS[finding.name] is finding, f"two findings are named {finding.name}"
+
+
+def test_exactly_the_preflight_checks_look_at_one_pod():
+    assert {name for name, each in FINDINGS.items() if each.effects} == REASON_NAMES
+    for name, finding in FINDINGS.items():
+        assert finding.find or finding.effects, f"{name} has no function that finds it"
+
+
+def test_manual_lists_every_finding():
+    for name in sorted(FINDINGS.keys() - REASON_NAMES):
+        is_listed = f"`{name}`" in page("check.md")
+        assert is_listed, f"add a row for {name} to docs/check.md"
+
+
+def test_usher_explain_describes_every_finding(usher):
+    for name, finding in FINDINGS.items():
+        assert finding.doc, f"give the function of {name} a docstring"
+        for output in ("text", "json", "markdown"):
+            run = usher("explain", name, "-o", output)
+            assert (run.exit_code, name in run.stdout) == (0, True)
+    assert "a note" in usher("explain", "not-fail-closed").stdout
+
+
+def test_every_warning_of_the_webhook_is_a_finding():
+    source = "".join((ROOT / f"rules/_warnings/{f}.py").read_text() for f in ("policies", "slips"))
+    reasons = set(re.findall(r'"((?:[A-Z][a-z]+){2,})"', source))
+    assert "MissingUnit" in reasons
+    covered_by_others = {"GateOff", "GateOnlyWarns", "NamespaceExcluded", "UpstreamController"}
+    names = {name.title().replace("-", "") for name in FINDINGS}
+    assert reasons - names - covered_by_others == {"SurgeLabelMisplaced"}  # not about pods

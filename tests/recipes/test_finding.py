@@ -1,0 +1,89 @@
+"""The recipe "Add a finding"."""
+
+import json
+from contextlib import closing
+
+import pytest
+
+from tests.controlplane import ControlPlane, Mode
+from tests.e2e.cluster import Cluster
+from tests.recipes.tree import ROOT, Tree
+
+pytestmark = pytest.mark.slow
+
+RECIPE = "Add a finding"
+NAME = "long-grace-period"
+MODULE = "cli/_check/findings/grace_periods.py"
+
+
+@pytest.fixture
+def tree(tmp_path):
+    tree = Tree(tmp_path)
+    tree.follow(RECIPE)
+    return tree
+
+
+def run_pod(cluster, name, grace_seconds):
+    spec = {
+        "nodeName": "node-1",
+        "containers": [{"name": "c", "image": "c"}],
+        "terminationGracePeriodSeconds": grace_seconds,
+    }
+    pods, pod = "/api/v1/namespaces/default/pods", {"metadata": {"name": name}, "spec": spec}
+    created = cluster.api("POST", pods, pod)
+    assert created.ok, created.message
+    running = created.body | {"status": {"phase": "Running"}}
+    assert cluster.api("PUT", f"{pods}/{name}/status", running).ok
+
+
+def test_new_finding_passes_the_recipes_tests_and_is_explained(tree):
+    tree.lint()
+    assert "A pod may take more than an hour to stop." in tree.run("usher", "explain", NAME)
+
+
+@pytest.mark.e2e
+@pytest.mark.exhaustive
+def test_usher_check_reports_the_new_finding(tree):
+    with ControlPlane(Mode.CRD_1_30) as plane, closing(Cluster(plane)) as cluster:
+        run_pod(cluster, "slow", 7200)
+        run_pod(cluster, "quick", 30)
+        flags = ("--kubeconfig", str(plane.kubeconfig("admin")), "-o", "json")
+        output = tree.run("usher", "check", *flags, check=False)  # Usher is not installed
+    (note,) = (each for each in json.loads(output)["notes"] if each["name"] == NAME)
+    assert note["subjects"] == ["default/Pod/slow"]
+    assert note["remedy"] == "lower its terminationGracePeriodSeconds"
+
+
+@pytest.mark.exhaustive
+def test_whole_recipe_passes_the_checks(tree):
+    tree.check_types_and_layers()
+    checks = ("compat/test_new_names.py", "docs/test_pages.py", "cli/test_explain.py")
+    tree.run("pytest", *(f"tests/{each}" for each in checks))
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("file", "advice"),
+    [
+        ("cli/_check/catalog.py", "add grace_periods.FINDINGS to cli/_check/catalog.py"),
+        ("docs/check.md", f"add a row for {NAME} to docs/check.md"),
+    ],
+)
+def test_skipped_edit_fails_a_test_that_names_it(tree, file, advice):
+    (tree.root / file).write_bytes((ROOT / file).read_bytes())
+    assert advice in tree.run("pytest", "tests/cli/check/test_catalog.py", check=False)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("start", "advice"),
+    [
+        ("@FINDINGS", "decorate a function of grace_periods.py"),
+        ('    """', f"give the function of {NAME} a docstring"),
+    ],
+)
+def test_omitted_line_fails_a_test_that_names_it(tree, start, advice):
+    module = tree.root / MODULE
+    lines = module.read_text(encoding="utf-8").splitlines(keepends=True)
+    module.write_text("".join(each for each in lines if not each.startswith(start)), "utf-8")
+    assert advice in tree.run("pytest", "tests/cli/check/test_catalog.py", check=False)
