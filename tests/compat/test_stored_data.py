@@ -59,7 +59,7 @@ from rules.times import parse_time
 from tests.chart.rendering import render
 from tests.compat import RELEASED, RELEASES, every_release
 from tests.surge.test_keda import KedaWorld
-from tests.surge.world import MEMORY, NAMESPACE, Leader
+from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader
 from webhook.gate.progress import read_gate_request
 
 
@@ -256,7 +256,7 @@ async def test_surge_under_keda_is_undone_with_the_stored_counts():
     world = KedaWorld(**scaled["spec"])
     assert (world.scaled["spec"]["minReplicaCount"], world.replicas("web")) == (2, 2)
     entry = json.dumps(json.loads(entry) | {"namespace": NAMESPACE})
-    world._store(CONFIG_MAPS, MEMORY, {"metadata": {}, "data": {"web": entry}})
+    world._store(CONFIG_MAPS, STATE_CONFIG_MAP, {"metadata": {}, "data": {"web": entry}})
     await Leader(world).lead([])
     assert "minReplicaCount" not in world.scaled["spec"]
     assert (world.hpa["spec"]["minReplicas"], world.replicas("web"), world.left()) == (1, 1, [])

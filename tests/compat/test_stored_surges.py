@@ -11,7 +11,7 @@ from tests.compat import RELEASES
 from tests.compat.test_stored_data import stored
 from tests.compat.test_stored_workloads import FORMAT_8
 from tests.surge.test_keda import ManagedWorld
-from tests.surge.world import MEMORY, NAMESPACE, Leader, World
+from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
 DELAY = "cluster-autoscaler.kubernetes.io/pod-scale-up-delay"
@@ -28,7 +28,7 @@ def stored_entry(release, deployment):
 async def undo_surge(release, world, deployment):
     """Have a new leader undo the stored surge of a Deployment."""
     entry = stored_entry(release, deployment)
-    world._store(CONFIG_MAPS, MEMORY, {"metadata": {}, "data": {deployment: entry}})
+    world._store(CONFIG_MAPS, STATE_CONFIG_MAP, {"metadata": {}, "data": {deployment: entry}})
     await Leader(world).lead([])
     assert (world.replicas(deployment), world.left()) == (1, [])
 
@@ -79,7 +79,7 @@ class RecordedSurge(World):
         }
         self.pod(self.new)["status"]["conditions"] = []
         entry = entry.replace(old["uid"], self.old).replace(old["name"], self.old)
-        self._store(CONFIG_MAPS, MEMORY, {"metadata": {}, "data": {deployment: entry}})
+        self._store(CONFIG_MAPS, STATE_CONFIG_MAP, {"metadata": {}, "data": {deployment: entry}})
 
     def pod(self, name):
         return self.stored[PODS, Key(NAMESPACE, name)]
@@ -103,7 +103,7 @@ async def test_pod_that_stays_gets_its_own_deletion_cost_and_scale_up_delay_back
     await Leader(world).lead([])
     assert (world.replicas(deployment), world.pod_names(deployment)) == (1, [world.old])
     assert world.pod(world.old)["metadata"]["annotations"] == own
-    assert not world.stored[CONFIG_MAPS, MEMORY]["data"]
+    assert not world.stored[CONFIG_MAPS, STATE_CONFIG_MAP]["data"]
 
 
 @pytest.mark.parametrize("deployment", ["surged", "delayed", "starting"])

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 # Element → the attribute by which a browser fetches something, without being asked to.
 _FETCHED: Final = {"script": "src", "img": "src", "link": "href", "iframe": "src", "source": "src"}
 # Kinds of <link> that fetch nothing.
-_TOLD: Final = {"canonical", "next", "prev", "alternate"}
+_NOT_FETCHED: Final = {"canonical", "next", "prev", "alternate"}
 
 
 class _Page(HTMLParser):
@@ -41,7 +41,7 @@ class _Page(HTMLParser):
         if tag == "a" and "href" in found:
             self.links.append(found["href"])
         address = found.get(_FETCHED.get(tag, ""))
-        if address and not set(found.get("rel", "").split()) & _TOLD:
+        if address and not set(found.get("rel", "").split()) & _NOT_FETCHED:
             self.fetched.append(address)
 
 

@@ -7,7 +7,7 @@ from rules.meta.conditions import MAX_MESSAGE_BYTES, MAX_REASON, _validate_condi
 from rules.times import parse_time
 
 
-def judged(reason: str, message: str) -> list[str]:
+def violated_fields(reason: str, message: str) -> list[str]:
     present = parse_time("2026-07-01T12:00:00Z")
     condition = Condition("acme.io/Ready", "True", 0, present, reason, message)
     return [error.field for error in _validate_condition(0, condition)]
@@ -20,6 +20,8 @@ def judged(reason: str, message: str) -> list[str]:
 def test_condition_reason_and_message_have_length_limits(
     field: str, limit: int, reason: str, message: str
 ) -> None:
-    assert judged(reason * limit or "Reason", message * limit) == []
+    assert violated_fields(reason * limit or "Reason", message * limit) == []
     more = limit + 1
-    assert judged(reason * more or "Reason", message * more) == [f"status.conditions[0].{field}"]
+    assert violated_fields(reason * more or "Reason", message * more) == [
+        f"status.conditions[0].{field}"
+    ]

@@ -6,25 +6,29 @@ calls: list[str] = []
 
 
 @memoized
-def shouted(text: str) -> str:
+def memoized_upper(text: str) -> str:
     calls.append(text)
     return text.upper()
 
 
 def test_result_is_computed_once_per_argument() -> None:
     calls.clear()
-    assert [shouted("a/x"), shouted("a/x"), shouted("b/y")] == ["A/X", "A/X", "B/Y"]
+    assert [memoized_upper("a/x"), memoized_upper("a/x"), memoized_upper("b/y")] == [
+        "A/X",
+        "A/X",
+        "B/Y",
+    ]
     assert calls == ["a/x", "b/y"]
 
 
 def test_long_strings_are_not_cached() -> None:
     calls.clear()
-    assert shouted("x" * 321) == shouted("x" * 321) == "X" * 321
+    assert memoized_upper("x" * 321) == memoized_upper("x" * 321) == "X" * 321
     assert len(calls) == 2
 
 
 def test_cache_size_is_bounded() -> None:
     for number in range(10_000):
-        assert shouted(str(number)) == str(number)
-    assert len(shouted.__self__) <= 2048  # type: ignore[attr-defined]
-    assert shouted("9999") == "9999"
+        assert memoized_upper(str(number)) == str(number)
+    assert len(memoized_upper.__self__) <= 2048  # type: ignore[attr-defined]
+    assert memoized_upper("9999") == "9999"

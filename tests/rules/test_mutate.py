@@ -70,7 +70,7 @@ def test_every_module_is_listed_under_its_own_name(name: str) -> None:
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_each_mutation_can_be_turned_off(name: str) -> None:
     off = MutationPolicy(on=frozenset(MUTATIONS) - {name})
-    asked, document = due(name)
+    asked, document = mutable_request(name)
     assert (
         MutationRun(asked, document).needed_lookups()
         or MutationRun(asked, document).build_patch().steps
@@ -79,13 +79,13 @@ def test_each_mutation_can_be_turned_off(name: str) -> None:
     assert MutationRun(asked, document, off).build_patch().steps == ()
 
 
-def due(name: str) -> tuple[Any, Json]:
+def mutable_request(name: str) -> tuple[Any, Json]:
     """Return a request on which the mutation acts, and its document."""
     if name == "fill-target-uid":
-        document = nameless()
+        document = request_without_uid()
         return request("EvictionRequest", document), document
     if name == "trim-requesters":
-        document = crowded(*["Withdrawn"] * 101)
+        document = with_requesters(*["Withdrawn"] * 101)
         return request("Eviction", document, EVICTION, subresource="status"), document
     return request("Pod", POD), POD
 
@@ -93,7 +93,7 @@ def due(name: str) -> tuple[Any, Json]:
 @pytest.mark.parametrize("namespace", ["", "..", "a/b", "A"])
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_object_in_an_invalid_namespace_is_not_mutated(name: str, namespace: str) -> None:
-    asked, document = due(name)
+    asked, document = mutable_request(name)
     draft = MutationRun(asked._replace(namespace=namespace), document)
     assert (draft.needed_lookups(), draft.build_patch().steps) == ({}, ())
 
@@ -101,12 +101,12 @@ def test_object_in_an_invalid_namespace_is_not_mutated(name: str, namespace: str
 # fill-target-uid
 
 
-def nameless(**changes: Any) -> Json:
+def request_without_uid(**changes: Any) -> Json:
     return change(REQUEST, changes.get("set", {}), changes.get("unset", ["spec.target.pod.uid"]))
 
 
 def test_missing_uid_is_filled_in_from_the_live_pod() -> None:
-    document = nameless()
+    document = request_without_uid()
     revision = revise(
         request("EvictionRequest", document), document, facts(pods={"web-0": LivePod(UID)})
     )
@@ -116,13 +116,13 @@ def test_missing_uid_is_filled_in_from_the_live_pod() -> None:
 
 
 def test_empty_uid_is_filled_in_like_a_missing_one() -> None:
-    document = nameless(set={"spec.target.pod.uid": ""}, unset=[])
+    document = request_without_uid(set={"spec.target.pod.uid": ""}, unset=[])
     known = facts(pods={"web-0": LivePod(UID)})
     assert revise(request("EvictionRequest", document), document, known).steps
 
 
 def test_uid_is_not_filled_in_if_the_pod_does_not_exist() -> None:
-    document = nameless()
+    document = request_without_uid()
     assert revise(request("EvictionRequest", document), document).steps == ()
 
 
@@ -130,11 +130,11 @@ def test_uid_is_not_filled_in_if_the_pod_does_not_exist() -> None:
     "document",
     [
         REQUEST,
-        nameless(set={"spec.target.pod.uid": "x"}, unset=[]),  # wrong, but not missing
-        nameless(unset=["spec.target"]),
-        nameless(unset=["spec"]),
-        nameless(set={"spec.target.pod": {}}, unset=[]),
-        nameless(set={"spec.target.pod": {"name": "../secrets"}}, unset=[]),
+        request_without_uid(set={"spec.target.pod.uid": "x"}, unset=[]),  # wrong, but not missing
+        request_without_uid(unset=["spec.target"]),
+        request_without_uid(unset=["spec"]),
+        request_without_uid(set={"spec.target.pod": {}}, unset=[]),
+        request_without_uid(set={"spec.target.pod": {"name": "../secrets"}}, unset=[]),
     ],
 )
 def test_no_lookup_is_needed_if_there_is_no_uid_to_fill_in(document: Json) -> None:
@@ -144,14 +144,14 @@ def test_no_lookup_is_needed_if_there_is_no_uid_to_fill_in(document: Json) -> No
 
 
 def test_the_uid_of_a_stored_request_stays_as_it_is() -> None:
-    document = nameless()
+    document = request_without_uid()
     draft = MutationRun(request("EvictionRequest", document, REQUEST), document)
     assert draft.needed_lookups() == {}
     assert draft.build_patch().steps == ()
 
 
 def test_filling_in_a_uid_requires_the_pod_lookup() -> None:
-    document = nameless()
+    document = request_without_uid()
     draft = MutationRun(request("EvictionRequest", document), document)
     assert draft.needed_lookups() == {PodLookup(NAMESPACE, "web-0"): True}
     assert draft.build_patch().unanswered == ("fill-target-uid",)
@@ -160,7 +160,7 @@ def test_filling_in_a_uid_requires_the_pod_lookup() -> None:
 # trim-requesters
 
 
-def crowded(*intents: str) -> Json:
+def with_requesters(*intents: str) -> Json:
     requesters = [
         {"name": f"r{number}.acme.io/drain", "intent": intent, "x-unknown": number}
         for number, intent in enumerate(intents)
@@ -179,44 +179,46 @@ def trimmed(document: Json, old: Json = EVICTION) -> list[int] | None:
     return [entry["x-unknown"] for entry in step.value]
 
 
-WANTING, WITHDRAWN = "Eviction", "Withdrawn"
+ACTIVE, WITHDRAWN = "Eviction", "Withdrawn"
 
 
 def test_trimming_drops_the_first_withdrawn_requesters() -> None:
-    crowd = [WITHDRAWN, WANTING, WITHDRAWN, WANTING, *[WANTING] * 96, WITHDRAWN, WITHDRAWN]
-    assert trimmed(crowded(*crowd)) == [1, *range(3, 102)]
+    crowd = [WITHDRAWN, ACTIVE, WITHDRAWN, ACTIVE, *[ACTIVE] * 96, WITHDRAWN, WITHDRAWN]
+    assert trimmed(with_requesters(*crowd)) == [1, *range(3, 102)]
 
 
 def test_trimming_a_huge_list_does_not_take_quadratic_time() -> None:
-    document = crowded(*[WITHDRAWN] * 40_000)
+    document = with_requesters(*[WITHDRAWN] * 40_000)
     started = process_time()
     assert trimmed(document) == list(range(39_900, 40_000))
     assert process_time() - started < 5
 
 
 def test_trimming_never_drops_an_active_requester() -> None:
-    crowd = [WANTING] * 101
-    assert trimmed(crowded(*crowd)) is None
-    assert trimmed(crowded(*crowd, WITHDRAWN)) == list(range(101))  # validation refuses these
+    crowd = [ACTIVE] * 101
+    assert trimmed(with_requesters(*crowd)) is None
+    assert trimmed(with_requesters(*crowd, WITHDRAWN)) == list(
+        range(101)
+    )  # validation refuses these
 
 
 @pytest.mark.parametrize("count", [0, 1, 100])
 def test_requesters_within_the_limit_are_not_trimmed(count: int) -> None:
-    assert trimmed(crowded(*[WITHDRAWN] * count)) is None
+    assert trimmed(with_requesters(*[WITHDRAWN] * count)) is None
 
 
 def test_unchanged_requester_list_is_not_trimmed() -> None:
-    stored = crowded(*[WITHDRAWN] * 101)
+    stored = with_requesters(*[WITHDRAWN] * 101)
     assert trimmed(change(stored, {"status.observedGeneration": 2}), stored) is None
 
 
 def test_requesters_are_trimmed_only_on_status_writes() -> None:
-    document = crowded(*[WITHDRAWN] * 101)
+    document = with_requesters(*[WITHDRAWN] * 101)
     assert MutationRun(request("Eviction", document, EVICTION), document).build_patch().steps == ()
 
 
 def test_mutation_note_names_the_dropped_requesters() -> None:
-    document = crowded(WITHDRAWN, *[WANTING] * 100)
+    document = with_requesters(WITHDRAWN, *[ACTIVE] * 100)
     asked = request("Eviction", document, EVICTION, subresource="status")
     (made,) = revise(asked, document).made
     assert made.note == "status.requesters: dropped r0.acme.io/drain"

@@ -17,7 +17,7 @@ from rules.pdbs import (
 )
 
 POD: Final = PodForPdbCheck("db", {"app": "db"}, "Running", is_ready=True)
-SPENT: Final = {
+EXHAUSTED: Final = {
     "observedGeneration": 1,
     "disruptionsAllowed": 0,
     "currentHealthy": 2,
@@ -35,7 +35,7 @@ def budget(name: str = "db", policy: str = "", **status: Any) -> DisruptionBudge
     value = {
         "metadata": {"name": name, "namespace": "db", "generation": 1},
         "spec": {"selector": {"matchLabels": {"app": "db"}}, "unhealthyPodEvictionPolicy": policy},
-        "status": {**SPENT, **status},
+        "status": {**EXHAUSTED, **status},
     }
     return decode_model(DisruptionBudget, value)
 

@@ -12,7 +12,7 @@ from rules.patch import render
 from tests.cases import change
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, CRD, NATIVE, facts, policy, request, revise
-from tests.rules.test_mutate import EVICTION, REQUEST, crowded, nameless
+from tests.rules.test_mutate import EVICTION, REQUEST, request_without_uid, with_requesters
 
 FIRST = {"name": "db.acme.io/failover", "priority": 10000}
 SECOND = {"name": "db.acme.io/backup", "priority": 9000}
@@ -122,10 +122,13 @@ def test_status_update_is_left_to_validation():
 
 
 def test_request_without_a_uid_gets_the_stored_one():
-    assert not evaluate(request("EvictionRequest", nameless(), REQUEST)).allowed
-    assert restored("EvictionRequest", nameless(), REQUEST) == REQUEST
+    assert not evaluate(request("EvictionRequest", request_without_uid(), REQUEST)).allowed
+    assert restored("EvictionRequest", request_without_uid(), REQUEST) == REQUEST
     off = MutationPolicy(on=frozenset())
-    assert restored("EvictionRequest", nameless(), REQUEST, enabled=off) == nameless()
+    assert (
+        restored("EvictionRequest", request_without_uid(), REQUEST, enabled=off)
+        == request_without_uid()
+    )
 
 
 @pytest.mark.parametrize("target", [{"name": "other-0"}, {"name": "web-0", "uid": "other"}])
@@ -136,7 +139,7 @@ def test_request_for_another_pod_is_left_to_validation(target):
 
 def test_same_requesters_are_trimmed_to_the_same_list_again():
     def written(old):
-        new = crowded(*["Withdrawn"] * 2, *["Eviction"] * 99)
+        new = with_requesters(*["Withdrawn"] * 2, *["Eviction"] * 99)
         result = revise(request("Eviction", new, old, subresource="status"), new)
         return apply_patch(new, render(result.steps))
 

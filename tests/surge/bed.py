@@ -93,7 +93,7 @@ class Scheduler:
         self._api("PATCH", f"{pod}/status", {"status": status}, content_type=MERGE_PATCH)
 
 
-class Course(NamedTuple):
+class PodHistory(NamedTuple):
     """A summary of the watch events of a namespace's pods."""
 
     least_ready: int
@@ -227,7 +227,7 @@ class Shop(Node):
         found = self.call("GET", self.path("pods")).body
         return str(found["metadata"]["resourceVersion"])
 
-    def course(self, version: str) -> Course:
+    def course(self, version: str) -> PodHistory:
         """What has happened to pods since ``version``."""
         query = f"resourceVersion={version}&resourceVersionMatch=Exact"
         listed = self.call("GET", f"{self.path('pods')}?{query}").body["items"]
@@ -237,7 +237,7 @@ class Shop(Node):
             name = event["object"]["metadata"]["name"]
             pods[name] = event["type"] != "DELETED" and is_ready(event["object"])
             least = min(least, sum(pods.values()))
-        return Course(least, len(pods) - len(listed))
+        return PodHistory(least, len(pods) - len(listed))
 
     def _events_since(self, version: str) -> list[Object]:
         """Return no events if the watch ends before it has caught up."""

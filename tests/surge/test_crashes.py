@@ -20,7 +20,7 @@ This is one more than their number, for the case without a crash.
 MANY = 100
 
 
-def settled(world: World) -> None:
+def assert_no_trace(world: World) -> None:
     """Assert that the surge has left no trace."""
     assert world.left() == []
     assert {name: world.replicas(name) for name in world.users} == world.users
@@ -38,7 +38,7 @@ async def test_surge_finishes_after_a_crash_at_any_write(number: int, *, is_made
         assert number == WRITES
     world.crash_at = None
     await Leader(world).lead(["web-rs-1"])
-    settled(world)
+    assert_no_trace(world)
     assert [pod["metadata"]["name"] for pod in world.pods("web")] == ["web-rs-2"]
 
 
@@ -53,7 +53,7 @@ async def test_canceled_surge_is_undone_after_a_crash_at_any_write(
         await Leader(world).lead(["web-rs-1"])
     world.crash_at = None
     await Leader(world).lead([])
-    settled(world)
+    assert_no_trace(world)
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -73,7 +73,7 @@ async def test_many_surges_finish_despite_repeated_crashes(seed: int) -> None:
     assert crashes > 5
     world.crash_at = None
     await Leader(world).lead(pods)
-    settled(world)
+    assert_no_trace(world)
     assert not [uid for uid in pods if any(uid == key.name for _, key in world.stored)]
 
 

@@ -40,7 +40,7 @@ from tests.surge.bed import Shop, surging
 
 pytestmark = pytest.mark.e2e
 MANY = 20
-ALONE = ("--no-leader-elect", "--lease-namespace", NAMESPACE, "--surge")
+NO_LEADER_ELECTION = ("--no-leader-elect", "--lease-namespace", NAMESPACE, "--surge")
 """So that no controller waits for the Lease of a killed one."""
 
 
@@ -55,7 +55,7 @@ def shop(cluster: Cluster) -> Shop:
     return Shop(cluster)
 
 
-def nowhere(shop: Shop) -> None:
+def without_a_node(shop: Shop) -> None:
     """Every node is cordoned."""
 
 
@@ -71,8 +71,8 @@ def without_image(shop: Shop) -> None:
     shop.open()
 
 
-IN_VAIN: Final = (
-    (nowhere, "Unschedulable", "0/2 nodes are available"),
+FAILED_REPLACEMENTS: Final = (
+    (without_a_node, "Unschedulable", "0/2 nodes are available"),
     (over_quota, "NotCreated", "exceeded quota: pods"),
     (without_image, "NotReady", "ErrImagePull: no such image"),
 )
@@ -80,9 +80,9 @@ IN_VAIN: Final = (
 
 
 def test_without_a_replacement_the_next_responder_follows(cluster: Cluster, tmp_path: Path) -> None:
-    shops = {reason: Shop(cluster) for _, reason, _ in IN_VAIN}
+    shops = {reason: Shop(cluster) for _, reason, _ in FAILED_REPLACEMENTS}
     pods, versions = {}, {}
-    for prepare, reason, _ in IN_VAIN:
+    for prepare, reason, _ in FAILED_REPLACEMENTS:
         shop = shops[reason]
         shop.deploy()
         prepare(shop)
@@ -90,7 +90,7 @@ def test_without_a_replacement_the_next_responder_follows(cluster: Cluster, tmp_
     flags = ("--surge", "--surge-timeout", "10s", "--no-evictor")
     with controlled(cluster, tmp_path, *flags) as controller:
         evictions = {reason: shop.ask()[0] for reason, shop in shops.items()}
-        for _, reason, words in IN_VAIN:
+        for _, reason, words in FAILED_REPLACEMENTS:
             shop, name = shops[reason], evictions[reason]
             assert words in shop.wait_for_message(name, "Gave up: ")
             shop.wait_for("evictions", name, lambda found: states(found)[EVICTOR] == "Active")
@@ -121,9 +121,11 @@ def test_surges_finish_although_the_controller_is_killed_repeatedly(
     for count, enough in kills:
         if count is done:
             shop.open()
-        with Program(shop.cluster, tmp_path, *ALONE, identity=CONTROLLER).killed_afterwards():
+        with Program(
+            shop.cluster, tmp_path, *NO_LEADER_ELECTION, identity=CONTROLLER
+        ).killed_afterwards():
             eventually(lambda: count() >= enough, f"{enough} of {MANY}")  # noqa: B023 - at once
-    with running(shop.cluster, tmp_path, *ALONE, identity=CONTROLLER):
+    with running(shop.cluster, tmp_path, *NO_LEADER_ELECTION, identity=CONTROLLER):
         shop.wait_until_drained(evictions)
         for name in names:
             shop.wait_until_settled(1, name)

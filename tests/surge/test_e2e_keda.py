@@ -13,7 +13,7 @@ from tests.gate.scene import controlled, gated
 from tests.surge import keda
 from tests.surge.autoscaling import QUICK_SCALE_DOWN, autoscale, report_memory, serve_metrics
 from tests.surge.bed import VALUES
-from tests.surge.test_e2e_failures import ALONE
+from tests.surge.test_e2e_failures import NO_LEADER_ELECTION
 from tests.surge.test_e2e_handover import UNSCHEDULED, Scene
 
 pytestmark = pytest.mark.e2e
@@ -144,13 +144,15 @@ def test_next_controller_restores_scaled_objects_after_a_crash(cluster, tmp_path
     with ExitStack() as stack:
         for scene in scenes:
             stack.enter_context(repeatedly(scene.reconcile, pause=0.2))
-        with Program(cluster, tmp_path, *ALONE, identity=CONTROLLER).killed_afterwards():
+        with Program(
+            cluster, tmp_path, *NO_LEADER_ELECTION, identity=CONTROLLER
+        ).killed_afterwards():
             evictions = {scene: scene.ask()[0] for scene in scenes}
             for scene, eviction in evictions.items():
                 scene.wait_until_surged(eviction)
         for scene in scenes:
             scene.open()
-        with running(cluster, tmp_path, *ALONE, identity=CONTROLLER):
+        with running(cluster, tmp_path, *NO_LEADER_ELECTION, identity=CONTROLLER):
             for scene, eviction in evictions.items():
                 scene.expect_replacement(eviction)
                 scene.expect_unchanged()

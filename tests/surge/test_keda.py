@@ -21,10 +21,10 @@ from controller.surge.model import (
 from controller.surge.plan import plan
 from tests.surge import keda
 from tests.surge.test_causes import REFUSED, after_failed_replacement
-from tests.surge.test_crashes import settled
+from tests.surge.test_crashes import assert_no_trace
 from tests.surge.test_plan import PATIENCE, START
 from tests.surge.test_reconciler import start_turn
-from tests.surge.world import MEMORY, NAMESPACE, CrashError, Leader, World
+from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, CrashError, Leader, World
 
 WEB, HPA = Key(NAMESPACE, "web"), Key(NAMESPACE, keda.HPA_NAME)
 POD = "web-rs-1"
@@ -119,7 +119,7 @@ async def test_scaled_object_is_restored_after_a_crash(spec, number, is_made, is
     world.crash_at = None
     world.tick()
     await Leader(world).lead([] if is_withdrawn else [POD])
-    settled(world)
+    assert_no_trace(world)
     assert world.scaled["spec"] == world.original
     assert is_withdrawn or POD not in pod_names(world)
 
@@ -129,7 +129,7 @@ async def test_surge_finishes_while_keda_is_down():
     await crash_during_the_surge(world)
     world.is_keda_running = False
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert (world.scaled["spec"], world.hpa["spec"]["minReplicas"]) == (world.original, 1)
 
 
@@ -139,7 +139,7 @@ async def test_outdated_minimum_that_keda_writes_to_its_hpa_is_not_restored():
     world.is_keda_running = False
     world.hpa["spec"]["minReplicas"] = 3
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert world.hpa["spec"]["minReplicas"] == 1
 
 
@@ -176,7 +176,7 @@ async def test_scaled_object_that_is_paused_during_the_surge_is_restored():
     world.tick()
     assert world.hpa is None
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert world.scaled["spec"] == world.original
 
 
@@ -185,7 +185,7 @@ async def test_paused_scaled_object_is_not_written(annotations):
     world = KedaWorld(annotations=annotations)
     before = world.scaled
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert (world.scaled, pod_names(world)) == (before, ["web-rs-2"])
 
 
@@ -206,7 +206,7 @@ async def test_scaled_object_and_hpa_are_restored_after_their_deployment_is_dele
     world.is_keda_running = False
     await Leader(world).lead([])
     assert (world.scaled["spec"], world.hpa["spec"]["minReplicas"]) == (world.original, 1)
-    assert not world.stored[CONFIG_MAPS, MEMORY]["data"]
+    assert not world.stored[CONFIG_MAPS, STATE_CONFIG_MAP]["data"]
 
 
 async def test_surge_finishes_after_the_scaled_object_is_deleted():
@@ -215,7 +215,7 @@ async def test_surge_finishes_after_the_scaled_object_is_deleted():
     world.is_keda_running = False
     del world.stored[SCALED_OBJECTS, WEB], world.stored[AUTOSCALERS, HPA]
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
 
 
 async def handover_message(world):
@@ -239,7 +239,7 @@ async def test_minimum_stays_within_a_maximum_that_keda_has_not_copied_to_its_hp
     world.edit(maxReplicaCount=1)
     before = world.scaled
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert (world.scaled, pod_names(world)) == (before, ["web-rs-2"])
 
 
@@ -294,7 +294,7 @@ async def test_stored_minimum_outlasts_a_lost_permission(verb):
     await asyncio.gather(turn, return_exceptions=True)
     world.denials.clear()
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert world.scaled["spec"] == world.original
 
 
@@ -315,7 +315,7 @@ async def test_minimum_that_cannot_be_restored_becomes_one(spec, is_withdrawn):
     leader, events = Leader(world), []
     leader.reconciler._scaler._record = lambda event, _: events.append(event)
     await leader.lead([] if is_withdrawn else [POD])
-    settled(world)
+    assert_no_trace(world)
     assert world.scaled["spec"] == world.original | {"minReplicaCount": 1}
     (warning,) = (each for each in events if each.reason == "MinimumNotRestored")
     assert warning.message.endswith("a cpu trigger needs a minimum")
@@ -371,7 +371,7 @@ async def warnings_until_the_surge_ends(world, pods):
     leader, events = Leader(world), []
     leader.reconciler._scaler._record = lambda event, _: events.append(event)
     await leader.lead(pods)
-    assert not world.stored[CONFIG_MAPS, MEMORY].get("data")
+    assert not world.stored[CONFIG_MAPS, STATE_CONFIG_MAP].get("data")
     assert all(leader.turns[pod].result() for pod in pods), "the next responder takes over"
     assert pod_names(world) == [POD, "web-rs-2"], "the replacement stays"
     return [each.message for each in events if each.reason == "MinimumNotRestored"]
@@ -404,7 +404,7 @@ async def test_minimum_returns_to_its_field_managers_after_a_crash():
     world.set_owners(*owners)
     await crash_during_the_surge(world)
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert world.scaled["metadata"]["managedFields"] == owners
 
 
@@ -425,7 +425,7 @@ async def test_surge_that_an_earlier_release_stored_is_finished():
     replacement = {"pod": POD, "name": POD, "since": "2026-07-01T12:00:00Z"}
     surge = {"replicas": raised, "minimum": raised, "replacements": [replacement]}
     entry = json.dumps({"namespace": NAMESPACE, "name": "web", "surge": surge})
-    world._store(CONFIG_MAPS, MEMORY, {"metadata": {}, "data": {"web": entry}})
+    world._store(CONFIG_MAPS, STATE_CONFIG_MAP, {"metadata": {}, "data": {"web": entry}})
     await Leader(world).lead([POD])
-    settled(world)
+    assert_no_trace(world)
     assert (world.scaled["spec"], pod_names(world)) == (world.original, ["web-rs-2"])

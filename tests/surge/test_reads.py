@@ -12,7 +12,7 @@ from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, PODS
 from controller.surge.model import ReplicaOverride, Surge
 from controller.surge.store import SurgeStore
 from tests.surge.test_reconciler import start_turn
-from tests.surge.world import MEMORY, NAMESPACE, Leader, World
+from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 
 OLD, NEW = "web-rs-1", "web-rs-2"
 READY = [{"type": "Ready", "status": "True"}]
@@ -147,7 +147,7 @@ async def test_reverted_minimum_is_raised_again_at_one_request_for_each_resync(w
 
 
 async def test_surges_that_wait_for_the_config_map_share_one_write():
-    store, surge = SurgeStore(world := World(), MEMORY), Surge(ReplicaOverride(1, 1, 2))
+    store, surge = SurgeStore(world := World(), STATE_CONFIG_MAP), Surge(ReplicaOverride(1, 1, 2))
     names = [f"web{number}" for number in range(10)]
     await asyncio.gather(*(store.save(name, Key(NAMESPACE, name), surge) for name in names))
-    assert (world.writes, sorted(world.stored[CONFIG_MAPS, MEMORY]["data"])) == (2, names)
+    assert (world.writes, sorted(world.stored[CONFIG_MAPS, STATE_CONFIG_MAP]["data"])) == (2, names)

@@ -14,7 +14,7 @@ from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
 from controller.surge.model import FailureReason, ReplacementProblem
 from controller.surge.store import SurgeStore
 from rules.states import HEARTBEAT_DEADLINE
-from tests.surge.world import MEMORY, NAMESPACE, Leader, World
+from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 
 PROBLEM = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")
 
@@ -64,7 +64,7 @@ async def test_rejection_is_waited_out_only_if_it_may_pass(message, has_deletion
 
 
 async def loaded(world):
-    store = SurgeStore(world, MEMORY)
+    store = SurgeStore(world, STATE_CONFIG_MAP)
     await store.load()
     return store
 
@@ -78,7 +78,7 @@ async def test_failure_lasts_for_an_hour_and_one_revision():
     world.now += timedelta(hours=1)
     assert store.last_failure("web", "1") is None
     await store.save("db", Key(NAMESPACE, "db"), None)
-    assert "web" not in json.dumps(world.stored[CONFIG_MAPS, MEMORY])
+    assert "web" not in json.dumps(world.stored[CONFIG_MAPS, STATE_CONFIG_MAP])
 
 
 async def test_failures_fit_into_an_annotation():
@@ -87,7 +87,7 @@ async def test_failures_fit_into_an_annotation():
         await store.save_failure(
             f"{number:036}", "1", ReplacementProblem(PROBLEM.reason, '"é' * 900)
         )
-    annotations = world.stored[CONFIG_MAPS, MEMORY]["metadata"]["annotations"]
+    annotations = world.stored[CONFIG_MAPS, STATE_CONFIG_MAP]["metadata"]["annotations"]
     assert sum(len(each.encode()) for each in annotations.values()) < 256 * 1024
     assert store.last_failure(f"{249:036}", "1")
 
@@ -97,7 +97,10 @@ async def test_invalid_failures_do_not_hide_the_replica_counts():
     surge = {"replicas": {"users": 1, "previous": 1, "wanted": 2}}
     entry = {"namespace": NAMESPACE, "name": "web", "surge": surge}
     metadata = {"resourceVersion": "1", "annotations": {"usher.dev/surge-failures": "["}}
-    world.stored[CONFIG_MAPS, MEMORY] = {"metadata": metadata, "data": {"web": json.dumps(entry)}}
+    world.stored[CONFIG_MAPS, STATE_CONFIG_MAP] = {
+        "metadata": metadata,
+        "data": {"web": json.dumps(entry)},
+    }
     assert json.loads(msgspec.json.encode((await loaded(world)).get("web"))) == surge
 
 

@@ -27,7 +27,7 @@ from controller.surge.model import ReplacementProblem
 from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 
 NAMESPACE: Final = "shop"
-MEMORY: Final = Key("usher-system", "usher-controller-surge")
+STATE_CONFIG_MAP: Final = Key("usher-system", "usher-controller-surge")
 MAX_ROUNDS: Final = 60
 """Far more than any replacement takes."""
 
@@ -185,7 +185,7 @@ class World:
 
     def left(self) -> list[Document]:
         """What should not be left when nothing is replaced any more."""
-        memory = self.stored.get((CONFIG_MAPS, MEMORY), {}).get("data")
+        memory = self.stored.get((CONFIG_MAPS, STATE_CONFIG_MAP), {}).get("data")
         marked = [
             each
             for (resource, _), each in self.stored.items()
@@ -211,7 +211,7 @@ class Leader:
         self.registry = CollectorRegistry()
         self._wanted: tuple[str, ...] = ()
         self.reconciler = SurgeReconciler(
-            SurgeSettings(MEMORY, self._respond, patience),
+            SurgeSettings(STATE_CONFIG_MAP, self._respond, patience),
             world,  # type: ignore[arg-type]
             Alone(),
             lambda *_: None,

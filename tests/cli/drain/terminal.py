@@ -17,7 +17,7 @@ from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
 
 _controls: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|\r")
-_LOOK_SECONDS: Final = 0.05
+_POLL_SECONDS: Final = 0.05
 
 
 class Terminal:
@@ -60,7 +60,7 @@ class Terminal:
     @property
     def raw(self) -> str:
         """Everything written so far, including escape sequences."""
-        while select.select([self._master], [], [], _LOOK_SECONDS)[0]:
+        while select.select([self._master], [], [], _POLL_SECONDS)[0]:
             try:
                 self._written += os.read(self._master, 2**16).decode(errors="replace")
             except OSError:  # the other end is closed

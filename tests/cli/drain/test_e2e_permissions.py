@@ -35,7 +35,7 @@ def _drainer() -> list[Object]:
     return rules
 
 
-class Right(NamedTuple):
+class Permission(NamedTuple):
     """One permission, and its position in the role."""
 
     rule: int
@@ -58,7 +58,7 @@ class Right(NamedTuple):
 
 RULES: Final = _drainer()
 _ALL: Final = [
-    Right(place, resource, verb)
+    Permission(place, resource, verb)
     for place, rule in enumerate(RULES)
     for resource in rule["resources"]
     for verb in rule["verbs"]
@@ -131,7 +131,7 @@ def _says(bed: Bed, kubeconfig: Path, *arguments: str) -> str:
     return run.stdout + run.stderr
 
 
-def _named(right: Right) -> str:
+def _named(right: Permission) -> str:
     """Return the permission as an error message names it."""
     if right.verb == "request":
         return f'resources: ["{right.resource}"]'
@@ -155,7 +155,7 @@ def test_each_missing_permission_fails_and_is_named(bed: Bed) -> None:
         "get pods": ("evict", "web-0", *pods),
     }
 
-    def missing(right: Right) -> str | None:
+    def missing(right: Permission) -> str | None:
         arguments = others.get(
             str(right), ("drain", "-l", f"{LABEL}=old", "--force", "--dry-run=server")
         )

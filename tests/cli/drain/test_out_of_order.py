@@ -19,7 +19,7 @@ from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector
 from rules.times import format_time
-from tests.cli.drain.test_planning import stands
+from tests.cli.drain.test_planning import drain_state
 from tests.cli.preflight.objects import NOW, budget, owner, pod
 
 NODES = ("node-1", "node-2", "node-3")
@@ -140,5 +140,5 @@ def test_standby_moves_only_while_the_workload_is_whole(sibling, waited, expecte
 def test_early_pod_does_not_start_the_rest_of_its_node():
     neighbor = placed("cache", "node-2")
     history = DrainHistory(NOW, out_of_order={FIRST.metadata.uid})
-    state = stands(PRIMARY, FIRST, neighbor, order=DrainSpec(NODES), memory=history)
+    state = drain_state(PRIMARY, FIRST, neighbor, order=DrainSpec(NODES), memory=history)
     assert (state.due, state.later) == ((PRIMARY, FIRST), (neighbor,))

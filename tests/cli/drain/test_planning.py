@@ -30,7 +30,7 @@ from rules.request_metadata import DEADLINE_ANNOTATION, DRAIN_LABEL
 from rules.times import ZERO, format_time
 from tests.cli.preflight.objects import FAILOVER, NOW, PROXY, owner, pod
 
-ORDER: Final = DrainSpec(("node-1",))
+DRAIN_SPEC: Final = DrainSpec(("node-1",))
 DEADLINE: Final = NOW + timedelta(minutes=10)
 WEB: Final = pod()
 DELETED: Final = "2026-07-01T12:00:00Z"
@@ -39,7 +39,9 @@ ANOTHER_DEADLINE: Final = (
 )
 
 
-def stored(one: DrainedPod, order: DrainSpec = ORDER, **status: Any) -> dict[Key, EvictionRequest]:
+def stored(
+    one: DrainedPod, order: DrainSpec = DRAIN_SPEC, **status: Any
+) -> dict[Key, EvictionRequest]:
     """The request for ``one`` as the API server has it."""
     document = order.request_document(one) | {"status": {"observedGeneration": 1, **status}}
     document["metadata"]["generation"] = 1
@@ -68,11 +70,11 @@ def eviction_of(one: DrainedPod, status: dict[str, Any]) -> dict[str, PodEvictio
     return {each.uid: each for each in found}
 
 
-def stands(
+def drain_state(
     *pods: DrainedPod,
     requests: dict[Key, EvictionRequest] | None = None,
     evictions: dict[str, PodEviction] | None = None,
-    order: DrainSpec = ORDER,
+    order: DrainSpec = DRAIN_SPEC,
     memory: DrainHistory | None = None,
 ) -> DrainState:
     outlooks = [check_pod(one, PreflightContext(NOW)) for one in pods]
@@ -80,35 +82,35 @@ def stands(
 
 
 def test_eviction_of_each_pod_is_requested_once() -> None:
-    assert stands(WEB).due == (WEB,)
-    assert stands(WEB, requests=stored(WEB)).waiting == (WEB,)
-    assert stands(WEB, requests=withdrawn(WEB)).due == (WEB,)
-    asked = stands(
+    assert drain_state(WEB).due == (WEB,)
+    assert drain_state(WEB, requests=stored(WEB)).waiting == (WEB,)
+    assert drain_state(WEB, requests=withdrawn(WEB)).due == (WEB,)
+    asked = drain_state(
         WEB, requests=stored(WEB), memory=DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
     )
     assert (asked.due, asked.waiting, asked.is_over) == ((), (WEB,), False)
 
 
 def test_request_is_rewritten_for_a_new_deadline_and_kept_without_one() -> None:
-    urgent = replace(ORDER, deadline=DEADLINE)
-    assert stands(WEB, requests=stored(WEB), order=urgent).due == (WEB,)
-    assert stands(WEB, requests=stored(WEB, urgent), order=urgent).waiting == (WEB,)
-    assert stands(WEB, requests=stored(WEB, urgent)).waiting == (WEB,)
+    urgent = replace(DRAIN_SPEC, deadline=DEADLINE)
+    assert drain_state(WEB, requests=stored(WEB), order=urgent).due == (WEB,)
+    assert drain_state(WEB, requests=stored(WEB, urgent), order=urgent).waiting == (WEB,)
+    assert drain_state(WEB, requests=stored(WEB, urgent)).waiting == (WEB,)
 
 
 def test_pods_outside_the_drain_are_not_requested() -> None:
     elsewhere = decode_model(DrainedPod, {"spec": {"nodeName": "node-2"}})
     ended, daemon = pod(phase="Succeeded"), pod(ownerReferences=[owner("DaemonSet")])
-    assert stands(elsewhere, ended).is_over
-    assert stands(WEB, order=DrainSpec(("node-1",), frozenset({"another"}))).is_over
-    assert [left.uid for left in stands(daemon).left] == [daemon.metadata.uid]
+    assert drain_state(elsewhere, ended).is_over
+    assert drain_state(WEB, order=DrainSpec(("node-1",), frozenset({"another"}))).is_over
+    assert [left.uid for left in drain_state(daemon).left] == [daemon.metadata.uid]
 
 
 def test_terminating_pod_is_awaited_and_not_requested() -> None:
     going = pod(deletionTimestamp=DELETED)
-    assert stands(going).waiting == (going,)
+    assert drain_state(going).waiting == (going,)
     memory = DrainHistory(NOW, refusals={going.metadata.uid: "no"})
-    assert stands(going, memory=memory).waiting == (going,)
+    assert drain_state(going, memory=memory).waiting == (going,)
 
 
 @pytest.mark.parametrize(
@@ -128,7 +130,7 @@ def test_pod_with_a_withdrawn_or_failed_request_is_reported_as_not_evicted(
     requests: Any, evictions: Any, reason: str
 ) -> None:
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
-    standing = stands(WEB, requests=requests, evictions=evictions, memory=memory)
+    standing = drain_state(WEB, requests=requests, evictions=evictions, memory=memory)
     assert [left.reason for left in standing.left] == [reason]
     assert standing.is_over
 
@@ -137,25 +139,29 @@ def test_failure_from_before_a_new_request_is_ignored() -> None:
     """The controller has not started a new Eviction yet."""
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: NOW + timedelta(seconds=1)})
     overdue = eviction_of(WEB, failed("DeadlineExceeded"))
-    assert stands(WEB, requests=stored(WEB), evictions=overdue, memory=memory).waiting == (WEB,)
-    document = ORDER.request_document(WEB) | {"status": failed("EvictionInvalid")}
+    assert drain_state(WEB, requests=stored(WEB), evictions=overdue, memory=memory).waiting == (
+        WEB,
+    )
+    document = DRAIN_SPEC.request_document(WEB) | {"status": failed("EvictionInvalid")}
     document["metadata"]["generation"] = 2
-    requests = {ORDER.request_key(WEB): decode_model(EvictionRequest, document)}
-    assert stands(WEB, requests=requests, memory=memory).waiting == (WEB,)
+    requests = {DRAIN_SPEC.request_key(WEB): decode_model(EvictionRequest, document)}
+    assert drain_state(WEB, requests=requests, memory=memory).waiting == (WEB,)
 
 
 @pytest.mark.parametrize("reason", ["NoFurtherResponder", "CanceledDueToNoRequesters"])
 def test_pod_is_still_awaited_after_a_failure_that_the_controller_retries(reason: str) -> None:
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
     evictions = eviction_of(WEB, failed(reason))
-    assert stands(WEB, requests=stored(WEB), evictions=evictions, memory=memory).waiting == (WEB,)
+    assert drain_state(WEB, requests=stored(WEB), evictions=evictions, memory=memory).waiting == (
+        WEB,
+    )
 
 
 def test_pod_is_still_awaited_after_the_deadline_with_then_evict() -> None:
-    order = replace(ORDER, deadline=DEADLINE, then_evict=True)
+    order = replace(DRAIN_SPEC, deadline=DEADLINE, then_evict=True)
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
     evictions = eviction_of(WEB, failed("DeadlineExceeded"))
-    standing = stands(
+    standing = drain_state(
         WEB, requests=stored(WEB, order), evictions=evictions, memory=memory, order=order
     )
     assert standing.waiting == (WEB,)
@@ -167,24 +173,24 @@ def test_pod_created_well_after_the_cordon_is_not_evicted() -> None:
         pod(name, creationTimestamp=format_time(NOW + SETTLING + timedelta(seconds=more)))
         for name, more in (("soon", 0), ("late", 1))
     )
-    standing = stands(soon, late)
+    standing = drain_state(soon, late)
     assert standing.due == (soon,)
     (left,) = standing.left
     assert left.pod == late.key
     assert "cordoned" in left.reason
     single = DrainSpec(("node-1",), frozenset({late.metadata.uid}))
-    assert stands(late, order=single).due == (late,)
+    assert drain_state(late, order=single).due == (late,)
 
 
 def test_recreated_pod_counts_as_new_and_its_predecessor_as_gone() -> None:
     memory = DrainHistory(NOW, asked={"uid-of-web-0": ZERO}, seen={"uid-of-web-0": WEB})
     namesake = pod(uid="another")
-    standing = stands(namesake, requests=stored(WEB), memory=memory)
+    standing = drain_state(namesake, requests=stored(WEB), memory=memory)
     assert (standing.gone, standing.due) == (1, (namesake,))
 
 
 def test_request_names_and_labels_differ_between_drain_and_evict() -> None:
-    document = replace(ORDER, deadline=DEADLINE).request_document(WEB)
+    document = replace(DRAIN_SPEC, deadline=DEADLINE).request_document(WEB)
     assert document["metadata"] == {
         "namespace": "shop",
         "name": "drain-node-1-uid-of-web-0",
@@ -266,7 +272,7 @@ def test_each_pod_is_in_exactly_one_state(present: list[str], asked: set[str]) -
         key: each for one in pods if one.metadata.name in asked for key, each in stored(one).items()
     }
     memory = DrainHistory(NOW, seen={f"uid-of-{name}": pod(name) for name in asked})
-    standing = stands(*pods, requests=requests, memory=memory)
+    standing = drain_state(*pods, requests=requests, memory=memory)
     assert len(standing.due) + len(standing.waiting) + len(standing.left) == len(present)
     assert standing.gone == len(asked - set(present))
 
@@ -275,23 +281,23 @@ def test_first_replacement_on_the_cordoned_node_is_not_evicted() -> None:
     memory = DrainHistory(NOW, asked={WEB.metadata.uid: NOW}, seen={WEB.metadata.uid: WEB})
     replacement = pod("web-1", creationTimestamp=format_time(NOW))
     unrelated = pod("job", creationTimestamp=format_time(NOW), ownerReferences=[owner("Job")])
-    state = stands(replacement, unrelated, memory=memory)
+    state = drain_state(replacement, unrelated, memory=memory)
     assert ([left.pod for left in state.left], state.due) == ([replacement.key], (unrelated,))
 
 
 @pytest.mark.parametrize("phase", ["Succeeded", "Failed"])
 @pytest.mark.parametrize("seen", [{WEB.metadata.uid: WEB}, {}], ids=["this drain", "another"])
 def test_evicted_pod_is_awaited_until_it_is_deleted(phase, seen) -> None:
-    assert stands(pod(phase=phase, finalizers=["acme.io/backup"])).is_over
+    assert drain_state(pod(phase=phase, finalizers=["acme.io/backup"])).is_over
     stopped = pod(phase=phase, deletionTimestamp=DELETED, finalizers=["acme.io/backup"])
-    state = stands(stopped, memory=DrainHistory(NOW, seen=seen))
+    state = drain_state(stopped, memory=DrainHistory(NOW, seen=seen))
     (left,) = remaining_pods(drain_progress(Overview(DEADLINE, None, ()), state))
     assert left.reason == "is still stuck terminating: waiting for finalizers acme.io/backup"
 
 
 @pytest.mark.parametrize("then_evict", [False, True])
 def test_queued_pod_starts_after_the_deadline_only_to_be_evicted(then_evict) -> None:
-    order = replace(ORDER, deadline=DEADLINE, then_evict=then_evict)
+    order = replace(DRAIN_SPEC, deadline=DEADLINE, then_evict=then_evict)
     outlooks = [check_pod(WEB, PreflightContext(NOW))]
     state = plan_drain(outlooks, {}, {}, order, DrainHistory(NOW), now=DEADLINE)
     assert (len(state.due), len(state.left)) == ((1, 0) if then_evict else (0, 1))
@@ -321,6 +327,6 @@ def test_drain_gives_another_command_time_to_evict_after_its_deadline(started, n
     evictions = {uid: replace(overdue, requests=tuple(requests.values()))}
     results = [check_pod(WEB, PreflightContext(NOW))]
     history = DrainHistory(started, asked={uid: ZERO})
-    state = plan_drain(results, requests, evictions, ORDER, history, now=now)
+    state = plan_drain(results, requests, evictions, DRAIN_SPEC, history, now=now)
     assert [left.reason for left in state.left] == reasons
     assert state.is_over == bool(reasons)
