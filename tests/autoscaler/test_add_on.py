@@ -95,7 +95,7 @@ async def test_denied_call_pauses_the_scale_down_until_the_limit(world):
 
 
 @in_virtual_time
-async def test_taint_without_a_call_starts_nothing(world):
+async def test_autoscaler_taint_without_an_eviction_call_starts_no_hold(world):
     uid = world.add_pod("job", [JOB])
     async with usher(world):
         world.mark_for_deletion("job")
@@ -198,7 +198,7 @@ async def test_taint_patch_keeps_a_taint_that_was_added_after_the_read(world):
 
 @pytest.mark.parametrize("is_enabled", [True, False])
 @in_virtual_time
-async def test_runner_pauses_nothing_and_the_event_says_what_helps(world, is_enabled):
+async def test_busy_label_hold_pauses_no_scale_down_and_its_event_gives_a_remedy(world, is_enabled):
     world.add_pod("runner", [RUNNER])
     async with usher(world, annotate_held_nodes=is_enabled) as gate:
         assert await attempt(world, gate, "runner") == 429
@@ -208,7 +208,7 @@ async def test_runner_pauses_nothing_and_the_event_says_what_helps(world, is_ena
 
 
 @in_virtual_time
-async def test_daemon_set_pod_pauses_nothing(world):
+async def test_held_daemon_set_pod_pauses_no_scale_down(world):
     owner = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "agent", "controller": True}
     world.add_pod("agent", [JOB], ownerReferences=[owner])
     async with usher(world) as gate:
@@ -244,7 +244,9 @@ async def test_next_leader_keeps_a_pause_only_if_the_gate_still_holds_the_pod(
     ids=["both", "only the taint", "annotated by an administrator"],
 )
 @in_virtual_time
-async def test_new_leader_removes_marks_that_no_hold_needs(world, annotations, kept):
+async def test_new_leader_removes_node_annotations_and_taints_that_no_hold_needs(
+    world, annotations, kept
+):
     world.add_pod("job", [JOB])
     patch = {"metadata": {"annotations": annotations}, "spec": {"taints": [PAUSED, OTHER_TAINT]}}
     world.patch_node("job", patch)

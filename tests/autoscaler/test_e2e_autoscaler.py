@@ -64,7 +64,7 @@ class TestEnabled:
         with installed(VALUES | {"controller": controller}) as cluster:
             yield cluster
 
-    def test_held_node_costs_one_attempt_and_goes_one_unneeded_time_after_its_hold(
+    def test_held_node_is_removed_at_the_second_attempt_after_its_hold_ends(
         self, cluster, tmp_path
     ):
         pool = held_pool(cluster, "held")
@@ -103,7 +103,7 @@ class TestEnabled:
         (event,) = eventually(lambda: pool.events("EvictionWaitExpired"), "the expiry is reported")
         assert f"The clock was started at {start} by admin." in event["message"]
 
-    def test_node_that_is_needed_again_has_spent_no_time(self, cluster):
+    def test_canceled_scale_down_without_an_eviction_call_starts_no_clock(self, cluster):
         """The control's attempt shows that the controller has seen the earlier taint."""
         pool = held_pool(cluster, "needed", "control")
         pool.taint("needed", CANDIDATE)
@@ -134,10 +134,10 @@ class TestEnabled:
         autoscaler.run_until_attempt("spare")
         assert (autoscaler.attempts, autoscaler.removed) == ({"spare": 2}, ["spare"])
 
-    def test_runner_pauses_no_scale_down(self, cluster):
+    def test_busy_label_hold_does_not_pause_a_scale_down(self, cluster):
         runner_goes_at_the_first_attempt_that_finds_it_idle(cluster)
 
-    def test_records_and_annotations_of_the_last_release_open_during_a_drain(self, cluster):
+    def test_holds_and_node_annotations_of_the_last_release_survive_an_upgrade(self, cluster):
         """A pause keeps the add-on away, and its end starts it as an upgrade would."""
         names = ("tainted", "called-then-tainted", "abandoned-then-tainted")
         pool = held_pool(cluster, *names, atMost="6h", **WHILE_BUSY)
@@ -190,7 +190,7 @@ class TestDisabled:
         report = json.loads(shell(pool.cluster, command, folder).stdout)
         return {each["name"]: each for each in report["problems"] + report["notes"]}
 
-    def test_event_and_check_name_the_value_once_the_autoscaler_meets_a_hold(
+    def test_event_and_check_suggest_annotate_held_nodes_when_a_scale_down_is_held(
         self, cluster, tmp_path
     ):
         for verb in ("list", "watch", "patch"):
@@ -208,7 +208,7 @@ class TestDisabled:
         note = self.check(pool, tmp_path)["autoscaler-delayed"]
         assert "controller.annotateHeldNodes=true" in note["remedy"]
 
-    def test_runner_goes_as_it_does_with_the_value_on(self, cluster):
+    def test_busy_pod_is_evicted_once_idle_without_annotate_held_nodes(self, cluster):
         runner_goes_at_the_first_attempt_that_finds_it_idle(cluster)
 
     def test_check_reports_leftovers_and_the_documented_command_removes_them(

@@ -48,7 +48,7 @@ def test_certificate_validity_is_exported_as_metrics() -> None:
     assert value(replica.agent, "authorities") == 1
 
 
-def test_only_what_this_agent_issued_is_counted() -> None:
+def test_issued_counter_counts_only_this_agents_certificates() -> None:
     world = World()
     one, other = Replica(world, 0), Replica(world, 1)
     settle(world, one, other)

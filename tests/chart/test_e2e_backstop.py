@@ -76,7 +76,7 @@ def test_only_current_holds_are_enforced(release):
     assert pods.names() == set()
 
 
-def test_uid_precondition_tells_a_successor_from_the_held_pod(release):
+def test_uid_precondition_distinguishes_a_recreated_pod_from_the_held_one(release):
     pods = Pods(release.cluster, "successors")
     pods.create_held("db-0", uid=_OTHER_UID)
     pods.wait_for("db-0", 403)

@@ -782,7 +782,7 @@ def test_rbac_permissions_follow_the_enabled_features(
     assert _rights(render(values)) == (usual | more) - less
 
 
-def test_without_controller_and_gate_only_the_guards_rights_are_left() -> None:
+def test_only_the_guards_permissions_remain_without_controller_and_gate() -> None:
     found = render({"controller": {"enabled": False}, "gate": "off"})
     assert _rights(found) == {
         ("create", "subjectaccessreviews", "authorization.k8s.io"),

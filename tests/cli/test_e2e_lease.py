@@ -184,7 +184,7 @@ def test_stopped_controller_is_found_by_its_webhook(cluster, command):
     assert annotations_of(cluster, LEFTOVER) == SETTINGS
 
 
-def test_role_without_list_can_pause_and_is_told_what_is_unknown(cluster, command):
+def test_role_without_list_permission_can_pause_and_gets_a_warning(cluster, command):
     create_lease(cluster, LEFTOVER)
     rules = [rule for rule in pauser_rules("usher") if "list" not in rule["verbs"]]
     rbac.grant(cluster, "usher-system", "oncall", *rules)

@@ -14,7 +14,9 @@ from tools.generate.check_scene import cluster, policy
 
 
 @pytest.mark.parametrize(("restart_policy", "is_held"), [("Always", False), ("", True)])
-def test_running_init_container_is_work_unless_it_is_a_sidecar(restart_policy, is_held):
+def test_pending_pod_with_a_running_init_container_is_held_unless_a_sidecar(
+    restart_policy, is_held
+):
     document = {
         "metadata": {"name": "export", "namespace": "shop", "labels": {"app": "export"}},
         "spec": {

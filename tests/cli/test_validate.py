@@ -532,7 +532,7 @@ def test_object_with_generate_name_is_always_treated_as_new(usher: Usher) -> Non
     assert _change(usher, unnamed, f"{unnamed}---\n{unnamed}").exit_code == 0
 
 
-def test_a_new_object_of_another_kind_is_judged_as_created(usher: Usher) -> None:
+def test_new_object_of_another_kind_is_validated_as_a_creation(usher: Usher) -> None:
     assert _change(usher, REQUEST, EVICTION).exit_code == 0
 
 

@@ -188,7 +188,7 @@ async def test_held_pod_keeps_its_clocks_and_its_limit(snapshot, pod):
 
 
 @in_virtual_time
-async def test_abandoned_drain_returns_to_its_limit(snapshot):
+async def test_abandoned_drain_keeps_its_recorded_limit_when_it_resumes(snapshot):
     async with taken_over(snapshot, "abandoned") as drain:
         await asyncio.sleep(1800)
         assert drain.status == drain.recorded
@@ -254,7 +254,7 @@ async def test_record_of_a_pod_that_has_left_is_deleted_after_its_caller_has_sto
 @pytest.mark.parametrize("pod", ["paused", "paused-young"])
 @pytest.mark.slow
 @in_virtual_time
-async def test_pause_goes_on_until_the_recorded_end_and_leaves_no_marks(snapshot, pod):
+async def test_scale_down_pause_lasts_until_its_recorded_end_and_is_cleaned_up(snapshot, pod):
     async with taken_over(snapshot, pod) as drain:
         end = parse_time(re.findall(r"\d{4}-\S+Z", drain.recorded["reason"])[-1])
         changes = []

@@ -145,7 +145,7 @@ async def test_released_pod_stays_released(snapshot, workload):
 
 @pytest.mark.parametrize("workload", ["last", "late"])
 @in_virtual_time
-async def test_pod_keeps_its_last_place_beyond_its_own_limit(workload):
+async def test_pod_that_goes_last_stays_held_beyond_its_own_limit(workload):
     async with taken_over(FORMAT_8, workload) as drain:
         (pod,) = set(drain.pods) - {f"{workload}-job"}
         await drain.expect_held(drain.pods, drain.now + timedelta(minutes=11), retry_seconds=60)
@@ -174,7 +174,7 @@ async def test_last_pod_goes_at_the_recorded_limit_of_its_neighbor():
 
 
 @in_virtual_time
-async def test_pod_that_awaited_other_calls_goes_before_the_recorded_limit_if_none_came():
+async def test_pod_that_awaited_other_evictions_goes_early_if_none_came():
     async with taken_over(FORMAT_8, "arriving") as drain:
         limit = parse_time(drain.recorded["arriving-0"]["limitTime"])
         await drain.sleep_until(limit - timedelta(seconds=30))

@@ -229,7 +229,7 @@ def tainted(view: NodeHealthIndex, seconds: int, *taints: CustomTaint) -> tuple[
     return view.nodes[node.name].taints
 
 
-def test_a_taint_without_a_time_counts_from_when_it_was_seen_first() -> None:
+def test_taint_without_time_added_counts_from_when_it_was_first_seen() -> None:
     view = NodeHealthIndex(REQUESTER)
     dated = CustomTaint("a.io/dated", since=START)
     one, other = CustomTaint("a.io/b", "one"), CustomTaint("a.io/b", "other")

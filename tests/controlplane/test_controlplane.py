@@ -100,7 +100,7 @@ def test_each_identity_authenticates_with_its_user_and_groups(
 
 
 @only_native
-def test_only_built_in_users_have_rights(controlplane: ControlPlane) -> None:
+def test_only_built_in_users_have_permissions(controlplane: ControlPlane) -> None:
     allowed = {
         user
         for user in IDENTITIES

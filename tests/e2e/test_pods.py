@@ -43,7 +43,7 @@ def test_pod_without_responders_is_admitted(cluster: Cluster, namespace: str) ->
     ],
     ids=["band", "domain", "twice", "priority"],
 )
-def test_the_annotation_is_judged_like_the_field(
+def test_responder_annotation_is_validated_like_the_field(
     responders: list[Object], causes: set[tuple[str, str]], cluster: Cluster, namespace: str
 ) -> None:
     answer = cluster.create(namespace, annotated(*responders))
@@ -112,7 +112,7 @@ def test_native_responder_field_is_validated_by_the_api_server(
 
 
 @crd_only
-def test_the_field_is_dropped_where_it_does_not_exist(cluster: Cluster, namespace: str) -> None:
+def test_responder_field_is_dropped_in_crd_mode(cluster: Cluster, namespace: str) -> None:
     answer = cluster.create(namespace, pod(evictionResponders=RESPONDERS))
     assert answer.ok, answer.message
     assert "evictionResponders" not in answer.body["spec"]

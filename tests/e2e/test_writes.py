@@ -64,7 +64,7 @@ def test_denial_shows_the_generated_name(cluster: Cluster, namespace: str) -> No
     assert answer.body["details"]["name"].startswith("drain-")
 
 
-def test_server_side_dry_run_judges_and_stores_nothing(cluster: Cluster, namespace: str) -> None:
+def test_server_side_dry_run_validates_and_stores_nothing(cluster: Cluster, namespace: str) -> None:
     good, bad = request("good"), request("bad")
     bad["spec"]["requester"] = "nodes.k8s.io/drain"
     command = ("create", "--dry-run=server", "-f", "-")
@@ -246,7 +246,9 @@ def test_undecodable_status_is_rejected_before_the_webhook(
 @pytest.mark.parametrize(
     "status", [None, {}, {"conditions": None, "observedGeneration": None}], ids=json.dumps
 )
-def test_null_means_absent(cluster: Cluster, namespace: str, status: Object | None) -> None:
+def test_null_status_fields_are_treated_as_absent(
+    cluster: Cluster, namespace: str, status: Object | None
+) -> None:
     assert cluster.create(namespace, eviction()).ok
     path = path_of(eviction(), namespace, "pod-1-web-0")
     document = cluster.api("GET", path).body | {"status": status}

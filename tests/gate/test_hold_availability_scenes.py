@@ -24,13 +24,13 @@ def test_last_ready_pod_of_a_pair_still_goes_last_after_at_most():
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
-def test_evicted_broken_pod_keeps_its_place_for_only_half_of_at_most(kind):
+def test_evicted_broken_pod_counts_as_unavailable_for_only_half_of_at_most(kind):
     faults = (Fault(0, -600, is_lasting=True),)
     after = drain(WorkloadSpec("web", kind, (NODE,) * 4, at_most=180, faults=faults))
     assert not after["web"].outages
 
 
-def test_recovery_of_a_broken_pod_frees_no_place_that_the_drain_emptied():
+def test_recovery_of_a_broken_pod_does_not_allow_an_extra_eviction():
     faults = (Fault(0, -600, is_lasting=False),)
     spec = WorkloadSpec("web", "StatefulSet", (NODE,) * 4, at_most=100, startup=70, faults=faults)
     _, first, second, _ = sorted(pod.deleted for pod in drain(spec)["web"].pods[:4])

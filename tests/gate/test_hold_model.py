@@ -92,18 +92,18 @@ def test_model_notices_if_no_pod_goes_last(monkeypatch, message):
     assert availability_model_reports(message)
 
 
-def test_model_notices_if_time_with_room_counts_toward_the_limit(monkeypatch):
+def test_model_notices_if_time_with_a_free_turn_counts_toward_the_limit(monkeypatch):
     monkeypatch.setattr(product_availability, "_BRIEF_ROOM", timedelta.max)
     seeds = (75, *AVAILABILITY_SEEDS)  # few scenes resume a drain at the right moment
     assert availability_model_reports(hold_availability_judges.SKIPPED_TURN, seeds=seeds)
 
 
-def test_model_notices_if_a_broken_pod_keeps_its_place(monkeypatch):
+def test_model_notices_if_a_broken_pod_blocks_its_siblings_too_long(monkeypatch):
     monkeypatch.setattr(_availability_plan.Applicant, "has_waited_half", lambda *_: False)
     assert availability_model_reports(hold_availability_judges.BLOCKED_BY_BROKEN_POD)
 
 
-def test_model_notices_if_a_stuck_rollout_takes_a_place(monkeypatch):
+def test_model_notices_if_a_stuck_rollout_counts_as_an_unavailable_pod(monkeypatch):
     monkeypatch.setattr(_availability_plan, "_stuck_pods", lambda *_: set())
     monkeypatch.setattr(_availability_plan.Workload, "desired", None)
     assert availability_model_reports(hold_availability_judges.BLOCKED_BY_ROLLOUT)

@@ -90,7 +90,7 @@ def test_jobs_daemon_sets_and_bare_pods_are_not_services():
     assert all(map(is_service, (WEB, "StatefulSet/db", "Cluster/postgres")))
 
 
-def test_terminating_pod_counts_only_where_its_successor_waits_for_its_end():
+def test_terminating_pod_counts_as_a_replica_only_if_its_successor_must_wait():
     assert counts_as_replica("StatefulSet/db", is_terminating=True, has_ended=True)
     assert not counts_as_replica(WEB, is_terminating=True, has_ended=False)
     assert counts_as_replica(WEB, is_terminating=False, has_ended=False)
@@ -98,14 +98,14 @@ def test_terminating_pod_counts_only_where_its_successor_waits_for_its_end():
 
 
 @pytest.mark.parametrize("is_held", [True, False])
-def test_only_a_serving_pod_is_held(is_held):
+def test_keep_available_holds_only_a_serving_pod(is_held):
     pod = ObservedPod.extend(PodToEvict(LivePod(uid="uid"), Pod()), is_serving=is_held)
     seen = inputs()._replace(pod=waiting_pod(pod, [KEEP]))
     assert decide_hold(NEW, seen, at(0)).holds is is_held
     assert concerns_workload(called(seen)) is is_held
 
 
-def test_pod_without_an_answer_waits_until_the_limit():
+def test_pod_is_held_until_the_limit_if_the_leader_gives_no_answer():
     hold = called(serving())
     assert hold.status.reason == (
         "ResponderPolicy keep holds the pod to keep its workload available (Usher's controller "
@@ -130,7 +130,7 @@ def test_turn_lasts_ten_seconds_and_is_renewed_after_four():
 
 
 @pytest.mark.parametrize("answer", [NO_ROOM, WorkloadAnswer(WEB, Protection.TURNS)])
-def test_withdrawn_turn_keeps_the_size_until_an_eviction_on_it_would_show(answer):
+def test_withdrawn_turn_keeps_the_recorded_workload_size_for_a_while(answer):
     hold = record_answer(answered(TURN), answer, serving(), at(0) + SECOND)
     assert decide_hold(hold, serving(), at(0) + SECOND).holds
     gone = review_hold(hold, Observation(is_leaving=True), PATIENCE, at(30)).hold
@@ -141,12 +141,12 @@ def test_withdrawn_turn_keeps_the_size_until_an_eviction_on_it_would_show(answer
     assert not decide_hold(renewed, serving(), at(0) + 2 * SECOND).holds
 
 
-def test_size_is_dropped_when_the_workload_has_shrunk_to_one_pod():
+def test_recorded_size_is_dropped_when_the_workload_has_shrunk_to_one_pod():
     assert record_answer(answered(TURN), SURGED, serving(), at(0)).status.workload.size == 0
 
 
 @pytest.mark.parametrize("protection", [Protection.PDB, Protection.NONE])
-def test_pod_that_the_policy_leaves_alone_has_no_clock(protection):
+def test_pod_that_keep_available_does_not_protect_has_no_clock(protection):
     hold = answered(WorkloadAnswer(WEB, protection))
     assert hold.status.clocks.policies == ()
     assert not decide_hold(hold, serving(), at(5)).holds
@@ -245,19 +245,19 @@ def with_room(hold, since, minutes):
     return record_answer(hold, answer, serving(), at(minutes))
 
 
-def test_resumed_drain_has_a_new_clock_if_the_workload_had_room():
+def test_resumed_drain_has_a_new_clock_if_the_workload_could_spare_a_pod():
     assert called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15).status.limit_time == at(25)
     assert called(serving(), answered(NO_ROOM), 15).status.expired
 
 
-def test_room_that_is_brief_or_lost_again_resets_no_clock():
+def test_brief_chance_of_a_turn_does_not_reset_the_clock():
     brief = with_room(answered(NO_ROOM), 1, 1)
     assert with_room(brief, 1, 1.2) is brief
     lost = record_answer(with_room(brief, 1, 1.5), NO_ROOM, serving(), at(1.75))
     assert called(serving(), lost, 15).status.expired
 
 
-def test_room_that_a_stopped_leader_recorded_resets_the_clock_only_once():
+def test_free_turn_recorded_by_a_stopped_leader_resets_the_clock_only_once():
     hold = called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15)
     assert called(serving(), hold, 30).status.expired
 
@@ -271,7 +271,7 @@ def test_record_of_an_evicted_pod_stays_until_its_replacement_is_ready():
     assert review_hold(record_replacement(starting), leaving, PATIENCE, at(30)).hold is None
 
 
-def test_limit_for_turns_ignores_other_policies_and_respects_the_cap():
+def test_keep_available_limit_ignores_other_policies_and_respects_the_cap():
     assert availability_limit(serving("job")) == 10 * MINUTE
     assert availability_limit(serving(cap=MINUTE)) == MINUTE
 
@@ -282,7 +282,7 @@ def test_only_the_label_value_false_opts_out_of_surge():
         assert not opts_out_of_surge(labels)
 
 
-def test_waiting_pod_remembers_the_most_ready_pods_unless_an_older_release_began_its_wait():
+def test_hold_records_the_highest_ready_count_unless_an_older_release_wrote_it():
     def remembered(hold, ready):
         answer = NO_ROOM._replace(ready=ready)
         return record_answer(hold, answer, serving(), at(1)).status.workload.ready

@@ -84,7 +84,7 @@ def annotated(value):
         (annotated("30m"), False),
     ],
 )
-def test_only_a_condition_that_cannot_return_pauses_a_scale_down(seen, expected):
+def test_only_a_condition_that_stays_met_once_met_pauses_a_scale_down(seen, expected):
     assert denied(seen).is_waiting
     assert pauses_scale_down(denied(seen), seen, at(0.1)) is expected
 
@@ -163,7 +163,9 @@ def test_daemon_set_pod_starts_no_pause_but_keeps_its_clock_during_one():
         ({SCALE_DOWN_DISABLED: "true"}, [], 0, False),
     ],
 )
-def test_taint_stays_until_the_autoscalers_own_is_back(annotations, taints, minutes, expected):
+def test_pause_taint_stays_until_the_autoscalers_own_taint_is_back(
+    annotations, taints, minutes, expected
+):
     assert keeps_taint(annotations, taints, minutes * MINUTE) is expected
 
 
@@ -200,7 +202,7 @@ def test_end_of_the_pause_updates_the_reason(seen, minutes, rest):
     assert reason.startswith(f"cluster-autoscaler's scale-down has resumed{rest}")
 
 
-def test_pause_of_hours_ago_ends_without_a_clock():
+def test_pause_that_ended_hours_ago_leaves_no_clock():
     status = end_pause(paused(LONG_JOB, 0), LONG_JOB, at(120)).status
     assert (status.deferred, status.limit_time, status.last_call_time) == (False, None, START)
 

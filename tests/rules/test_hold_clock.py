@@ -77,12 +77,12 @@ def test_two_hours_reset_the_clock_and_an_unused_override(node, has_controller, 
     assert hold.is_overridden is (start == 0)
 
 
-def test_two_hours_reset_the_cap():
+def test_two_hours_without_a_call_reset_the_cluster_wide_limit():
     hold = review(call(NEW, inputs("busy", "job")), GIVEN_UP, inputs("busy", "job"))
     assert limit(hold, inputs("busy", "job"), 3 * DAY) == 3 * DAY + 240
 
 
-def test_later_cordon_keeps_no_clock():
+def test_cordon_after_the_last_call_does_not_keep_the_clock():
     hold = review(call(NEW, inputs("busy", node=OPEN)), 10, BUSY)
     assert review(hold, 119, BUSY) is not None
     assert review(hold, 120, BUSY) is None
@@ -97,7 +97,7 @@ def test_open_request_counts_as_a_call_until_it_ends():
     assert limit(hold, BUSY, 319) == 319 + 240
 
 
-def test_request_that_no_controller_confirms_keeps_no_clock():
+def test_clock_of_a_request_expires_unless_a_controller_renews_it():
     hold = request(NEW, BUSY)
     assert limit(hold, BUSY, DAY) == DAY + 240
     assert limit(review(hold, DAY, requests=REQUESTED), BUSY, DAY) == DAY + 240
@@ -295,7 +295,7 @@ def of_format_5(hold, **status):
         ({"deferred": True, "last_call_time": at(-DAY)}, 1, 1),
     ],
 )
-def test_old_clock_carries_over_if_a_call_started_it(status, minutes, start):
+def test_clock_of_an_older_release_is_kept_if_a_call_started_it(status, minutes, start):
     old = of_format_5(call(NEW, BUSY), **status)
     hold = decode_hold(msgspec.json.encode(old), at(minutes))
     assert call(hold, BUSY, minutes).status.clocks.start_time == at(start)

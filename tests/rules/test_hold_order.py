@@ -46,7 +46,7 @@ def last(answer, seen=None, place=AFTER_JOB):
 
 
 @pytest.mark.parametrize("answer", [ALONE, SURGED, NO_ROOM])
-def test_pod_waits_for_the_neighbor_with_the_latest_limit(answer):
+def test_pod_that_goes_last_waits_for_the_neighbor_with_the_latest_limit(answer):
     earlier = job()._replace(pod="shop/zebra", limit=at(30))
     assert plan(answer, earlier, job()) == AFTER_JOB
     assert last(answer).status.limit_time == at(60)
@@ -63,7 +63,7 @@ def test_single_pod_stays_past_its_own_limit_and_says_for_whom():
     assert (decision.holds, decision.is_expired) == (False, False)
 
 
-def test_wait_ends_with_the_neighbors_even_before_at_most():
+def test_going_last_ends_with_the_neighbors_hold_even_before_at_most():
     assert last(ALONE, place=LastPlace("shop/other", at(2))).status.limit_time == at(2)
     released = record_answer(last(ALONE), ALONE, serving(), at(1))
     assert not decide_hold(released, serving(), at(1)).holds
@@ -77,7 +77,7 @@ def test_cluster_wide_limit_a_lost_node_and_a_started_responder_end_the_wait():
     assert not decide_hold(last(ALONE), serving(is_disrupted=True), at(1)).holds
 
 
-def test_surge_may_go_on_until_the_pod_must_go_and_the_pod_stays_if_surge_gives_up():
+def test_pod_that_goes_last_keeps_surging_and_stays_held_if_surge_gives_up():
     trying = decide_hold(last(SURGED), serving(), at(20))
     assert (trying.holds, trying.surge_until, trying.goes_last) == (False, at(60), True)
     assert decide_hold(last(SURGED), serving(has_surge_ended=True), at(1)).until == at(60)
@@ -133,7 +133,7 @@ def test_pod_waits_neither_for_itself_nor_for_its_siblings():
     assert plan(NO_ROOM, neighbor(NO_ROOM)._replace(limit=at(60))) is None
 
 
-def test_neighbor_stops_counting_when_the_drain_calls_only_for_this_pod():
+def test_neighbor_is_no_longer_awaited_once_the_drain_stops_calling_for_it():
     assert plan(ALONE, job(), hold=last(ALONE), now=at(15)) == AFTER_JOB
     assert plan(ALONE, job(), hold=called(serving(), last(ALONE), 15), now=at(15)) is None
 
@@ -142,7 +142,7 @@ def test_pod_does_not_go_last_on_a_node_that_is_not_drained():
     assert plan(ALONE, job(), seen=serving(node=OPEN), arriving=True) is None
 
 
-def test_single_pod_awaits_the_other_calls_of_its_drain():
+def test_single_replica_briefly_waits_for_the_other_calls_of_its_drain():
     place = plan(ALONE, arriving=True)
     hold = last(ALONE, place=place)
     assert "after any pod that a policy holds" in hold.status.reason
@@ -163,7 +163,7 @@ def test_single_pod_awaits_the_other_calls_of_its_drain():
         (ALONE, False, 61, False),
     ],
 )
-def test_stored_place_stays_while_it_is_close_unless_the_pod_waits_for_it(
+def test_awaited_neighbor_is_not_rewritten_for_a_slightly_different_limit(
     answer, arriving, minutes, is_kept
 ):
     other = job()._replace(pod="shop/zebra", limit=at(minutes))
@@ -171,13 +171,13 @@ def test_stored_place_stays_while_it_is_close_unless_the_pod_waits_for_it(
     assert place == (AFTER_JOB if is_kept else LastPlace("shop/zebra", at(minutes)))
 
 
-def test_stored_place_stays_while_a_provisional_limit_only_moves_on():
+def test_awaited_neighbor_is_not_rewritten_for_a_provisional_limit():
     other = job()._replace(limit=at(65), is_provisional=True)
     assert plan(ALONE, other, hold=last(ALONE)) == AFTER_JOB
     assert plan(ALONE, other._replace(is_provisional=False), hold=last(ALONE)).limit_time == at(65)
 
 
-def test_close_place_is_renewed_before_it_passes():
+def test_awaited_neighbors_limit_is_renewed_just_before_it_passes():
     place = LastPlace("shop/other", at(0) + 20 * SECOND)
     other = job()._replace(limit=at(1))
     assert plan(SURGED, other, hold=last(SURGED, place=place)).limit_time == at(1)

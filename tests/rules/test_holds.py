@@ -138,7 +138,7 @@ def test_each_step_leads_to_its_expected_phase(phase, step):
     assert next_phase(phase, step) is expected
 
 
-def test_free_pod_gets_no_record_and_a_pod_that_has_left_no_new_phase():
+def test_unheld_pod_gets_no_record_and_a_deleted_pods_phase_is_final():
     assert call(NEW, inputs("busy", busy=False)) is NEW
     assert call(NEW, HoldInputs(None)) is NEW
     gone = review(call(NEW, inputs("busy")), 1, is_leaving=True)
@@ -224,7 +224,7 @@ def test_uncordon_between_attempts_of_the_autoscaler_ends_nothing():
     assert review(hold, 3, inputs("busy", node=OPEN)).status.phase == "Waiting"
 
 
-def test_reopened_hold_forgets_who_drained_the_node():
+def test_reopened_hold_clears_its_cordoned_and_autoscaler_flags():
     hold = call(NEW, inputs("busy", node=NodeState(NodeDrainState.AUTOSCALER)))
     hold = call(review(hold, GIVEN_UP, inputs("busy", node=OPEN)), inputs("busy", node=OPEN), 30)
     assert (hold.status.cordoned, hold.status.autoscaler) == (False, False)
@@ -291,12 +291,12 @@ def test_deferred_clock_starts_when_the_other_policy_lets_go():
     assert limit(call(hold, idle, 100), idle, 100.5) == 130
 
 
-def test_policys_own_conditions_share_its_time():
+def test_conditions_of_one_policy_share_its_at_most():
     both = policy("probe", windows=[{"from": "12:20", "for": "1h"}])
     assert limit(NEW, inputs(both), 0) == 30
 
 
-def test_new_policy_gets_its_time_within_the_cap():
+def test_policy_added_during_a_hold_gets_its_at_most_within_the_cap():
     hold = retry(NEW, inputs("busy"), 0, 200)
     assert limit(hold, inputs("busy", "job"), 230) == 290
     assert limit(hold, inputs("busy", "job", cap=250 * MINUTE), 230) == 250
@@ -428,7 +428,7 @@ def test_pod_is_initializing_once_it_has_started_a_container(kind, phase, contai
     [({"proxy"}, False), ({"proxy", "fetch"}, True), ({"proxy", "main"}, True)],
 )
 @pytest.mark.parametrize("history", [{"state": {"running": {}}}, {"lastState": {"terminated": {}}}])
-def test_native_sidecar_is_not_work(started, history, expected):
+def test_running_native_sidecar_does_not_count_as_initializing(started, history, expected):
     def statuses(*names):
         return [{"name": name, **(history if name in started else {})} for name in names]
 
@@ -441,7 +441,7 @@ def test_native_sidecar_is_not_work(started, history, expected):
     assert decode_model(StatusWithInitContainers, status).is_initializing(declared) is expected
 
 
-def test_only_a_pod_with_work_in_progress_can_wait():
+def test_pending_finished_or_terminating_pod_is_not_held():
     pod = PodToEvict(LivePod("uid"), Pod(), labels={"busy": "true"})
     initializing = ObservedPod.extend(pod._replace(is_pending=True), is_initializing=True)
     assert waiting_pod(pod, ()).labels == waiting_pod(initializing, ()).labels == {"busy": "true"}

@@ -55,7 +55,7 @@ def test_true_condition_overrides_the_turn(type_, status, reason, stage):
     assert (progress.failure == condition) == ((type_, status) == ("Failed", "True"))
 
 
-def test_stored_messages_name_what_an_eviction_is_stuck_on():
+def test_stuck_cause_is_read_from_the_evictors_message():
     blocked = classify_eviction(active(EVICTOR, "The caller cannot evict the pod yet: a PDB"))
     assert (blocked.stage, blocked.attempts, blocked.rejection) == (
         EvictionStage.BLOCKED,

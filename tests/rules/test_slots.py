@@ -122,7 +122,7 @@ def test_pods_without_responders_share_the_slots(candidate, started, healthy, is
 
 
 @pytest.mark.parametrize(("workload", "is_blocked"), [("StatefulSet/db", True), ("Job/x", False)])
-def test_primary_waits_for_a_started_pod_of_its_workload(workload, is_blocked):
+def test_primary_waits_while_another_pod_of_its_workload_has_a_slot(workload, is_blocked):
     standby = pod("db-1", workload=workload, labels={})
     blocker = find_blocker(pod(is_primary=True), iter([standby]), [budget(1, 1, expectedPods=1)])
     assert (blocker is not None) is is_blocked

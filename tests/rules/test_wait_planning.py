@@ -130,7 +130,7 @@ def test_window_opens_once_for_its_duration(day, start, opens):
     assert next_open_time(windows, opens + 180 * MINUTE) > opens + timedelta(days=6)
 
 
-def test_earliest_window_counts():
+def test_earliest_of_several_windows_opens_first():
     windows = [MaintenanceWindow(("Sat",), "02:00", "1h"), MaintenanceWindow((), "13:00", "1h")]
     assert next_open_time(windows, START) == START + 60 * MINUTE
 

@@ -66,7 +66,7 @@ def test_field_is_listed_as_a_duration_if_it_is_validated_as_one(field):
     )
 
 
-def test_windows_is_the_last_condition_with_a_known_end():
+def test_windows_is_listed_last_among_the_timed_conditions():
     timed = [each.field for each in CONDITIONS if ConditionKind.TIME in each.checks]
     assert timed[-1] == "windows", f"move {timed[-1]} above windows, or pods leave outside a window"
 

@@ -79,7 +79,7 @@ def test_failing_deployment_waits_for_one_timeout_for_all_its_pods(problem, max_
     assert (list(world.pods), world.replicas) == (originals, 4)
 
 
-def test_capacity_that_has_returned_is_used_despite_a_remembered_timeout():
+def test_surge_is_tried_again_despite_an_earlier_timeout_for_lack_of_room():
     world = World(1, facts={"last_failure": NO_ROOM})
     world.ask("web-1")
     converge(world)
@@ -114,7 +114,7 @@ def test_rollout_without_a_progress_deadline_is_not_waited_for_forever(problem, 
     assert world.settle().given_up["web-1"].reason is FailureReason.ROLLOUT
 
 
-def test_remembered_stuck_rollout_ends_with_the_rollout():
+def test_earlier_stuck_rollout_does_not_prevent_a_surge_once_it_has_ended():
     world = World(1, facts={"last_failure": ReplacementProblem(FailureReason.ROLLOUT, "stuck")})
     world.ask("web-1")
     assert not converge(world, ready=True).given_up
@@ -122,7 +122,7 @@ def test_remembered_stuck_rollout_ends_with_the_rollout():
 
 
 @pytest.mark.parametrize("rollout", ["", ROLLOUT])
-def test_pausing_ends_a_running_replacement_only_during_a_rollout(rollout):
+def test_pausing_the_deployment_ends_a_surge_only_during_a_rollout(rollout):
     world = surging(1, "web-1")
     world.obstacle = ReplacementProblem(FailureReason.UNSUPPORTED, "it is paused")
     world.rollout = rollout
@@ -132,7 +132,7 @@ def test_pausing_ends_a_running_replacement_only_during_a_rollout(rollout):
 @pytest.mark.parametrize(
     "facts", [{"exclusive_claim": "data"}, {"last_failure": UNREADY}, {"last_failure": REVERTED}]
 )
-def test_unlikely_replacement_is_tried_once_the_pdb_has_refused_for_a_while(facts):
+def test_surge_that_is_likely_to_fail_is_tried_if_the_pdb_keeps_refusing(facts):
     world = World(1, facts=dict(facts))
     world.ask("web-1")
     assert converge(world).given_up
@@ -191,7 +191,7 @@ def after_failed_replacement():
 
 
 @pytest.mark.parametrize("minimum", [1, 2], ids=["replicas", "minReplicas"])
-def test_scaling_to_the_surged_count_is_kept_after_the_scale_down(minimum):
+def test_user_scaling_to_the_surged_count_after_the_scale_down_is_kept(minimum):
     world = after_failed_replacement()
     world.replicas, world.autoscaler = 2, Autoscaler(minimum, 3)
     converge(world, ready=True)
@@ -275,7 +275,7 @@ def test_held_pod_gives_its_replacement_to_a_waiting_pod():
 
 
 @pytest.mark.parametrize("seed", range(100))
-def test_held_pods_stay_and_the_counts_stay_valid(seed):
+def test_held_pods_stay_and_replica_counts_are_restored_under_random_events(seed):
     chance = random.Random(seed)
     replicas = chance.randint(1, 4)
     autoscaler = chance.choice([None, Autoscaler(1, replicas + chance.randint(1, 2))])
@@ -309,7 +309,7 @@ def test_held_pods_stay_and_the_counts_stay_valid(seed):
         ({"minAvailable": "100%"}, 0),
     ],
 )
-def test_pdb_is_judged_without_the_added_replica(spec, allowed, ready, expected):
+def test_allowed_disruptions_are_computed_without_the_added_replica(spec, allowed, ready, expected):
     status = {"expectedPods": expected, "currentHealthy": ready}
     pods = [Replica("", "", START, is_available=True)] * ready
     pdbs = [decode_model(DisruptionBudget, {"spec": spec, "status": status})]

@@ -122,7 +122,7 @@ def test_draining_the_replacements_node_too_loses_no_ready_pod(shop):
 
 
 @pytest.mark.parametrize("fails", ["before", "during"])
-def test_unready_sibling_survives(shop, fails):
+def test_surge_does_not_delete_an_unready_sibling(shop, fails):
     shop.deploy_one_on_first_node(4)
     shop.set_min_ready(NEVER_AVAILABLE)
     bystanders = shop.on(shop.far)

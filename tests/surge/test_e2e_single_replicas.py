@@ -115,7 +115,7 @@ def spec_owners(deployment):
     return {each["manager"]: each["fieldsV1"].get("f:spec") for each in entries}
 
 
-def test_drain_leaves_the_spec_as_it_was_and_replicas_without_an_owner(cluster, tmp_path):
+def test_drain_leaves_the_spec_unchanged_and_replicas_without_a_field_manager(cluster, tmp_path):
     shop = Single(cluster)
     shop.wait_for_admission_policy()
     before, version = shop.get("deployments", "web"), shop.version()

@@ -36,7 +36,7 @@ def end_of(annotations):
     return START + timedelta(seconds=int(annotations[DO_NOT_DISRUPT].removesuffix("s")))
 
 
-def test_mark_counts_from_the_start_of_the_pod():
+def test_do_not_disrupt_duration_counts_from_the_start_of_the_pod():
     assert end_of(plan_mark({}, START, Need.RENEWED, NOW)) == NOW + LIFETIME
 
 
@@ -52,12 +52,12 @@ def test_pod_without_a_start_time_is_not_marked():
 
 
 @pytest.mark.parametrize("own", ["true", "2h"])
-def test_pod_that_karpenter_already_leaves_out_is_not_marked(own):
+def test_pod_whose_own_do_not_disrupt_lasts_long_enough_is_not_marked(own):
     assert plan_mark(own_annotations(own), START, Need.RENEWED, NOW) is None
 
 
 @pytest.mark.parametrize("own", [None, "", "false", "30m", "61m", "not a duration"])
-def test_pod_that_stays_gets_its_own_value_back(own):
+def test_pod_that_stays_gets_its_own_do_not_disrupt_value_back(own):
     mark = plan_mark(own_annotations(own), START, Need.RENEWED, NOW)
     renewed = plan_mark(mark, START, Need.RENEWED, NOW + 4 * MINUTE)
     assert plan_mark(renewed, START, Need.NONE, NOW) == own_annotations(own)
@@ -180,7 +180,7 @@ async def wait_without_calls(world, minutes):
     return SimpleNamespace(silence=longest, pod_writes=world.writes - writes)
 
 
-async def test_silence_that_the_mark_causes_does_not_end_the_drain():
+async def test_drain_is_not_abandoned_while_the_mark_stops_karpenters_calls():
     world = KarpenterWorld()
     world.stored[NODES, NODE]["metadata"]["deletionTimestamp"] = format_time(world.now)
     waited = await wait_without_calls(world, minutes=10)

@@ -112,7 +112,7 @@ async def test_retry_does_not_reuse_a_read_whose_checks_have_failed(world):
     assert world.replicas("web") == 2
 
 
-async def test_turn_does_not_end_because_the_watch_has_not_reported_its_pod():
+async def test_turn_continues_while_its_pod_is_not_yet_in_the_cache():
     world = CountingWorld(web=1)
     leader = await starting_replacement(world)
     world._make_pod("web")

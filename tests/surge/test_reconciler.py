@@ -104,7 +104,7 @@ async def test_invalid_failures_do_not_hide_the_replica_counts():
     assert json.loads(msgspec.json.encode((await loaded(world)).get("web"))) == surge
 
 
-def test_no_reason_is_unknown_to_earlier_releases():
+def test_failure_reasons_are_all_known_to_earlier_releases():
     """After a rollback, an entry with another reason would be dropped with its replica count."""
     assert set(FailureReason) == {
         "Unsupported", "Rollout", "Autoscaler", "NotCreated", "Unschedulable", "NotReady",

@@ -78,7 +78,7 @@ def test_next_drain_uses_the_kept_replacement():
     assert (set(world.pods), world.surge, world.made) == ({"web-2"}, None, 2)
 
 
-def test_undo_removes_the_replacement_that_is_free():
+def test_undo_removes_the_replacement_that_no_policy_holds():
     world = surging(2, "web-1", "web-2", max_surge=2)
     world.held = {"web-4"}
     world.make_ready()
@@ -214,7 +214,7 @@ async def test_two_surges_share_one_pdb(spec, removed, expected):
 
 
 @pytest.mark.parametrize("cause", ["slot", "admitted eviction", "missing StatefulSet pod", None])
-async def test_pod_that_looks_healthy_or_is_missing_counts_against_the_pdb(cause):
+async def test_scale_down_counts_pending_disruptions_and_missing_pods_against_the_pdb(cause):
     leader = api.Leader(world := api.World(web=1, db=1))
     States(leader).slots = {"web-rs-1", "db-rs-2"} if cause == "slot" else {"web-rs-1"}
     pod(world, "db-rs-2")["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet"

@@ -109,7 +109,7 @@ def test_usher_stands_down_again_after_a_webhook_outage(bed, controller):
     outlast_webhook_outage(cluster, webhook)
 
 
-def test_status_drops_the_reason_before_the_upstream_evictor_calls_again(cluster, controller):
+def test_status_stops_showing_the_hold_reason_once_the_wait_has_ended(cluster, controller):
     switch(cluster, controller, has_upstream=True)
     subject = Subject(cluster, TABLE["policy"], has_upstream=True)
     subject.request(subject.pod, "drain")

@@ -77,7 +77,7 @@ async def working_upstream():
     return server
 
 
-async def test_role_alone_is_no_reason_to_stand_down():
+async def test_upstream_role_alone_does_not_make_usher_stand_down():
     server = Server()
     states = await server.states(3600)
     assert (ACTIVE in states, set(states[7:])) == (False, {ABSENT})
@@ -87,14 +87,14 @@ async def test_role_alone_is_no_reason_to_stand_down():
     assert MANAGER in server.detector.stand_down_reason()
 
 
-async def test_without_the_role_nothing_is_written():
+async def test_no_probe_is_written_without_the_upstream_role():
     server = Server(is_upstream_working=True)
     server.role_failure = NotFound("no such role")
     assert (set(await server.states(60, is_writing=True)), server.writes) == ({ABSENT}, 0)
 
 
 @pytest.mark.parametrize("stops_after", [100, 105, 110])
-async def test_usher_takes_over_within_a_minute(stops_after):
+async def test_stopped_upstream_controller_is_detected_within_a_minute(stops_after):
     server = await working_upstream()
     assert set(await server.states(stops_after)) == {ACTIVE}
     server.is_upstream_working = False
@@ -180,7 +180,7 @@ async def test_short_failure_keeps_the_state_and_a_long_one_makes_it_unknown():
 
 
 @pytest.mark.parametrize("denied", ["role_failure", "write_failure"])
-async def test_without_a_permission_recent_writes_decide(denied):
+async def test_recent_upstream_writes_decide_if_the_probe_is_forbidden(denied):
     server = Server(is_upstream_working=True)
     setattr(server, denied, Forbidden("no", "a permission"))
     server.write_eviction("kubectl")
@@ -203,7 +203,7 @@ def test_write_without_a_time_is_ignored(time):
     assert detector.stand_down_reason() is None
 
 
-async def test_detector_without_a_probe_goes_by_writes():
+async def test_detector_without_a_probe_relies_on_upstream_writes():
     server = Server()
     server.detector = UpstreamDetector(server, server.time.now)
     await server.detector.wait_until_gone()

@@ -19,7 +19,7 @@ def cluster():
         yield cluster
 
 
-def test_role_alone_changes_nothing_and_commands_predict_what_happens(cluster, tmp_path):
+def test_upstream_role_alone_changes_no_prediction_or_outcome(cluster, tmp_path):
     create_role(cluster)
     with controlled(cluster, tmp_path) as controller:
         for is_paused in (False, True):

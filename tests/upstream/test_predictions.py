@@ -169,7 +169,7 @@ async def test_commands_say_why_the_state_is_unknown(leader, server, cause):
     assert [note.name for note in report.notes] == ["not-checked"] * bool(cause)
 
 
-async def test_only_a_gate_that_answers_in_mode_hold_counts():
+async def test_namespace_is_ungated_unless_the_gate_answers_in_hold_mode():
     found = await find_ungated_namespaces(Server(), ["hold", "warn", "skipped"])
     assert found == {"warn", "skipped"}
 

@@ -38,13 +38,13 @@ def turns(answers):
         (workload("abcde", "e"), "a", "2 of its pods are already unavailable or being evicted"),
     ],
 )
-def test_pods_that_are_called_together_share_the_places(state, wanted, problem):
+def test_pods_evicted_together_share_the_allowed_unavailability(state, wanted, problem):
     answers = plan(state, "abc")
     assert turns(answers) == wanted
     assert answers["c"].problem == problem
 
 
-def test_place_is_free_as_soon_as_the_replacement_is_ready():
+def test_next_pod_gets_a_turn_as_soon_as_the_replacement_is_ready():
     turn = WorkloadTurn(WEB)
     assert turns(plan(workload("ab"), "ab", turn)) == "a"
     assert turns(plan(workload("b", missing=1), "b", turn, 1)) == ""
@@ -58,26 +58,26 @@ def test_later_pod_loses_its_turn_when_another_pod_turns_unready():
     assert turns(plan(workload("abcde", unavailable="e"), "ba", turn, 1)) == "a"
 
 
-def test_pod_that_was_unready_for_a_moment_takes_a_place_again():
+def test_briefly_unready_pod_keeps_its_turn_once_it_is_ready_again():
     turn = WorkloadTurn(WEB)
     plan(workload("ab"), "a", turn)
     plan(workload("ab", unavailable="a"), "a", turn, 1)
     assert turns(plan(workload("ab"), "ab", turn, 2)) == "a"
 
 
-def test_last_pod_is_not_taken_for_a_single_replica():
+def test_last_remaining_pod_is_not_treated_as_a_single_replica():
     assert plan(workload("a"), "a")["a"].protection is Protection.SURGE
     assert plan(workload("a", missing=1), "a")["a"].protection is Protection.TURNS
 
 
-def test_pods_under_a_pdb_take_no_turn():
+def test_pods_under_a_pdb_are_left_to_the_pdb_and_get_no_turn():
     answers = plan(workload("ab"), "ab", has_pdb=True)
     assert {(each.protection, each.has_turn) for each in answers.values()} == {
         (Protection.PDB, False)
     }
 
 
-def test_size_is_not_remembered_while_there_are_extra_pods():
+def test_workload_size_is_not_recorded_during_a_rollout_or_surge():
     assert plan(workload("ab"), "a")["a"].size == 2
     assert plan(workload("ab", new="b"), "a")["a"].size == 0
     assert plan(workload("ab"), "a", lists_surge=True)["a"].size == 0
@@ -148,7 +148,7 @@ def test_broken_pod_counts_as_unavailable_for_only_half_of_at_most(state, second
     assert turns(answers) == wanted
 
 
-def test_pods_may_go_down_only_if_all_ready_pods_wait():
+def test_workload_may_go_down_only_if_all_its_ready_pods_are_waiting():
     state = workload("abc", unavailable="c")
     assert plan(state, "ab")["a"].may_go_down
     assert not plan(state, "a")["a"].may_go_down

@@ -66,5 +66,5 @@ def test_new_pod_waits_until_the_rollout_has_had_time_to_delete_the_old_one(kind
 
 
 @pytest.mark.parametrize("kind", HASH_LABELS)
-def test_pod_of_a_pair_with_one_template_does_not_wait(kind):
+def test_pod_of_two_replicas_does_not_wait_without_a_rollout(kind):
     assert play(0, Rollout(kind, new_template="v1")) < RETRY_SECONDS

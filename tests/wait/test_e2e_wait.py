@@ -103,7 +103,7 @@ class TestWithOneController:
         assert node.list("evictionrequests") == []
         assert hold_status(node, pod) == {}
 
-    def test_runner_that_is_busy_again_behind_a_pdb_stays(self, cluster, tmp_path):
+    def test_pod_that_turns_busy_again_while_a_pdb_blocks_it_is_held_again(self, cluster, tmp_path):
         node, pod = busy_runner(cluster, cluster_wide=True)
         node.create_budget("runners", {"app": "runner"})
         drain = KubectlDrain(node, tmp_path)
@@ -120,7 +120,7 @@ class TestWithOneController:
         drain.wait()
         assert node.evictions_called(201) == {"runner": 1}
 
-    def test_idle_moment_between_two_calls_does_not_release_the_runner(self, cluster):
+    def test_pod_that_is_idle_only_between_two_calls_stays_held(self, cluster):
         node, _ = busy_runner(cluster)
         control = Node(cluster)
         control.run_pod("runner", labels={"busy": "true"})

@@ -112,7 +112,7 @@ def test_pod_whose_probe_stops_passing_loses_its_place_in_line(turn):
     assert turn.blocker("c", at(45)) == ""
 
 
-def test_new_leader_gives_a_pod_as_long_as_the_other_callers_take_to_retry(turn):
+def test_new_leader_keeps_a_pods_turn_for_one_retry_interval_of_other_callers(turn):
     def renew(seconds, last_call_for_b):
         turn.note_yes("db-0", "a", START, at(seconds))
         turn.note_yes("db-1", "b", at(last_call_for_b), at(seconds))

@@ -94,7 +94,7 @@ def problem(state, name="replacement-denied"):
     return found
 
 
-def test_workload_stays_down_although_surge_would_otherwise_save_it():
+def test_workload_with_denied_replacements_is_reported_as_staying_down():
     keep = policy(WEB, wait={"atMost": "10m", "keepAvailable": True})
     report = build_report(read(owned(WEB), keep, replicasets=[owner(WEB, *TWO)]))
     document = report_json(report)
@@ -128,7 +128,7 @@ def test_registration_decides_which_pods_the_webhook_sees(webhooks, expected):
     assert summary(state) == expected
 
 
-def test_current_template_decides_and_not_the_running_pod():
+def test_denial_is_predicted_from_the_current_template_not_the_running_pod():
     assert summary(read(owned(DB, 0, *TWO), statefulsets=[owner(DB, TWO[0])])) == ((), ())
     assert summary(read(owned(DB), statefulsets=[owner(DB, *TWO)])) == ((DB,), ())
 
@@ -172,7 +172,7 @@ def test_invalid_policy_adds_no_responder():
 
 
 @pytest.mark.parametrize(("desired", "outcome"), [(2, "blocked"), (0, "evicted")])
-def test_pdb_waits_for_denied_replacements_across_nodes(desired, outcome):
+def test_pdb_blocks_the_drain_if_replacements_are_denied(desired, outcome):
     pods = (owned(DB, 0), owned(DB, 1, node="node-2"), owned(DB, 2, node="node-2"))
     state = read(*pods, pdb(DB, healthy=3, desired=desired), statefulsets=[owner(DB, *TWO)])
     assert [each.outcome for each in build_report(state).workloads] == [outcome]

@@ -98,7 +98,7 @@ def cluster(tmp_path):
         yield cluster
 
 
-def test_report_is_right_and_guide_empties_the_pool(cluster, tmp_path):
+def test_report_matches_the_drain_and_the_guide_empties_the_pool(cluster, tmp_path):
     pool, guide = Pool(cluster), UpgradeGuide(cluster.plane, tmp_path)
     old = [pool.add_node(zone, pool="old") for zone in "abca"]
     pool.wait_for_scheduler()

@@ -604,7 +604,7 @@ def test_drain_hangs_until_the_remedy_is_followed(usher, bed, tmp_path):
         list(threads.map(lambda each: follow(*each), found))
 
 
-def test_pod_that_fits_no_remaining_node_gets_one(bed, tmp_path):
+def test_adding_a_matching_node_resolves_no_remaining_node(bed, tmp_path):
     pool = new_pool(bed, web(1, SSD))
     (problem,) = problems(bed, pool.nodes[0])
     assert (problem["name"], "disk=ssd" in problem["message"]) == ("no-remaining-node", True)
@@ -630,7 +630,7 @@ def test_pod_that_lacks_room_gets_a_node_of_the_named_size(bed, tmp_path):
     pool.wait_for_workload("web")
 
 
-def test_stuck_pod_and_silent_node_no_longer_stop_the_drain(bed, tmp_path):
+def test_remedies_for_a_terminating_pod_and_a_not_ready_node_unblock_the_drain(bed, tmp_path):
     pool = new_pool(bed, web(1, SSD, metadata={"finalizers": ["acme.io/backup"]}))
     pool.add_node(disk="ssd")
     (pod,) = pool.pods()

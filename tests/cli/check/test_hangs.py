@@ -75,7 +75,7 @@ def test_webhook_that_keeps_a_pod_or_does_not_need_one_is_no_problem(objects, fi
 
 
 @pytest.mark.parametrize(("desired", "problems"), [(1, ["self-blocking-webhook"]), (2, [])])
-def test_pdb_that_other_pods_satisfy_does_not_keep_a_webhook(desired, problems):
+def test_webhook_is_self_blocking_if_other_pods_satisfy_its_pdb(desired, problems):
     labels = {"app": "guard", "part-of": "policy"}
     other = pod(WEB, node="node-2", labels={"part-of": "policy"})
     shared = pdb(GUARD, 2, desired, selector={"matchLabels": {"part-of": "policy"}})
@@ -142,7 +142,7 @@ def test_pdb_may_open_if_the_drain_replaces_its_unready_pod(on, outcome):
         (NODES, "", FITS),
     ],
 )
-def test_unready_pod_stays_if_the_last_ready_one_goes_first(nodes, policy, expected):
+def test_pdb_may_block_an_unready_pod_after_the_last_ready_one_is_evicted(nodes, policy, expected):
     budget = with_unready_pod(pdb(WEB, 2, 0, maxUnavailable=2, unhealthyPodEvictionPolicy=policy))
     assert verdict(*nodes, pod(WEB), unready(pod(WEB, 1)), budget, nodes=()) == expected
 
@@ -250,7 +250,7 @@ def test_remedy_adds_a_replica_only_where_one_can_run(target, facts, remedy):
         (disk("ReadWriteMany"), "policy"),
     ],
 )
-def test_outage_on_one_disk_is_not_to_be_avoided_with_a_second_pod(facts, remedy):
+def test_second_replica_is_not_advised_for_a_workload_on_one_disk(facts, remedy):
     report = build_report(cluster(*NODES, pod(WEB, spec=claim("data")), **facts))
     assert [each.remedy for each in report.verdict.outages] == [remedy]
 
@@ -267,7 +267,7 @@ def test_eviction_that_a_pdb_still_counts_only_delays_the_drain(is_back):
     assert ("waits up to 2m" in status.message, status.state == "remaining") == (is_back, is_back)
 
 
-def test_pdb_that_is_closed_anyway_is_not_opened_by_a_pod_that_is_back():
+def test_pdb_that_never_allows_a_disruption_is_reported_despite_a_replaced_pod():
     budget = with_counts(with_unready_pod(pdb(DB, 2, 2)), disrupted_pods={"db-0": before()})
     (problem,) = build_report(cluster(pod(DB, 0), pod(DB, 1), budget)).problems
     assert problem.remedy.startswith("lower minAvailable to 1")

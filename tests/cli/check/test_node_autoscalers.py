@@ -110,7 +110,7 @@ def test_new_node_in_the_same_zone_does_not_help_surge_past_anti_affinity():
     assert [each.remedy for each in report.verdict.outages] == ["room"]
 
 
-def test_label_of_an_older_karpenter_counts_but_room_is_not_checked():
+def test_older_karpenter_is_detected_by_label_and_its_room_is_unchecked():
     report = check(NodeAutoscalers(node_pools=None), pod(WEB))
     assert is_up(report)
     assert "was not checked in NodePool/main" in messages(report, "not-checked")["Free room"]
@@ -173,9 +173,7 @@ def test_status_of_a_stopped_cluster_autoscaler_does_not_count():
         ("other", "1.11.3", IN_POOL, False),
     ],
 )
-def test_surge_under_a_karpenter_that_ignores_its_mark_is_named(
-    name, version, node_labels, is_named
-):
+def test_karpenter_that_is_too_old_for_surge_is_reported(name, version, node_labels, is_named):
     labels = {"app.kubernetes.io/name": name, "app.kubernetes.io/version": version}
     metadata = {"namespace": "kube-system", "name": name, "labels": labels}
     deployments = [decode_model(DeploymentObject, {"metadata": metadata})]

@@ -230,7 +230,7 @@ def test_other_primaries_need_a_standby_that_can_move(labels, responders, if_pin
     assert with_standby("node-1") == with_standby("old") == (otherwise, [])
 
 
-def test_cloudnativepg_policy_is_recommended_until_one_holds_the_switchover():
+def test_cloudnativepg_policy_is_recommended_until_one_covers_the_switchover():
     def is_recommended(*objects):
         report = build_report(cluster(instance(0, "primary"), CNPG_PDB, *objects))
         return any(example in each.remedy for each in report.notes)
@@ -293,7 +293,7 @@ def test_remedy_that_adds_replicas_mentions_an_hpa_if_they_are_unknown():
 
 
 @pytest.mark.parametrize("target", [pod(WEB, ownerReferences=[]), pod("shop/Job/web")])
-def test_pod_without_a_replica_count_is_not_told_to_run_more(target):
+def test_more_replicas_are_not_advised_for_a_job_or_bare_pod(target):
     assert "replicas" not in build_report(cluster(target, pdb(WEB, 1, 1))).problems[0].remedy
 
 

@@ -58,7 +58,7 @@ BLUE_IS_ACTIVE = rollout(blueGreen={"activeSelector": "blue"})
         ([pod(WEB)], deployment(strategy={"type": "Recreate"})),
     ],
 )
-def test_pod_that_must_go_down_has_the_limit_of_its_neighbor(pods, facts):
+def test_pod_that_goes_last_is_shown_with_the_hold_limit_of_its_neighbor(pods, facts):
     state = cluster(*NODES, *pods, pod(JOB), HOLD, *KEPT, **facts)
     report = build_report(state)
     assert {(w.outcome, w.longest_hold) for w in report.workloads} == {("held", timedelta(hours=4))}
@@ -91,7 +91,7 @@ def test_preflight_names_the_awaited_pod_only_if_the_drain_evicts_it():
     assert with_last_places(results[:1], context) == results[:1]
 
 
-def test_of_two_equal_holds_the_forecast_names_the_one_that_the_controller_stores():
+def test_forecast_breaks_a_tie_between_holds_as_the_controller_does():
     jobs = ("shop/Job/export", "shop-eu/Job/export")
     holds = [policy(each, wait={"atMost": "4h"}) for each in jobs]
     (note,) = notes(cluster(pod(DB), *map(pod, jobs), *holds, *KEPT), "goes-last")
@@ -116,7 +116,7 @@ def test_remedy_for_the_limit_names_the_awaited_pod():
     ],
 )
 @pytest.mark.parametrize("nodes", [(), ("node-1",)])
-def test_node_bound_pod_that_does_not_go_last_is_kept_down(objects, facts, cause, nodes):
+def test_node_bound_pod_that_cannot_go_last_gets_a_kept_down_note(objects, facts, cause, nodes):
     state = cluster(*NODES, *objects, pod(JOB), HOLD, **facts)
     (note,) = notes(state, "kept-down", nodes)
     assert f"stays down for up to 4h while Usher holds {JOB}" in note.message
@@ -134,11 +134,11 @@ def test_node_bound_pod_that_does_not_go_last_is_kept_down(objects, facts, cause
         [pod(DB, spec=PINNED), policy(DB, wait={"atMost": "4h"})],
     ],
 )
-def test_workload_that_moves_or_stays_up_is_not_kept_down(objects):
+def test_workload_that_moves_or_stays_up_gets_no_kept_down_note(objects):
     assert notes(cluster(*NODES, *objects, pod(JOB), HOLD), "kept-down") == []
 
 
-def test_pod_of_an_earlier_group_is_kept_down():
+def test_pod_that_karpenter_evicts_in_an_earlier_group_gets_a_kept_down_note():
     nodes = node("node-1", KARPENTER["labels"]), node("node-2")
     state = cluster(*nodes, pod(DB, spec=PINNED), pod(JOB, spec=CRITICAL), HOLD, *KEPT)
     (note,) = notes(state, "kept-down")
@@ -147,7 +147,7 @@ def test_pod_of_an_earlier_group_is_kept_down():
 
 
 @pytest.mark.parametrize(("platform", "gives_up"), [(EKS, True), (GKE, False)])
-def test_platform_that_gives_up_before_at_most_may_never_finish(platform, gives_up):
+def test_note_warns_if_the_platform_times_out_before_at_most(platform, gives_up):
     (note,) = findings(platform, pod(WEB), policy(WEB, wait=KEEP | {"atMost": "2h"}))
     assert (note.name, "every attempt" in note.message) == ("platform-limit", gives_up)
     assert findings(platform, pod(WEB), policy(WEB, wait=KEEP)) == []
@@ -162,13 +162,13 @@ def test_platform_that_gives_up_before_at_most_may_never_finish(platform, gives_
         ([revision("blue"), revision("blue", 1), revision("green")], []),
     ],
 )
-def test_canary_stands_in_for_an_active_pod_and_preview_does_not(pods, blue_green):
+def test_canary_pod_counts_as_a_replica_and_a_preview_pod_does_not(pods, blue_green):
     assert (has_release_in_progress(pods), has_release_in_progress(pods[:1])) == (True, False)
     assert remedies(cluster(*NODES, *pods, *KEPT, **BLUE_IS_ACTIVE)) == blue_green
     assert remedies(cluster(*NODES, *pods, *KEPT, **rollout(blueGreen={}))) == []
 
 
-def test_workers_do_not_stand_in_for_their_manager():
+def test_worker_pods_of_a_deployment_do_not_count_as_its_replicas():
     worker = pod(WEB, 1, node="node-3", spec=NEVER, ownerReferences=owned_by("Deployment", "web"))
     assert remedies(cluster(*NODES, pod(WEB), worker)) == ["policy"]
 

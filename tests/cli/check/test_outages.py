@@ -69,7 +69,7 @@ def test_outage_has_the_remedy_that_would_save_the_workload(objects, without_pol
     assert remedies(cluster(*NODES, *objects, *policies)) == with_policy
 
 
-def test_without_a_selection_only_pods_on_one_node_go_together():
+def test_without_selected_nodes_only_replicas_on_one_node_are_an_outage():
     assert remedies(cluster(*NODES, *pair(WEB)), ()) == []
     assert remedies(cluster(*NODES, *pair(WEB, "node-1")), ()) == ["policy"]
 
@@ -127,7 +127,7 @@ def test_policy_unblocks_the_pdb_of_a_single_replica_only_with_surge():
     ("objects", "minutes"),
     [([pod(WEB)], 10), (pair(DB), 10), ([pod(DB)], 0), ([*pair(DB), pdb(DB, 2, 1)], 0)],
 )
-def test_limit_counts_only_for_pods_that_the_policy_can_delay(objects, minutes):
+def test_longest_hold_counts_only_for_pods_that_the_policy_can_delay(objects, minutes):
     policies = [policy(each, wait=KEEP) for each in (WEB, DB)]
     (workload,) = build_report(cluster(*NODES, *objects, *policies)).workloads
     assert workload.longest_hold == timedelta(minutes=minutes)

@@ -95,7 +95,7 @@ def test_limit_flag_replaces_the_default():
     assert names(AKS, *objects, limit=1800) == ["over-limit"]
 
 
-def test_one_wait_limit_fits_every_workload_and_node():
+def test_one_suggested_wait_limit_fits_every_workload_and_node():
     slow = {"terminationGracePeriodSeconds": 300}
     pods = [pod(JOB, n, spec=GRACE) for n in range(3)]
     others = node("node-2", **AKS), pod(DB, node="node-2", spec=GRACE), pod(DNS, spec=slow)
@@ -114,7 +114,7 @@ def test_grace_periods_in_sequence_shorten_the_wait_limit():
     assert "controller.waitLimit=8m," in note.remedy
 
 
-def test_no_wait_limit_helps_if_the_grace_period_fills_the_limit():
+def test_shorter_grace_period_is_advised_if_it_fills_the_platform_limit():
     job = pod(JOB, spec={"terminationGracePeriodSeconds": 600})
     (note,) = findings(TALOS, job, holds(JOB, "1m"))
     assert "lower its terminationGracePeriodSeconds" in note.remedy
@@ -205,7 +205,7 @@ def test_cluster_api_evicts_a_pod_whose_label_has_another_value():
 
 
 @pytest.mark.parametrize(("later", "spec"), [(DNS, CRITICAL), (AGENT, {}), (AGENT, CRITICAL)])
-def test_limits_add_up_over_karpenter_groups(later, spec):
+def test_hold_limits_add_up_across_karpenters_eviction_groups(later, spec):
     objects = pod(JOB), holds(JOB, "70s"), pod(later, spec=spec), holds(later, "70s")
     (problem,) = findings(KARPENTER, *objects, limit=130)
     assert (problem.name, problem.subjects) == ("over-limit", ("Node/node-1",))

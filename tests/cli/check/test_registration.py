@@ -29,7 +29,7 @@ READY = {Key("platform", "usher"): Service(frozenset({443}), has_ready_pod=True)
         ({"url": "https://usher.example.com/validate"}, ["localhost"], {}, []),
     ],
 )
-def test_only_what_is_known_to_fail_is_a_fault(client, names, services, causes):
+def test_registration_fault_is_reported_only_if_it_is_certain(client, names, services, causes):
     webhook = decode(Webhook, {"name": "validate.usher.dev", "clientConfig": client})
     faults = find_faults(Registration({KEY: [webhook]}, [KEY], names, services))
     assert [fault.cause for _, fault in faults] == causes

@@ -149,7 +149,7 @@ def test_pod_of_another_namespace_can_keep_a_replacement_out(own, others, fits):
     assert verdict(*objects, pdb(WEB, 2, 1), namespace="shop") == ("evicted", expected)
 
 
-def test_one_pod_per_node_blocks_the_second_drain():
+def test_required_anti_affinity_blocks_a_drain_without_a_free_node():
     nodes = [node(f"node-{n}") for n in range(4)]
     pods = [pod(DB, n, node=f"node-{n}", spec=apart("db")) for n in range(3)]
 
@@ -216,7 +216,7 @@ def test_surges_that_race_for_one_node_may_block():
     assert outcome == "may-block"
 
 
-def test_place_that_a_sibling_must_leave_first_may_block():
+def test_drain_may_block_if_a_replacement_needs_a_siblings_zone():
     """If the pod of zone b goes first, its replacement waits for the one that the PDB now holds."""
     nodes = [node(f"node-{n}", {ZONE: zone}) for n, zone in enumerate("aba")]
     pods = [pod(WEB, n, node=f"node-{n}", spec=apart("web", ZONE)) for n in range(2)]
@@ -358,7 +358,7 @@ def test_pods_of_another_scheduler_are_not_checked():
     assert verdict(OLD, *pods, pdb(WEB, 2, 1)) == ("evicted", ["not-checked"])
 
 
-def test_pod_that_exists_once_for_each_node_does_not_go_down():
+def test_per_node_pod_of_a_custom_controller_is_not_reported():
     def problems(*pods):
         nodes = [node(f"node-{n}") for n in range(3)]
         return [each.subjects for each in build_report(cluster(*nodes, *pods), ["node-0"]).problems]
@@ -384,7 +384,7 @@ def with_status(one, **status):
     return structs.replace(one, status=structs.replace(one.status, **status))
 
 
-def test_unready_pod_uses_up_no_disruption():
+def test_unready_pod_does_not_count_against_the_allowed_disruptions():
     """Only one healthy pod of the PDB has to leave, and the PDB allows that."""
     pods = [pod(WEB, n, spec={"nodeSelector": {"disk": "ssd"}}) for n in range(2)]
     objects = (OLD, node("node-2"), pod(WEB, 2, node="node-2"), pdb(WEB, 2, 1), pods[0])

@@ -73,7 +73,7 @@ def test_predicted_outcomes_follow_the_installations_settings(change, problems, 
     assert all(f"`{name}`" in page("check.md") for name in problems)
 
 
-def test_one_of_the_gates_two_webhooks_needs_the_secret():
+def test_gate_secret_is_valid_if_either_webhook_sends_it():
     def warning(secret):
         return f'299 - "Usher\'s gate answered: no such pod (mode=hold secret={secret})"'
 
@@ -100,7 +100,7 @@ def test_misspelled_responder_is_reported_where_it_was_written():
         assert problem.remedy == f"did you mean '{SURGE_RESPONDER}'?"
 
 
-def test_system_pods_are_a_gap_only_if_they_were_meant_to_be_held():
+def test_excluded_namespace_is_a_problem_only_if_a_policy_would_hold_its_pods():
     state = cluster(pod("kube-system/Deployment/dns"))
     for wait, problems in (({"whileAnnotated": True}, []), ({}, ["excluded-namespace"])):
         spec = policy("kube-system/Deployment/dns", wait={"atMost": "1h", **wait}).spec
@@ -144,7 +144,7 @@ def test_http_get_needs_probes():
     [((), 80), ((pdb(DB, 5, 4),), 120), ((pdb(DB, 5, 3),), 100), ((pdb(DB, 5, 1),), 80)],
     ids=["no PDB", "one slot", "two slots", "four slots"],
 )
-def test_turns_under_one_pdb_add_up_and_waits_do_not(budgets, minutes):
+def test_responder_times_add_up_under_one_pdb_and_policy_waits_overlap(budgets, minutes):
     pods = [pod(DB, n, FAILOVER, node=f"node-{n // 3}") for n in range(5)]
     state = cluster(*pods, *budgets, policy(DB, wait={"atMost": "1h"}))
     (node,) = build_report(state, ["node-0"]).nodes
@@ -166,7 +166,9 @@ def test_turns_under_one_pdb_add_up_and_waits_do_not(budgets, minutes):
         (WEB, 2**63 - 1, None, "terminationGracePeriodSeconds"),
     ],
 )
-def test_limit_counts_grace_periods_and_blames_the_right_field(workload, seconds, wait, fields):
+def test_remedy_for_an_exceeded_limit_names_the_field_that_causes_it(
+    workload, seconds, wait, fields
+):
     pods = [pod(workload, n, spec={"terminationGracePeriodSeconds": seconds}) for n in range(2)]
     policies = [policy(workload, wait={"atMost": wait})] if wait else []
     state = cluster(*pods, pdb(workload, 2, 1), *policies)
@@ -225,7 +227,7 @@ def test_text_says_in_one_line_that_usher_is_not_installed(is_api_served):
     assert names(blocked)[2:] == ["spent-budget", "surge-off"]
 
 
-def test_pod_webhook_that_only_validates_is_not_off():
+def test_pod_webhook_without_policies_is_shown_as_validating_only():
     state = cluster(webhooks=(WEBHOOKS[0], Webhook("pods.validate.usher.dev")))
     assert build_report(state).installation["podWebhook"] == "validates only"
 

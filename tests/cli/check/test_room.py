@@ -67,7 +67,7 @@ def test_requests_are_compared_with_what_other_pods_leave_free(wanted, allocatab
     assert not missing or f"which lack {missing}." in found[WEB]
 
 
-def test_one_node_at_a_time_is_a_problem_only_if_the_drain_waits():
+def test_missing_room_is_a_problem_only_if_the_drain_waits_for_the_replacement():
     nodes = sized("node-1"), sized("node-2", "1")
     pods = pod(WEB, spec=needs("2")), pod(API, spec=needs("2"))
     report = build_report(cluster(*nodes, *pods, policy(WEB, wait=KEEP)))
@@ -83,7 +83,7 @@ def test_pdb_may_wait_for_room_without_a_limit():
     assert problem.message.endswith("lack 4 CPU. Its PDB then blocks the drain, with no time limit")
 
 
-def test_room_that_is_split_over_nodes_may_fit_only_some_orders():
+def test_fragmented_free_room_is_reported_if_some_eviction_orders_do_not_fit():
     nodes = sized("node-2", "5"), sized("node-3", "5")
     pods = [pod(w, n, spec=needs(cpu)) for w, cpu in ((WEB, "2"), (API, "3")) for n in range(2)]
     assert API in messages(drained(*nodes, *pods), "no-room")

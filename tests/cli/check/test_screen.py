@@ -88,7 +88,7 @@ def test_many_held_workloads_show_the_longest_holds():
     assert "4 more protected" in text
 
 
-def test_pool_takes_the_turns_of_a_pdb_in_sequence_and_waits_together():
+def test_pool_estimate_adds_up_responders_under_a_pdb_and_overlaps_waits():
     grace = {"terminationGracePeriodSeconds": 60}
     names = [f"node-{n}" for n in range(3)]
     state = cluster(

@@ -95,7 +95,7 @@ def test_owned_deployment_may_go_down():
     assert report(pod(WEB), pod(WEB, 1), **owned("web")).verdict.may_go_down == ()
 
 
-def test_pdb_turns_the_outage_into_a_hang():
+def test_single_replica_under_a_pdb_hangs_instead_of_going_down():
     objects = pod(WEB), pdb(WEB, 1, 1)
     assert report(*objects, **quota("pods", "1", "1")).verdict.hangs == (WEB,)
     verdict = report(*objects, **owned("web")).verdict

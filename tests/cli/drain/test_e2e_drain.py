@@ -162,7 +162,7 @@ def test_stopped_pod_with_a_finalizer_keeps_its_node_undrained(bed):
     assert [pod["metadata"]["name"] for pod in users.list("pods")] == ["finished"]
 
 
-def test_the_preflight_tells_what_would_block(bed: Bed) -> None:
+def test_preflight_reports_a_bare_pod_and_overlapping_pdbs(bed: Bed) -> None:
     """One of two budgets for one pod, and one list of responders in the wrong place."""
     bed.create_pod("db-0", labels={"app": "db"})
     path = bed.users.path("poddisruptionbudgets")

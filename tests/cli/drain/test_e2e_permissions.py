@@ -168,7 +168,7 @@ def test_each_missing_permission_fails_and_is_named(bed: Bed) -> None:
     assert not bed.is_cordoned
 
 
-def test_missing_right_on_holds_is_named_and_stops_no_drain(bed: Bed) -> None:
+def test_missing_permission_on_holds_is_named_and_stops_no_drain(bed: Bed) -> None:
     own = Bed(bed.cluster)
     uid = own.create_pod("db-0", "db.acme.io/failover")["metadata"]["uid"]
     accounts = {
@@ -198,7 +198,7 @@ def test_missing_right_on_holds_is_named_and_stops_no_drain(bed: Bed) -> None:
         assert (run.returncode, f"to {verb} evictionholds" in run.stderr) == (0, True), run.stderr
 
 
-def test_missing_right_on_webhooks_is_named_and_stops_no_drain(bed: Bed) -> None:
+def test_missing_permission_on_webhooks_is_named_and_stops_no_drain(bed: Bed) -> None:
     own = Bed(bed.cluster)
     own.create_pod("web-0")
     owner = {
@@ -219,7 +219,7 @@ def test_missing_right_on_webhooks_is_named_and_stops_no_drain(bed: Bed) -> None
     assert _named(right) in run.stderr
 
 
-def test_either_right_on_leases_finds_the_controller(bed: Bed) -> None:
+def test_either_permission_on_leases_finds_the_controller(bed: Bed) -> None:
     get, _ = LEASE_RIGHTS
     without_leases = [rule for rule in RULES if rule["resources"] != ["leases"]]
     neither = _account(bed.cluster, "no-leases", without_leases)

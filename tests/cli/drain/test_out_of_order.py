@@ -94,7 +94,7 @@ def test_jobs_and_bare_pods_have_no_standby_to_move(owners):
     assert movable_standbys(waiting_for(held, later=[other]), protection) == []
 
 
-def test_namesake_workload_of_another_namespace_does_not_move():
+def test_workload_with_the_same_name_in_another_namespace_is_not_moved():
     state = waiting_for(PRIMARY, later=[placed("db-1", "node-2", namespace="other")])
     assert movable_standbys(pods_in_namespace(state, "shop"), BY_PDB) == []
 
@@ -131,13 +131,13 @@ def test_unready_pod_moves_early_only_if_its_pdb_blocks_the_drain(allowed, expec
         pytest.param([placed("db-1", "new")], SWITCHOVER_TIME, True, id="no switchover"),
     ],
 )
-def test_standby_moves_only_while_the_workload_is_whole(sibling, waited, expected):
+def test_standby_is_moved_early_only_while_no_replica_is_missing(sibling, waited, expected):
     history = DrainHistory(NOW, seen={each.metadata.uid: each for each in (PRIMARY, FIRST, LAST)})
     pods = [PRIMARY, *sibling, LAST]
     assert can_move_standby(LAST, pods, NODES, history, NOW + waited) is expected
 
 
-def test_early_pod_does_not_start_the_rest_of_its_node():
+def test_evicting_a_pod_early_does_not_start_the_drain_of_its_node():
     neighbor = placed("cache", "node-2")
     history = DrainHistory(NOW, out_of_order={FIRST.metadata.uid})
     state = drain_state(PRIMARY, FIRST, neighbor, order=DrainSpec(NODES), memory=history)

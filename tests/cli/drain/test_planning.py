@@ -296,7 +296,7 @@ def test_evicted_pod_is_awaited_until_it_is_deleted(phase, seen) -> None:
 
 
 @pytest.mark.parametrize("then_evict", [False, True])
-def test_queued_pod_starts_after_the_deadline_only_to_be_evicted(then_evict) -> None:
+def test_queued_pod_is_requested_after_the_deadline_only_with_then_evict(then_evict) -> None:
     order = replace(DRAIN_SPEC, deadline=DEADLINE, then_evict=then_evict)
     outlooks = [check_pod(WEB, PreflightContext(NOW))]
     state = plan_drain(outlooks, {}, {}, order, DrainHistory(NOW), now=DEADLINE)

@@ -71,7 +71,9 @@ async def test_wait_starts_only_when_the_node_is_empty():
         ("Succeeded", {}, False),
     ],
 )
-async def test_inline_disk_counts_unless_a_staying_pod_may_use_it(phase, metadata, is_drained):
+async def test_inline_volume_is_awaited_unless_a_remaining_pod_may_use_it(
+    phase, metadata, is_drained
+):
     pod = {"spec": {"volumes": [{"gcePersistentDisk": {}}]}, "status": {"phase": phase}}
     server = Server({"inlineVolumeSpec": {}}, [pod], **metadata)
     assert await server.is_drained_after(STEP) == is_drained

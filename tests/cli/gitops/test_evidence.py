@@ -107,7 +107,7 @@ DEPLOY_ONLY_THE_OVERLAY = {
 
 
 @pytest.mark.parametrize("files", MAY_DEPLOY_THE_BASE.values(), ids=MAY_DEPLOY_THE_BASE)
-def test_error_stands_in_a_base_that_may_be_deployed(usher, corrected_base, files):
+def test_error_is_reported_in_a_base_that_may_be_deployed(usher, corrected_base, files):
     write(files)
     for path in (".", "apps", "apps/web/base/db.yaml"):
         code, found, _ = validate(usher, path)
@@ -115,7 +115,9 @@ def test_error_stands_in_a_base_that_may_be_deployed(usher, corrected_base, file
 
 
 @pytest.mark.parametrize("files", DEPLOY_ONLY_THE_OVERLAY.values(), ids=DEPLOY_ONLY_THE_OVERLAY)
-def test_corrected_base_passes_if_nothing_may_deploy_it(usher, corrected_base, files):
+def test_base_that_its_overlay_corrects_passes_if_it_is_never_deployed_alone(
+    usher, corrected_base, files
+):
     write(files)
     for path in (".", "apps", "apps/web/base/db.yaml"):
         assert validate(usher, "--fail-on-warnings", path)[:2] == CORRECTED
@@ -141,7 +143,7 @@ def test_patch_that_an_application_set_must_render_is_a_warning(usher):
     assert "its ApplicationSet must render it first" in report["notices"][0]
 
 
-def test_error_stands_if_an_overlay_renames_the_object(usher, corrected_base):
+def test_error_is_reported_if_an_overlay_only_renames_the_object(usher, corrected_base):
     rename = inline_patch("Deployment", "- {op: replace, path: /metadata/name, value: other}")
     write({"apps/web/test/kustomization.yaml": "resources: [../base]\n" + rename})
     assert validate(usher, "apps/web/base/db.yaml")[:2] == IN_BASE
@@ -170,7 +172,7 @@ def test_named_source_of_a_replacement_fails_for_the_copied_value(usher):
     assert validate(usher, "a.yaml")[:2] == (1, ["kustomization.yaml:1 error prefixed-keys"])
 
 
-def test_directory_does_not_fail_for_its_neighbor_in_a_shared_kustomization(usher):
+def test_valid_directory_passes_despite_an_invalid_one_in_the_same_kustomization(usher):
     write_base(POLICY, "apps/good")
     write_base(POLICY.replace("name: db", "name: bad"), "apps/bad")
     patch = inline_patch("ResponderPolicy", REMOVE_AT_MOST)
@@ -180,7 +182,7 @@ def test_directory_does_not_fail_for_its_neighbor_in_a_shared_kustomization(ushe
     assert validate(usher, "apps/bad")[0] == 1
 
 
-def test_error_of_an_update_stands_if_only_an_unselected_overlay_renames_the_pod(usher):
+def test_update_error_is_reported_if_only_an_unselected_overlay_renames_the_pod(usher):
     pod = f"apiVersion: v1\nkind: Pod\nmetadata: {{name: db, annotations: {{key: {VALID}}}}}"
     write_base(pod.replace("key", "usher.dev/eviction-responders"), "new")
     write({"old/db.yaml": pod, "prod/kustomization.yaml": "resources: [../new]\nnamePrefix: a-"})
@@ -306,7 +308,7 @@ def test_base_is_built_even_if_its_overlay_cannot_be(usher):
     assert validate(usher, ".")[:2] == (1, ["base/kustomization.yaml:1 error required-fields"])
 
 
-def test_unbuilt_patch_without_api_version_fails_for_its_list(usher):
+def test_invalid_responders_in_an_unbuilt_patch_without_api_version_fail(usher):
     patch = INVALID_DEPLOYMENT.replace("apiVersion: apps/v1\n", "")
     write({"db.yaml": DEPLOYMENT, "p.yaml": patch})
     write({"kustomization.yaml": REMOTE + "patches: [{path: p.yaml, target: {kind: Deployment}}]"})

@@ -118,7 +118,9 @@ def test_placeholder_in_chart_values_is_a_note_and_hides_no_error(usher, placeho
     assert result(usher) == (1, ["error prefixed-keys", "note effective-responders"])
 
 
-def test_parent_in_an_artifact_of_a_subdirectory_adds_post_build(usher, standalone_kustomize):
+def test_post_build_from_a_parent_in_a_subdirectory_artifact_is_honored(
+    usher, standalone_kustomize
+):
     source = {"kind": "OCIRepository", "name": "cluster"}
     patch = json.dumps([{"op": "add", "path": "/spec/postBuild", "value": FROM_CLUSTER}])
     patches = [{"target": {"name": "app"}, "patch": patch}]
@@ -149,7 +151,9 @@ def test_parent_substitutes_a_variable_in_its_childs_patch(usher, standalone_kus
 
 
 @pytest.mark.parametrize("path", [".", "base", "base/db.yaml"])
-def test_base_has_the_variables_of_a_path_with_a_variable(usher, standalone_kustomize, path):
+def test_base_gets_the_substitutions_of_a_flux_path_that_has_a_variable(
+    usher, standalone_kustomize, path
+):
     write_base(deployment(NAME))
     flux = objects.flux("app", "envs/${ENV}", postBuild={"substitute": {"DOMAIN": "acme.io"}})
     write({"envs/prod/kustomization.yaml": "resources: [../../base]", "a.yaml": json.dumps(flux)})

@@ -39,13 +39,13 @@ def checked(target, *objects, **changes):
         ({"atMost": "4h", "until": {"httpGet": {"port": 80}}}, 4, True),
     ],
 )
-def test_timeout_is_the_limit_of_the_wait(wait, hours, holds_now):
+def test_preflight_timeout_is_the_policys_capped_limit(wait, hours, holds_now):
     result = checked(pod(DB), policy(DB, wait=wait))
     assert (result.total_timeout, result.wait.holds_now) == (hours * HOUR, holds_now)
     assert result.responders == ((WAIT_RESPONDER,) if hours else ())
 
 
-def test_wait_responder_counts_once_and_turns_are_added():
+def test_total_timeout_counts_the_wait_once_and_adds_responder_timeouts():
     result = checked(pod(DB, 0, FAILOVER, WAIT_RESPONDER), policy(DB, wait={"atMost": "4h"}))
     (shown,) = preflight_json([result])["pods"]
     assert (shown["waitSeconds"], shown["longestSeconds"]) == (4 * 3600, 4 * 3600 + 1200)
@@ -56,7 +56,7 @@ def test_policy_of_another_namespace_does_not_count():
     assert checked(pod(DB), other).total_timeout == timedelta()
 
 
-def test_unreadable_policies_may_hold_up_to_the_cap():
+def test_timeout_is_the_wait_limit_if_policies_cannot_be_read():
     assert checked(pod(DB, 0, WAIT_RESPONDER), policies=None).total_timeout == 24 * HOUR
 
 
@@ -85,7 +85,7 @@ def test_single_replica_with_a_responder_needs_always_allow():
     assert checked(pod(DB, 0, WAIT_RESPONDER), pdb(DB, 1, 0)).remarks == ()
 
 
-def test_closed_pdb_blocks_a_responder_unless_it_may_unblock_it():
+def test_closed_pdb_blocks_a_responder_unless_annotated_responders_unblock():
     target, closed = pod(DB, 0, FAILOVER), pdb(DB, 1, 1)
     (finding,) = checked(target, closed).remarks
     assert finding.effect == "block"

@@ -76,7 +76,7 @@ def test_skipped_wait_changes_no_answer() -> None:
 
 
 @pytest.mark.parametrize("is_dry_run", [False, True])
-def test_failure_holds_evictors_too(is_dry_run) -> None:
+def test_failed_lookup_holds_the_calls_of_evictors_too(is_dry_run) -> None:
     for cell in product(STALLED, EvictionState, [CallerKind.ANYBODY, CallerKind.EVICTOR]):
         decision = decide(*cell, GateMode.HOLD, WaitState.UNKNOWN, is_dry_run=is_dry_run)
         assert decision.answer is Answer.HOLD

@@ -88,7 +88,7 @@ def test_slow_pod_list_of_one_pdb_delays_no_pod_of_another():
     assert small == ""
 
 
-def test_call_that_waits_for_its_write_frees_its_place():
+def test_call_that_waits_for_its_write_does_not_delay_other_lookups():
     world = SlowWorld(0.04)
     world.write_latency = 60
     world.add_policy(atMost="4h")
@@ -131,7 +131,7 @@ def test_first_call_after_the_limit_is_admitted(latency, timeout, interval, case
 
 
 @SLOW_API_SERVERS
-def test_responders_start_at_the_limit_and_their_end_admits_the_next_call(latency, timeout):
+def test_responders_start_at_the_wait_limit_and_the_pod_goes_when_they_finish(latency, timeout):
     world = SlowWorld(latency)
     world.add_policy(atMost="1m")
     world.add_pod("job", "node", "job", FAILOVER)

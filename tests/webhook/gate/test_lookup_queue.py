@@ -60,7 +60,7 @@ async def test_calls_do_not_queue_while_the_overload_lasts(monkeypatch):
     assert await queued == "served"
 
 
-async def test_shed_and_cancelled_calls_lose_no_place():
+async def test_shed_and_cancelled_calls_do_not_leak_queue_capacity():
     queue = LookupQueue(ShedError)
     async with AsyncExitStack() as stack:
         await fill(queue, stack)

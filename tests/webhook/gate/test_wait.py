@@ -162,7 +162,7 @@ def test_two_hours_reset_the_clock_of_a_cordoned_node_without_a_controller(
 
 
 @pytest.mark.parametrize(("minutes", "is_used"), [(119, True), (120, False)])
-def test_two_hours_reset_an_unused_override(world, site, minutes, is_used):
+def test_unused_release_annotation_expires_after_two_hours(world, site, minutes, is_used):
     put_runner(world, FAILOVER)
     assert denial(call(site))
     eventually(world.holds)
@@ -180,7 +180,7 @@ def test_retries_are_recorded_once_in_five_minutes(world, site):
     assert len([each for each in world.writes() if "evictionholds" in each]) == 3
 
 
-def test_message_names_the_cap(world, tmp_path):
+def test_denial_message_names_the_wait_limit_that_caps_at_most(world, tmp_path):
     put_runner(world)
     with gated(tmp_path, world, wait_limit=timedelta(hours=1)) as site:
         assert "(controller.waitLimit caps its atMost at 1h)" in denial(call(site))
@@ -221,7 +221,7 @@ def test_responders_start_after_the_wait_and_lose_their_slot_to_a_new_one(world,
     assert QUEUED_ANNOTATION not in annotations(world)
 
 
-def test_conditions_do_not_prolong_an_outage(world, site):
+def test_policy_does_not_hold_a_pod_whose_responder_has_started(world, site):
     begin(world, site)
     put_runner(world, FAILOVER)
     assert "failing over" in hold_message(call(site))
@@ -317,7 +317,7 @@ def test_override_passes_a_responder_that_is_active(world, site):
         ("slow", "still being recorded"),
     ],
 )
-def test_clock_that_is_not_stored_shows_no_time(world, tmp_path, fault, cause):
+def test_denial_shows_no_limit_while_the_hold_cannot_be_stored(world, tmp_path, fault, cause):
     put_runner(world)
     world.failure = Forbidden("no", "create evictionholds") if fault == "rejected" else None
     world.is_slow = fault == "slow"
@@ -387,7 +387,7 @@ def test_failed_eviction_admits_the_pod_without_waiting_for_a_bookmark(world, si
     eventually(lambda: is_admitted(site))
 
 
-def test_failed_eviction_of_a_harmless_responder_does_not_end_the_wait(world, site):
+def test_failed_eviction_with_only_surge_does_not_end_the_wait(world, site):
     begin(world, site)
     fail_eviction(world)
     eventually(lambda: is_admitted(site))
@@ -439,7 +439,7 @@ def test_policies_are_listed_if_they_cannot_be_watched(world, tmp_path, monkeypa
         eventually(lambda: not is_admitted(site))
 
 
-def test_missing_permission_warns_and_leaves_a_listed_wait_to_the_controller(world, tmp_path):
+def test_unreadable_policies_warn_and_a_listed_wait_responder_still_holds(world, tmp_path):
     world.forbidden = {POLICIES}
     put_runner(world)
     with gated(tmp_path, world) as site:
@@ -477,7 +477,7 @@ def test_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
 
 
 @pytest.mark.parametrize(("age", "code"), [(10, 404), (100, 429)])
-def test_retry_long_after_the_last_record_spares_a_new_successor(world, site, age, code):
+def test_late_retry_gets_404_only_for_a_recently_created_successor(world, site, age, code):
     put_runner(world)
     assert denial(call(site))
     eventually(world.holds)
