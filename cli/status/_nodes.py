@@ -6,13 +6,13 @@ from functools import partial
 
 from cli._check.hold_storage import QUOTAS, find_full_quotas
 from cli._check.scheduling.quotas import ResourceQuota
-from cli._preflight_inputs import complete_context, explain_denials
+from cli._preflight_inputs import complete_context, explain_denials, list_decoded
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import PreflightContext
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
-from cli.status._summary import unlisted_holds
+from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PartialPod, Phase, PodEviction, PodFilter, summarize_pod
 from cluster.client import Cluster
@@ -32,16 +32,18 @@ class NodeStatusCache(StatusCache[PartialPod]):
         self._selection = selection
         self._remaining: list[PodOnCordonedNode] = []
         self._denials: list[str] = []
+        self._quota_denials: list[str] = []
         self._unstored: list[str] = []
 
     def overview(self, selection: PodFilter) -> Overview:
-        overview = super().overview(selection)
+        overview = with_unlisted(super().overview(selection), holds=bool(self._unstored))
         unexplained = overview.present - {each.uid for each in overview.evictions}
         reasons = {each.uid: each.unschedulable for each in self._remaining}
+        unknown = (*overview.unknown, *self._denials, *self._quota_denials, *self._unstored)
         return overview._replace(
             evictions=[_with_cause(each, reasons.get(each.uid)) for each in overview.evictions],
             remaining=[each for each in self._remaining if each.uid in unexplained],
-            unknown=list(dict.fromkeys((*overview.unknown, *self._denials, *self._unstored))),
+            unknown=list(dict.fromkeys(unknown)),
         )
 
     async def _poll(self) -> None:
@@ -61,21 +63,22 @@ class NodeStatusCache(StatusCache[PartialPod]):
         causes = (f"why pods remain on cordoned nodes: {each}" for each in explain_denials(unread))
         self._denials = [*denials, *causes]
         self._remaining = list(remaining_pods(pods, context, are_pdbs_known=not denials))
-        self._unstored = await self._find_full_quotas() if settings.stores_holds else []
+        found = await self._find_full_quotas() if settings.stores_holds else ([], [])
+        self._unstored, self._quota_denials = found
 
-    async def _find_full_quotas(self) -> list[str]:
-        pages = self._cluster.encoded_pages(QUOTAS, self._selection.namespace)
+    async def _find_full_quotas(self) -> tuple[list[str], list[str]]:
+        """Describe the full quotas, and the missing permission to list them."""
+        read = list_decoded(self._cluster, QUOTAS, ResourceQuota, self._selection.namespace)
         try:
-            quotas = [decode(ResourceQuota, item) async for page in pages for item in page.items]
+            full = find_full_quotas(await read)
         except Forbidden as denied:
-            return [f"whether a quota rejects EvictionHolds: {denied.explanation}"]
-        return [
-            unlisted_holds(
-                f"the ResourceQuota {namespace}/{name} admits no further EvictionHold, so new "
-                "holds there are not listed and have no limit; 'usher check' names the workloads"
-            )
-            for namespace, name in find_full_quotas(quotas).items()
+            return [], [f"whether a quota rejects EvictionHolds: {denied.explanation}"]
+        unstored = [
+            f"{HELD_PODS}: the ResourceQuota {namespace}/{name} admits no further EvictionHold, so "
+            "new holds there are not listed and have no limit; 'usher check' names the workloads"
+            for namespace, name in full.items()
         ]
+        return unstored, []
 
     async def _is_drained(self, name: str) -> bool:
         try:

@@ -8,7 +8,7 @@ from cli.dumps import read_dump
 from cli.exits import InputError
 from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
-from cli.status._summary import unlisted_holds
+from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PartialPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, split_pods_and_nodes
 from cluster.files.documents import Document, read_documents
@@ -22,12 +22,12 @@ from rules.decode import DecodeError, decode_model
 from rules.texts import printable
 
 _NO_HOLDS: Final = (
-    "pods that a policy holds: the dump has no EvictionHolds; there are none, or "
+    f"{HELD_PODS}: the dump has no EvictionHolds; there are none, or "
     "'kubectl get' did not ask for evictionholds"
 )
 _OLD_HOLDS: Final = (
-    "the dump has EvictionHolds whose last call was hours ago; if the dump itself is old, pass its "
-    "time with --now"
+    f"{HELD_PODS}: the dump has EvictionHolds whose last call was hours ago; if the dump itself is "
+    "old, pass its time with --now"
 )
 
 
@@ -67,9 +67,9 @@ def overview_of_dump(
     unknown = ["controller state: a dump does not include the Lease"]
     if not holds:
         unknown.append(_NO_HOLDS)
-    if any(each.is_waiting and is_silent(each, now) for each in holds):
-        unknown.append(unlisted_holds(_OLD_HOLDS))
-    return Overview(
+    if has_old_holds := any(each.is_waiting and is_silent(each, now) for each in holds):
+        unknown.append(_OLD_HOLDS)
+    overview = Overview(
         now=now,
         leadership=None,
         evictions=list(filter(pod_filter.matches, in_namespace)),
@@ -77,6 +77,7 @@ def overview_of_dump(
         unknown=tuple(unknown),
         namespace=namespace,
     )
+    return with_unlisted(overview, holds=has_old_holds)
 
 
 def _has_object_or_list(name: str, data: bytes) -> bool:

@@ -12,7 +12,7 @@ from cli._lease.search import refresh_leases, search_leases
 from cli._missing_api import MISSING_API
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
-from cli.status._summary import Unlisted, unlisted_holds
+from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
 from cluster.client import Cluster
@@ -196,18 +196,11 @@ class StatusCache(Generic[PodT]):
         now = self._cluster.time.now()
         found = pod_evictions(pods, self.evictions(), self.requests().values(), self.holds(), now)
         errors: list[str | None] = [*self._lease_doubts, self._upstream_doubt]
-        errors += [informer.not_ready_reason for informer in self._pods]
-        for informer in (self._evictions, self._requests):
-            is_denied = isinstance(informer.failure, Forbidden)
-            errors.append(Unlisted(informer.not_ready_reason or "", evictions=is_denied))
+        errors += [informer.not_ready_reason for informer in self._informers]
         if isinstance(self._evictions.failure, NotFound):
             errors.append(f"the cluster {MISSING_API}")
-        if isinstance(self._holds.failure, Forbidden):
-            errors.append(Unlisted(self._holds.not_ready_reason or "", holds=True))
-        needs_holds = self._leadership is not None and self._leadership.settings.stores_holds
-        if needs_holds and isinstance(self._holds.failure, NotFound):
-            errors.append(unlisted_holds(f"the CRD {HOLDS} is not installed"))
-        return Overview(
+        errors.append(why_no_holds := self._why_holds_are_unlisted())
+        overview = Overview(
             now=now,
             leadership=self._leadership,
             evictions=[eviction for eviction in found if selection.matches(eviction)],
@@ -215,6 +208,14 @@ class StatusCache(Generic[PodT]):
             unknown=[error for error in dict.fromkeys(errors) if error],
             namespace=selection.namespace,
         )
+        is_denied = any(isinstance(e.failure, Forbidden) for e in (self._evictions, self._requests))
+        return with_unlisted(overview, evictions=is_denied, holds=bool(why_no_holds))
+
+    def _why_holds_are_unlisted(self) -> str | None:
+        needs_holds = self._leadership is not None and self._leadership.settings.stores_holds
+        if needs_holds and isinstance(self._holds.failure, NotFound):
+            return f"{HELD_PODS}: the CRD {HOLDS} is not installed"
+        return self._holds.not_ready_reason if isinstance(self._holds.failure, Forbidden) else None
 
     def pods(self) -> dict[Key, PodT]:
         return {entry.key: entry.value for informer in self._pods for entry in informer.store}

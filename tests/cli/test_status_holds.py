@@ -10,7 +10,7 @@ from cli.preflight._closed_pdbs import with_sibling_pods
 from cli.preflight._settings import ControllerSettings
 from cli.preflight.check import PreflightContext
 from cli.status._remaining import remaining_pods
-from cli.status._summary import unlisted_holds
+from cli.status._summary import with_unlisted
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
@@ -273,13 +273,18 @@ def test_dump_without_holds_says_that_held_pods_are_unknown(usher):
 
 
 def test_empty_status_rules_out_evictions_only_if_holds_can_be_listed():
-    unlisted = shown([], [])._replace(unknown=[unlisted_holds("a quota is full")])
+    unlisted = with_unlisted(shown([], []), holds=True)._replace(unknown=["a quota is full"])
     control = shown([], [])._replace(unknown=["controller state: there is no Lease"])
     for output in (table, lambda status: next(overview_lines(status))):
         assert "a policy may hold pods that cannot be listed" in output(unlisted)
         assert "No evictions in progress" not in output(unlisted)
         assert "No evictions in progress" in output(control)
-    assert overview_json(unlisted)["unknown"] == ["pods that a policy holds: a quota is full"]
+    assert overview_json(unlisted)["unknown"] == ["a quota is full"]
+
+
+def test_unlisted_evictions_are_still_mentioned_after_holds_are_found_to_be_listed():
+    unlisted = with_unlisted(with_unlisted(shown([], []), evictions=True), holds=False)
+    assert "some may be in progress that cannot be listed" in table(unlisted)
 
 
 def stored_record(ago, source=Source.CALL):
