@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Iterator
 
 from cli._check.forecast import Forecast
-from cli._check.pods import PodForecast, subject_of
+from cli._check.pods import subject_of
 from cli._finding import Finding, Occurrence
-from cli.preflight.results import PreflightFinding
+from cli.preflight.pods import DrainedPod
+from cli.preflight.results import _Remark
 
 
 def find_occurrences(finding: Finding, forecast: Forecast) -> Iterable[Occurrence]:
@@ -13,20 +14,19 @@ def find_occurrences(finding: Finding, forecast: Forecast) -> Iterable[Occurrenc
         return finding.find(forecast)
     if finding.flag:
         return _missing_flag(finding, forecast)
-    remarks = reported_remarks(finding, forecast)
-    return (Occurrence(each.subject, remark.problem, remark.remedy) for each, remark in remarks)
+    return (occurrence for _, occurrence in pod_occurrences(finding, forecast))
 
 
-def reported_remarks(
+def pod_occurrences(
     finding: Finding, forecast: Forecast
-) -> Iterator[tuple[PodForecast, PreflightFinding]]:
+) -> Iterator[tuple[DrainedPod, Occurrence]]:
     """Without Usher, or without its gate, only what ``kubectl drain`` would meet matters."""
     is_installed = forecast.state.is_installed
     for each in forecast.evictions:
         result = each.declared if is_installed and not each.is_excluded else each.result
         for remark in result.remarks:
-            if remark.reason == finding.name and remark.remedy:
-                yield each, remark
+            if remark.reason == finding.name and remark.remedy and isinstance(remark, _Remark):
+                yield each.pod, Occurrence(each.subject, remark.summary, remark.remedy)
 
 
 def _missing_flag(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:

@@ -10,6 +10,7 @@ from cli.preflight._settings import ControllerSettings
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
 from rules._disruption.surge import SurgeFacts
+from rules._extended_tuple import ExtendedTuple
 from rules._hold.node import NodeState
 from rules._hold.record import EvictionHold
 from rules.mutation import ApiMode
@@ -123,3 +124,8 @@ class CheckFinding(NamedTuple):
     """The problem, worded to follow the pod's name."""
     remedy: str = ""
     """``usher check`` reports only the results that have one."""
+
+
+class _SummarizedFinding(ExtendedTuple, CheckFinding):
+    summary: str
+    """What ``usher check`` prints in place of ``text``, so that several workloads share a line."""

@@ -7,8 +7,9 @@ from typing import NamedTuple
 from cli.preflight._upstream import responders_in_order, why_request_skips_wait
 from cli.preflight._waits import PodWait, predict_wait
 from cli.preflight.catalog import REASONS
-from cli.preflight.check import DrainEffect, PreflightContext
+from cli.preflight.check import DrainEffect, PreflightContext, _SummarizedFinding
 from cli.preflight.pods import DrainedPod
+from rules._extended_tuple import ExtendedTuple
 from rules.api import Eviction
 from rules.pdbs import DisruptionBudget
 from rules.policies import WAIT_RESPONDER
@@ -25,6 +26,11 @@ class PreflightFinding(NamedTuple):
     @property
     def problem(self) -> str:
         return self.text.removesuffix(f"; {self.remedy}")
+
+
+class _Remark(ExtendedTuple, PreflightFinding):
+    summary: str
+    """The problem as ``usher check`` prints it."""
 
 
 class PreflightResult(NamedTuple):
@@ -79,7 +85,9 @@ def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[Prefligh
         finding = check.look(pod, context)
         if finding is not None:
             text = "; ".join(filter(None, (finding.text, finding.remedy)))
-            yield PreflightFinding(check.name, finding.effect, text, finding.remedy)
+            summary = finding.summary if isinstance(finding, _SummarizedFinding) else finding.text
+            remark = PreflightFinding(check.name, finding.effect, text, finding.remedy)
+            yield _Remark.extend(remark, summary=summary)
             if check.ends_look:
                 return
 

@@ -27,7 +27,7 @@ from cli.preflight._spent_pdb import (
     is_always_closed,
 )
 from cli.preflight._workloads import can_add_replica
-from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext
+from cli.preflight.check import CheckFinding, DrainEffect, PreflightContext, _SummarizedFinding
 from cli.preflight.pods import DrainedPod
 from rules._disruption.availability import is_service, opts_out_of_surge
 from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
@@ -45,27 +45,34 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     elif spent.may_responders_unblock:
         outlook = "its responders may unblock it"
     else:
-        cause, remedy = _explain_block(pod, spent, context)
-        return CheckFinding(DrainEffect.BLOCK, f"{held}: {cause}", remedy)
+        cause, remedy, unscheduled = _explain_block(pod, spent, context)
+        finding = CheckFinding(DrainEffect.BLOCK, f"{held}: {cause}", remedy)
+        if unscheduled is None:
+            return finding
+        # One missing node blocks many PDBs.
+        summary = f"is held by a PDB that waits for a pod that {why_unscheduled(unscheduled)}"
+        return _SummarizedFinding.extend(finding, summary=summary)
     return CheckFinding(DrainEffect.WARN, f"{held}: {spent.reason}; {outlook}")
 
 
-def _explain_block(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> tuple[str, str]:
-    """Return the cause and the remedy."""
+def _explain_block(
+    pod: DrainedPod, spent: SpentPdb, context: PreflightContext
+) -> tuple[str, str, DrainedPod | None]:
+    """Return the cause, the remedy, and the awaited pod if it cannot be scheduled."""
     budget, cause = spent.budget, spent.reason
     if member := spent.unready_member:
         cause = f"its operator promotes no standby while pod {member.metadata.name}"
         if member.scheduling_error:
-            return f"{cause} {why_unscheduled(member)}", NEW_NODE_REMEDY
-        return f"{cause} is not ready", "fix that pod, or wait for it"
+            return f"{cause} {why_unscheduled(member)}", NEW_NODE_REMEDY, member
+        return f"{cause} is not ready", "fix that pod, or wait for it", None
     if spent.operator and spent.lacks_standby and pdb_owner(budget):
-        return "its operator has no ready standby to promote", spent.operator.without_standby
+        return "its operator has no ready standby to promote", spent.operator.without_standby, None
     if spent.has_surge and (obstacle := context.surge_obstacles.get(pod.workload_key)):
         cause += f"; surge cannot help, because {obstacle}"
-    unschedulable = context.unschedulable.get(pdb_key(budget))
-    if unschedulable and not is_always_closed(pod, budget):
-        return f"{cause}; {unschedulable}", NEW_NODE_REMEDY
-    return cause, ", or ".join(_remedies(pod, spent, context))
+    key = pdb_key(budget)
+    if (unschedulable := context.unschedulable.get(key)) and not is_always_closed(pod, budget):
+        return f"{cause}; {unschedulable}", NEW_NODE_REMEDY, context.unscheduled_pods.get(key)
+    return cause, ", or ".join(_remedies(pod, spent, context)), None
 
 
 def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> Iterator[str]:
