@@ -348,7 +348,7 @@ class Leader:
         return stored
 
     async def get(self, _: Resource, key: Key) -> Document:
-        """A node, in a form that :func:`virtual_clocks` lets be read."""
+        """Return a node in the form that :func:`virtual_clocks` makes readable."""
         await self.world.arrive()
         node = self.world.nodes.get(key.name)
         if node is None:

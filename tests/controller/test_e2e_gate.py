@@ -61,7 +61,7 @@ def test_request_is_withdrawn_when_the_drain_stops_retrying(
     eventually(lambda: "EvictionWithdrawn" in events(users, "given-up"), "an Event on the pod")
     # A single call does not mean that the drain has given up.
     assert intent(users, requests[0]) == "Eviction"
-    # The next call begins anew.
+    # The next call starts a new eviction.
     backdate_last_call(users, requests[1], minutes=0)
     users.patch(users.path("evictionrequests", requests[1]), {"spec": {"intent": "Eviction"}})
     users.wait_for("evictions", "pod-2-given-up", lambda e: states(e).get(RESPONDER) == "Active")
