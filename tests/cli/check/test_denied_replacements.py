@@ -123,7 +123,7 @@ def test_only_a_guard_that_denies_is_a_problem(mode):
         ([POD_WEBHOOK | {"matchConditions": [{"name": "custom"}]}], ((), (WEB,))),
     ],
 )
-def test_registration_decides_which_pods_the_webhook_sees(webhooks, expected):
+def test_denial_is_predicted_only_for_pods_that_the_pod_webhook_selects(webhooks, expected):
     state = read(owned(WEB, 0, *TWO), webhooks=webhooks, replicasets=[owner(WEB, *TWO)])
     assert summary(state) == expected
 
@@ -156,7 +156,7 @@ def test_denial_is_uncertain_during_a_rollout_and_for_an_unknown_controller():
     assert summary(read(owned("shop/DaemonSet/logs", 0, *TWO))) == ((), ())
 
 
-def test_remedies_name_the_cause_and_remove_no_pod_first():
+def test_remedy_for_a_denied_replacement_fixes_the_cause_before_any_pod_is_removed():
     mesh = policy(DB, responders=[{"name": TWO[1], "priority": 2000}])
     state = read(owned(DB, 0, TWO[0]), mesh, statefulsets=[owner(DB, TWO[0])])
     assert problem(state).message.endswith(f"Policies add {TWO[1]} (ResponderPolicy db)")
@@ -179,7 +179,7 @@ def test_pdb_blocks_the_drain_if_replacements_are_denied(desired, outcome):
     assert summary(state) == ((DB,), ())
 
 
-def test_without_the_settings_rules_are_checked_and_guards_are_reported_as_unchecked():
+def test_unknown_webhook_settings_leave_guards_unchecked_but_not_rules():
     state = read(
         *(owned(WEB), owned(DB), owned(JOB), policy(JOB, wait={"atMost": "1h"})),
         settings=None,

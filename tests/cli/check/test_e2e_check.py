@@ -324,7 +324,7 @@ def test_gate_may_be_a_validating_webhook(bed, check, tmp_path):
         _wait_for_report(check, workload, [], "held")
 
 
-def test_silent_gate_of_an_older_release_is_not_called_broken(bed, check):
+def test_older_gate_that_does_not_answer_the_probe_is_not_reported_as_broken(bed, check):
     """Before 0.3, the gate admits the probe without a warning, and the Lease has no settings."""
     workload = Workload(bed.cluster).deploy(FIRST)
     renewed = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S.%fZ}"

@@ -130,7 +130,9 @@ def account(user):
     ],
     ids=["check", "status", "audit", "drain"],
 )
-def test_missing_permission_changes_nothing_or_is_named(usher, scene, role, commands, expected):
+def test_missing_permission_is_named_unless_the_output_is_unchanged(
+    usher, scene, role, commands, expected
+):
     cluster, permissions = scene.cluster, single_permissions(role())
 
     def outputs(name, rules):
@@ -158,7 +160,7 @@ def test_missing_permission_changes_nothing_or_is_named(usher, scene, role, comm
     assert silent == []
 
 
-def test_tenant_sees_the_hold_of_an_own_policy_and_no_pod_is_called_evicted(usher, cluster):
+def test_namespaced_user_sees_own_holds_and_unknown_for_other_pods(usher, cluster):
     held = Workload(cluster).deploy().policy(wait=WAIT)
     other = Workload(cluster).deploy()
     flags = ("--kubeconfig", kubeconfig_of(cluster, "tenant"))

@@ -69,7 +69,7 @@ def test_drain_that_evicts_all_pods_of_a_webhook_that_covers_them_is_a_problem(n
         ([pod("shop/DaemonSet/guard")], {}),
     ],
 )
-def test_webhook_that_keeps_a_pod_or_does_not_need_one_is_no_problem(objects, fields):
+def test_webhook_that_cannot_block_its_own_replacements_is_no_problem(objects, fields):
     for nodes in ((), ("node-1",)):
         assert guarded(*objects, nodes=nodes, **fields).problems == ()
 
@@ -100,7 +100,7 @@ def test_webhook_with_a_url_is_not_checked():
         ("guard.acme.io", {"namespaceSelector": {"matchLabels": {"guarded": "true"}}}),
     ],
 )
-def test_webhook_with_a_url_that_the_drain_cannot_block_leaves_no_doubt(host, fields):
+def test_webhook_with_a_url_gets_no_note_if_the_drain_cannot_block_it(host, fields):
     report = guarded(pod(GUARD), clientConfig={"url": f"https://{host}/pods"}, **fields)
     assert (report.notes, last_line(report)) == ((), "Nothing to fix.")
 
@@ -172,7 +172,7 @@ def test_replacement_needs_a_node_that_offers_its_extended_resource(containers, 
     assert found == ([] if fits else [(True, "add a node that fits")])
 
 
-def test_remedy_for_the_zone_of_a_volume_relaxes_nothing():
+def test_remedy_for_a_zonal_volume_does_not_advise_relaxing_a_constraint():
     objects = (node("node-1", {ZONE: "a"}), node("node-2", {ZONE: "b"}), pod(DB, spec=claim("a")))
     state = cluster(*objects, volumes={("shop", "a"): volume("a")})
     assert build_report(state, ["node-1"]).problems[0].remedy == "add a node that fits"

@@ -80,7 +80,7 @@ def test_surge_helps_a_pdb_on_a_node_that_karpenter_is_already_removing():
     assert report.verdict.hangs == report.verdict.may_hang == ()
 
 
-def test_limit_of_a_pool_bounds_its_room():
+def test_node_pool_grows_only_up_to_its_limits():
     pods = [pod(WEB, n, spec=needs("2")) for n in range(3)]
     report = check(karpenter(node_pool(limits={"cpu": 8})), *pods)
     assert "which lack 2 CPU" in messages(report, "no-room")[WEB]
@@ -93,7 +93,7 @@ def test_node_pool_without_nodes_takes_the_pods_that_its_template_fits():
         assert is_up(check(pool, target, old=sized("node-1", labels={"team": team}))) is fits
 
 
-def test_new_node_reaches_a_zonal_volume_but_no_local_one():
+def test_new_node_fits_a_pod_with_a_zonal_volume_but_not_with_a_local_one():
     local = ObjectWithSpec(
         spec={"nodeAffinity": {"required": node_terms(HOSTNAME, "In", "node-1")}}
     )

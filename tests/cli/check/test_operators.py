@@ -220,7 +220,9 @@ def test_switchover_needs_a_standby_on_a_schedulable_node(standbys, nodes, outco
     ],
     ids=["Zalando", "unknown operator", "responder"],
 )
-def test_other_primaries_need_a_standby_that_can_move(labels, responders, if_pinned, otherwise):
+def test_primary_outside_cloudnativepg_needs_a_standby_that_fits_another_node(
+    labels, responders, if_pinned, otherwise
+):
     def with_standby(host, **how):
         standby = placed(pod(DB, 1, labels={}), host, **how)
         return switchover(pod(DB, 0, *responders, labels=labels), standby, CLOSED, nodes=())
@@ -253,7 +255,7 @@ def with_counts(budget, **counts):
 
 
 @pytest.mark.parametrize("expected", [2, 3], ids=["third pod not created", "all pods exist"])
-def test_quorum_pdb_with_an_unready_pod_is_not_to_be_loosened(expected):
+def test_remedy_does_not_loosen_a_quorum_pdb_that_has_an_unready_pod(expected):
     pods = [pod(DB, n) for n in range(expected - 1)] + [with_status(pod(DB, 9), conditions=())]
     counts = {"current_healthy": expected - 1, "expected_pods": expected, "disruptions_allowed": 0}
     quorum = with_counts(pdb(DB, 3, 2), **counts)

@@ -74,7 +74,7 @@ def test_without_selected_nodes_only_replicas_on_one_node_are_an_outage():
     assert remedies(cluster(*NODES, *pair(WEB, "node-1")), ()) == ["policy"]
 
 
-def test_policy_saves_nothing_while_the_gate_only_warns():
+def test_outage_is_reported_despite_a_policy_if_the_gate_only_warns():
     objects = (*NODES, *pair(DB), pod(WEB), policy(WEB, wait=KEEP), policy(DB, wait=KEEP))
     assert remedies(cluster(*objects, gate=GateAnswer(Probe.ANSWERED, "warn"))) == ["policy"] * 2
 
@@ -98,7 +98,7 @@ def test_check_says_why_the_policy_cannot_save_single_replicas(settings, remedy,
     assert cause in note.message
 
 
-def test_outages_take_one_paragraph_of_the_verdict_and_are_no_problem():
+def test_outages_share_one_paragraph_of_the_verdict_and_do_not_fail_the_check():
     report = build_report(cluster(*NODES, pod(WEB), pod(DB), pod("shop/Job/export")))
     text = " ".join(printed(report).split())
     assert (

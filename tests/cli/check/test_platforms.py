@@ -84,12 +84,12 @@ def test_node_without_a_default_limit_gets_no_note(platform):
     assert names(platform, pod(JOB), holds(JOB, "4h")) == []
 
 
-def test_hold_must_end_a_minute_before_the_limit():
+def test_hold_is_a_note_unless_it_ends_a_minute_before_the_platform_limit():
     assert names(EKS, pod(JOB, spec=GRACE), holds(JOB, "13m30s")) == []
     assert names(EKS, pod(JOB, spec=GRACE), holds(JOB, "13m31s")) == ["platform-limit"]
 
 
-def test_limit_flag_replaces_the_default():
+def test_limit_flag_replaces_the_platforms_default_limit():
     objects = pod(JOB), holds(JOB, "1h")
     assert names(AKS, *objects, limit=7200) == []
     assert names(AKS, *objects, limit=1800) == ["over-limit"]
@@ -108,7 +108,7 @@ def test_one_suggested_wait_limit_fits_every_workload_and_node():
     assert (text.count("Note: platform-limit"), text.count("Remedy:")) == (1, 1)
 
 
-def test_grace_periods_in_sequence_shorten_the_wait_limit():
+def test_suggested_wait_limit_leaves_time_for_consecutive_grace_periods():
     pods = [pod(DB, n, spec={"terminationGracePeriodSeconds": 120}) for n in range(3)]
     (note,) = findings(EKS, *pods, pdb(DB, healthy=3, desired=2), holds(DB, "1h"))
     assert "controller.waitLimit=8m," in note.remedy
@@ -227,18 +227,18 @@ def test_limits_within_one_karpenter_group_do_not_add_up():
     [(AGENT, {"tolerations": [{"operator": "Exists"}]}), ("kube-system/DaemonSet/agent", {})],
     ids=["not evicted", "not gated"],
 )
-def test_daemon_that_is_not_held_adds_no_time(workload, spec):
+def test_daemon_set_pod_that_is_not_held_adds_no_drain_time(workload, spec):
     objects = pod(JOB), holds(JOB, "70s"), pod(workload, spec=spec), holds(workload, "70s")
     assert names(KARPENTER, *objects, limit=130) == []
 
 
-def test_responders_add_up_over_karpenter_groups():
+def test_responder_timeouts_add_up_across_karpenters_eviction_groups():
     objects = pod(DB, 0, FAILOVER), pod(DNS, 0, FAILOVER, spec=CRITICAL)
     assert names(KARPENTER, *objects, limit=1800) == ["responder-timeout"]
     assert names({}, *objects, limit=1800) == []
 
 
-def test_manual_has_the_current_table():
+def test_manual_has_the_current_table_of_platforms():
     page = PAGE.read_text(encoding="utf-8")
     assert page == with_current_table(page), "run 'make docs'"
     assert with_current_table(page.replace("| 2h |", "| 3h |")) == page

@@ -35,7 +35,7 @@ def test_registration_fault_is_reported_only_if_it_is_certain(client, names, ser
     assert [fault.cause for _, fault in faults] == causes
 
 
-def test_flags_are_read_from_the_agent_in_either_form():
+def test_certificate_agents_flags_are_read_with_or_without_an_equals_sign():
     agent = {
         "command": ["usher", "certs", "agent"],
         "args": ["--service", "platform/usher", "--name=localhost", "--mutating=$(NAME)"],
@@ -47,7 +47,7 @@ def test_flags_are_read_from_the_agent_in_either_form():
     assert {"--validating", "--mutating"}.isdisjoint(flag for flag, _ in flags)
 
 
-def test_missing_webhook_with_the_secret_is_named_without_an_agent():
+def test_missing_gate_webhook_is_named_even_without_a_certificate_agent():
     state = cluster(webhooks=[Webhook("gate.usher.dev")], gate=GateAnswer(authentication="wrong"))
     (problem,) = build_report(state).problems
     assert f"lacks its webhook {START_WEBHOOK}" in problem.message

@@ -204,7 +204,7 @@ def test_surge_needs_room_beside_the_old_pod(zone, outcome):
     assert ("use Usher's surge" in problem.remedy) == (outcome == "held")
 
 
-def test_primary_needs_no_replacement_to_pass_its_pdb():
+def test_primary_with_a_switchover_is_not_blocked_by_a_replacement_that_fits_no_node():
     primary = pod(DB, 0, FAILOVER, spec={"nodeSelector": {"disk": "ssd"}})
     objects = (OLD, node("node-2"), primary, pod(DB, 1, node="node-2", labels={}), pdb(DB, 1, 1))
     assert verdict(*objects, workload=DB) == ("held", ["no-remaining-node"])
@@ -348,7 +348,9 @@ def stored_volume(phase, zone="", labels=None):
         ),
     ],
 )
-def test_bound_volume_decides_by_its_affinity_or_its_zone_label(volumes, labels, expected):
+def test_replacement_fits_only_nodes_that_match_its_volumes_affinity_or_zone_label(
+    volumes, labels, expected
+):
     objects = (OLD, node("node-2", labels), pod(WEB, spec=CLAIM))
     assert verdict(*objects, volumes=volumes_by_claim(volumes)) == expected
 

@@ -82,7 +82,7 @@ def test_gate_secret_is_valid_if_either_webhook_sends_it():
     assert read_gate_answer(['299 - "deprecated"']).probe is Probe.FAILED_OPEN
 
 
-def test_missing_responders_have_one_cause():
+def test_pod_without_its_policys_responders_gets_only_the_finding_for_the_cause():
     objects = (pod(DB, 0), pod(DB, 1), pod(DB, 2, FAILOVER), policy(DB, responders=RESPONDERS))
     assert names(cluster(*objects)) == ["missing-responders"]
     assert names(cluster(*objects, webhooks=WEBHOOKS[:1])) == ["pod-webhook-off"]
@@ -121,7 +121,9 @@ def test_excluded_namespace_is_a_problem_only_if_a_policy_would_hold_its_pods():
         ({"cluster-autoscaler.kubernetes.io/safe-to-evict": "true"}, False),
     ],
 )
-def test_annotation_needs_a_policy_with_while_annotated(annotations, is_active):
+def test_do_not_disrupt_annotation_is_a_problem_without_a_while_annotated_policy(
+    annotations, is_active
+):
     annotated = pod(WEB, annotations=annotations)
     other = policy(WEB, wait={"atMost": "1h", "minAge": "1m"})
     assert names(cluster(annotated, other)) == ["ignored-annotation"] * is_active
@@ -132,7 +134,7 @@ def test_annotation_needs_a_policy_with_while_annotated(annotations, is_active):
     assert report.workloads[0].outcome == ("held" if is_active else "evicted")
 
 
-def test_http_get_needs_probes():
+def test_http_get_is_a_problem_if_probes_are_off():
     state = cluster(policy(DB, wait={"atMost": "1h", "until": {"httpGet": {"port": 80}}}))
     assert names(state) == []
     off = replace(state.context, settings=ControllerSettings(has_probes=False))
@@ -281,7 +283,7 @@ def test_annotation_value_that_protects_nothing_is_a_problem(key, value, is_inva
     assert names(state) == ["invalid-annotation"] * is_invalid
 
 
-def test_text_from_the_cluster_stays_text():
+def test_markup_and_control_characters_from_the_cluster_are_escaped():
     text = "[link=x]a[/link]:smile:\x1b[2J\n"
     state = cluster(pod(f"shop/Job/{text}", 0, FAILOVER, node=text), heard=())
     report = build_report(replace(state, leadership=leader(holder=text, **{PAUSED: text})))

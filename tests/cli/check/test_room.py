@@ -75,7 +75,7 @@ def test_missing_room_is_a_problem_only_if_the_drain_waits_for_the_replacement()
     assert list(messages(report, "no-room-until-uncordon")) == [API]
 
 
-def test_pdb_may_wait_for_room_without_a_limit():
+def test_missing_room_under_a_pdb_may_hang_the_drain():
     pods = (pod(WEB, n, spec=needs("2")) for n in range(3))
     report = drained(sized("node-2", "3"), *pods, pdb(WEB, 3, 2))
     assert report.verdict.may_hang == (WEB,)
@@ -120,7 +120,7 @@ def test_pods_of_other_namespaces_take_room_but_are_not_reported():
         ({"priority": 0}, API),
     ],
 )
-def test_replacement_with_a_higher_priority_preempts_a_bystander(spec, down):
+def test_replacement_may_preempt_a_pod_with_a_lower_priority(spec, down):
     residents = (
         pod(OTHER, node="node-2", spec=needs()),
         pod("shop/Deployment/without-requests", node="node-2"),

@@ -119,7 +119,7 @@ def test_ignore_accepts_a_problem_for_one_subject_or_for_all(report):
     ("value", "words"),
     [("spent-budgets", "did you mean 'spent-budget'"), ("spent-budget=", "needs a subject")],
 )
-def test_ignore_rejects_what_can_match_nothing(usher, value, words):
+def test_ignore_rejects_an_unknown_finding_or_an_empty_subject(usher, value, words):
     run = usher("check", "--ignore", value)
     assert (run.exit_code, words in run.stderr) == (2, True)
 

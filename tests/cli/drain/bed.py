@@ -27,13 +27,13 @@ class Bed:
         assert cluster.api("POST", "/api/v1/nodes", {"metadata": metadata}).ok
 
     def create_pod(self, name: str, *responders: str, **metadata: Any) -> Object:
-        """A pod on the node, which runs when this returns."""
+        """Create a pod on the node, and wait until it runs."""
         pod = self.users.create_pod(name, *responders, node=self.node, **metadata)
         self.users.wait_for("pods", name, lambda found: found["status"]["phase"] == "Running")
         return pod
 
     def complete(self, name: str, responder: str) -> None:
-        """Let ``responder`` do its work for the pod ``name`` as soon as it has its turn."""
+        """Wait until ``responder`` is Active for the pod ``name``, and report its completion."""
         eviction = f"pod-1-{name}"
         self.users.wait_for("evictions", eviction, lambda e: states(e).get(responder) == "Active")
         assert self.users.get("pods", name) is not None, "the pod has not waited"
@@ -41,7 +41,7 @@ class Bed:
 
     @property
     def is_cordoned(self) -> bool:
-        """Whether the node takes no more pods."""
+        """Whether the node is unschedulable."""
         spec = self.cluster.api("GET", f"/api/v1/nodes/{self.node}").body["spec"]
         return bool(spec.get("unschedulable"))
 
@@ -60,12 +60,12 @@ class Bed:
         return [sys.executable, "-m", "cli.main", name, "--kubeconfig", chosen, *others]
 
     def run(self, *arguments: str, **more: Any) -> subprocess.CompletedProcess[str]:
-        """Run it to its end, without a terminal."""
+        """Run ``usher`` without a terminal, and wait until it exits."""
         command = self.command(*arguments, **more)
         return subprocess.run(
             command, capture_output=True, text=True, timeout=PATIENCE, check=False
         )
 
     def drain(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        """Drain the node to the end."""
+        """Run ``usher drain`` on the node, and wait until it exits."""
         return self.run("drain", self.node, "--force", *arguments)

@@ -1,4 +1,4 @@
-"""A program in a terminal of its own, as a person sees it."""
+"""Run a program in a pseudo-terminal, and read its output."""
 
 import fcntl
 import os
@@ -80,7 +80,7 @@ class Terminal:
         return self.text is not None and self._process.poll() is not None
 
     def end(self) -> int:
-        """The exit code, as soon as the program has ended."""
+        """Wait until the program exits, and return its exit code."""
         eventually(self.has_ended, "the end")
         return self._process.wait(PATIENCE)
 

@@ -109,7 +109,7 @@ def test_drain_shows_a_blocking_pdb_and_finishes_once_it_is_deleted(bed: Bed) ->
         assert terminal.end() == 0
 
 
-def test_a_deadline_ends_the_turns_and_then_pods_are_evicted(bed: Bed) -> None:
+def test_then_evict_evicts_the_pod_after_the_deadline(bed: Bed) -> None:
     bed.create_pod("db-0", FAILOVER)
     run = bed.drain("--deadline", "3s", "--then-evict")
     assert run.returncode == 0, run.stdout
@@ -163,7 +163,7 @@ def test_stopped_pod_with_a_finalizer_keeps_its_node_undrained(bed):
 
 
 def test_preflight_reports_a_bare_pod_and_overlapping_pdbs(bed: Bed) -> None:
-    """One of two budgets for one pod, and one list of responders in the wrong place."""
+    """The pod has no controller, and two PDBs select it."""
     bed.create_pod("db-0", labels={"app": "db"})
     path = bed.users.path("poddisruptionbudgets")
     for name in ("one", "two"):
@@ -211,10 +211,10 @@ def test_evict_leaves_a_recreated_pod_with_the_same_name_alone(bed: Bed) -> None
         eventually(lambda: bed.intents() == {"db-0": "Eviction"}, "it is asked")
         bed.users.delete("pods", "db-0")
         bed.users.wait_until_gone("pods", "db-0")
-        namesake = bed.create_pod("db-0")
+        successor = bed.create_pod("db-0")
         assert eviction.result().returncode == 0
     (request,) = bed.users.list("evictionrequests")
-    assert request["spec"]["target"]["pod"]["uid"] != namesake["metadata"]["uid"]
+    assert request["spec"]["target"]["pod"]["uid"] != successor["metadata"]["uid"]
     assert bed.users.get("pods", "db-0") is not None
 
 

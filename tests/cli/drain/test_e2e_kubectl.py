@@ -286,7 +286,7 @@ def test_stopped_drain_does_not_start_the_next_node(cluster, how):
     assert "extra" not in scene.intents()
 
 
-def test_withdraw_covers_the_gate_and_names_other_requesters(cluster):
+def test_withdraw_also_withdraws_the_gates_requests_and_names_other_requesters(cluster):
     scene = Scene(cluster)
     cluster.plane.kubectl("cordon", scene.node, check=True)
     for name in ("db-0", "db-1"):

@@ -24,7 +24,7 @@ pytestmark = pytest.mark.e2e
 RBAC: Final = "/apis/rbac.authorization.k8s.io/v1"
 ACCOUNTS: Final = "/api/v1/namespaces/default/serviceaccounts"
 LABEL: Final = "pool"
-_AT_ONCE: Final = 3
+_PARALLEL_RUNS: Final = 3
 
 
 def _drainer() -> list[Object]:
@@ -63,19 +63,19 @@ _ALL: Final = [
     for resource in rule["resources"]
     for verb in rule["verbs"]
 ]
-HOLD_RIGHTS: Final = [each for each in _ALL if each.resource == "evictionholds"]
+FOR_HOLDS: Final = [each for each in _ALL if each.resource == "evictionholds"]
 """A role that was written for an earlier release lacks these, and must still drain."""
-VOLUME_RIGHTS: Final = [
+FOR_VOLUMES: Final = [
     each for each in _ALL if each.resource in ("volumeattachments", "persistentvolumeclaims")
 ]
 """Without these, a drain only warns; see test_e2e_volumes.py."""
-SURGE_RIGHTS: Final = [
+FOR_SURGE: Final = [
     each
     for each in _ALL
     if each.resource in ("deployments", "horizontalpodautoscalers", "persistentvolumes")
 ]
 """Without these, the preflight says only that surge will try; see check/test_e2e_agreement.py."""
-REPLACEMENT_RIGHTS: Final = [
+FOR_REPLACEMENTS: Final = [
     each
     for each in _ALL
     if each.resource
@@ -88,15 +88,15 @@ REPLACEMENT_RIGHTS: Final = [
     )
 ]
 """Only pods that have a controller need these."""
-LEASE_RIGHTS: Final = [each for each in _ALL if each.resource == "leases"]
+FOR_LEASES: Final = [each for each in _ALL if each.resource == "leases"]
 """Either of these finds a Lease that has its default location."""
-_OPTIONAL: Final = (*HOLD_RIGHTS, *VOLUME_RIGHTS, *SURGE_RIGHTS, *REPLACEMENT_RIGHTS, *LEASE_RIGHTS)
-RIGHTS: Final = [each for each in _ALL if each not in _OPTIONAL]
+_OPTIONAL: Final = (*FOR_HOLDS, *FOR_VOLUMES, *FOR_SURGE, *FOR_REPLACEMENTS, *FOR_LEASES)
+REQUIRED: Final = [each for each in _ALL if each not in _OPTIONAL]
 
 
 @pytest.fixture(scope="module")
 def bed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bed]:
-    """A node with a pod, and a controller that leads."""
+    """A node with a pod, and a controller that holds the Lease."""
     with (
         prepared_cluster(Mode.CRD_1_34) as cluster,
         running(cluster, tmp_path_factory.mktemp("rights")) as own,
@@ -126,7 +126,7 @@ def _account(cluster: Cluster, name: str, rules: list[Object]) -> Path:
     return path
 
 
-def _says(bed: Bed, kubeconfig: Path, *arguments: str) -> str:
+def _output_of(bed: Bed, kubeconfig: Path, *arguments: str) -> str:
     run = bed.run(*arguments, kubeconfig=kubeconfig)
     return run.stdout + run.stderr
 
@@ -144,12 +144,16 @@ def test_each_missing_permission_fails_and_is_named(bed: Bed) -> None:
     """Permissions take effect in order, so it is enough to wait for the last account's."""
     accounts = {
         right: _account(bed.cluster, f"lacks-{place}", right.taken_from(RULES))
-        for place, right in enumerate(RIGHTS)
+        for place, right in enumerate(REQUIRED)
     }
     pods = ("-n", bed.users.namespace, "--force", "--dry-run=client")
     others = {
         # The preflight does not need it. A real drain names it before anything is written.
-        **{str(right): ("drain", bed.node, "--force") for right in RIGHTS if right.verb == "watch"},
+        **{
+            str(right): ("drain", bed.node, "--force")
+            for right in REQUIRED
+            if right.verb == "watch"
+        },
         "get nodes": ("drain", bed.node, "--force", "--dry-run=client"),
         "list resourcequotas": ("status", "-n", bed.users.namespace),
         "get pods": ("evict", "web-0", *pods),
@@ -159,11 +163,11 @@ def test_each_missing_permission_fails_and_is_named(bed: Bed) -> None:
         arguments = others.get(
             str(right), ("drain", "-l", f"{LABEL}=old", "--force", "--dry-run=server")
         )
-        said = _says(bed, accounts[right], *arguments)
-        return None if _named(right) in said else f"{right}: {said}"
+        output = _output_of(bed, accounts[right], *arguments)
+        return None if _named(right) in output else f"{right}: {output}"
 
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
-        assert [each for each in pool.map(missing, RIGHTS) if each] == []
+    with ThreadPoolExecutor(_PARALLEL_RUNS) as pool:
+        assert [each for each in pool.map(missing, REQUIRED) if each] == []
     assert bed.intents() == {}
     assert not bed.is_cordoned
 
@@ -173,11 +177,11 @@ def test_missing_permission_on_holds_is_named_and_stops_no_drain(bed: Bed) -> No
     uid = own.create_pod("db-0", "db.acme.io/failover")["metadata"]["uid"]
     accounts = {
         right.verb: _account(bed.cluster, f"holds-{right.verb}", right.taken_from(RULES))
-        for right in HOLD_RIGHTS
+        for right in FOR_HOLDS
     }
     assert accounts.keys() == {"get", "list", "watch", "patch", "delete"}
-    said = _says(own, accounts["watch"], "drain", own.node, "--force", "--timeout=3s")
-    assert "to watch evictionholds" in said, said
+    output = _output_of(own, accounts["watch"], "drain", own.node, "--force", "--timeout=3s")
+    assert "to watch evictionholds" in output, output
     assert own.intents() == {"db-0": "Eviction"}
     hold = {
         "apiVersion": POLICY_API_VERSION,
@@ -209,7 +213,7 @@ def test_missing_permission_on_webhooks_is_named_and_stops_no_drain(bed: Bed) ->
         "controller": True,
     }
     own.users.patch(own.users.path("pods", "web-0"), {"metadata": {"ownerReferences": [owner]}})
-    (right,) = (each for each in REPLACEMENT_RIGHTS if each.resource.startswith("validating"))
+    (right,) = (each for each in FOR_REPLACEMENTS if each.resource.startswith("validating"))
     account = _account(bed.cluster, "no-webhooks", right.taken_from(RULES))
     arguments = ("drain", own.node, "--dry-run=client")
     run = eventually(
@@ -220,12 +224,12 @@ def test_missing_permission_on_webhooks_is_named_and_stops_no_drain(bed: Bed) ->
 
 
 def test_either_permission_on_leases_finds_the_controller(bed: Bed) -> None:
-    get, _ = LEASE_RIGHTS
+    get, _ = FOR_LEASES
     without_leases = [rule for rule in RULES if rule["resources"] != ["leases"]]
     neither = _account(bed.cluster, "no-leases", without_leases)
     accounts = [
         _account(bed.cluster, f"leases-{right.verb}", right.taken_from(RULES))
-        for right in LEASE_RIGHTS
+        for right in FOR_LEASES
     ]
 
     def leader(account: Path) -> str | None:
@@ -234,8 +238,8 @@ def test_either_permission_on_leases_finds_the_controller(bed: Bed) -> None:
 
     for account in accounts:
         eventually(lambda account=account: leader(account), "the leader is found")
-    said = _says(bed, neither, "drain", bed.node, "--force", "--dry-run=server")
-    assert _named(get) in said
+    output = _output_of(bed, neither, "drain", bed.node, "--force", "--dry-run=server")
+    assert _named(get) in output
 
 
 def test_drainer_role_is_sufficient_for_drain_evict_and_status(bed: Bed) -> None:
@@ -255,6 +259,6 @@ def test_drainer_role_is_sufficient_for_drain_evict_and_status(bed: Bed) -> None
     ]
     ended = [bed.run(*arguments, kubeconfig=account) for arguments in runs]
     assert [each.returncode for each in ended] == [1, 0, 0, 1, 0, 0]
-    said = "".join(each.stdout + each.stderr for each in ended)
-    assert "permission" not in said
-    assert "Forbidden" not in said
+    output = "".join(each.stdout + each.stderr for each in ended)
+    assert "permission" not in output
+    assert "Forbidden" not in output

@@ -6,7 +6,7 @@ import pytest
 
 from tests.cli.drain.bed import Bed
 from tests.cli.drain.terminal import Terminal
-from tests.cli.drain.test_e2e_permissions import RULES, VOLUME_RIGHTS, _account
+from tests.cli.drain.test_e2e_permissions import FOR_VOLUMES, RULES, _account
 from tests.controller.program import prepared_cluster, running
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
@@ -87,7 +87,7 @@ def test_node_is_drained_when_the_volumes_of_its_evicted_pods_are_detached(clust
         assert "Warning: node" not in terminal.text
 
 
-def test_timeout_during_the_wait_fails_and_the_next_run_waits_again(cluster):
+def test_timeout_while_volumes_detach_fails_and_the_next_run_waits_again(cluster):
     bed = Disks(cluster)
     run = bed.run("evict", "db-0", "-n", bed.users.namespace, "--force")
     assert (run.returncode, "volumes" in run.stderr) == (0, False)
@@ -99,7 +99,7 @@ def test_timeout_during_the_wait_fails_and_the_next_run_waits_again(cluster):
     assert (run.returncode, f"node/{bed.node} drained" in run.stdout) == (0, True)
 
 
-@pytest.mark.parametrize("right", VOLUME_RIGHTS, ids=str)
+@pytest.mark.parametrize("right", FOR_VOLUMES, ids=str)
 def test_missing_permission_is_a_warning(cluster, right):
     bed = Disks(cluster)
     account = _account(cluster, f"lacks-{right.resource}", right.taken_from(RULES))

@@ -18,7 +18,7 @@ from tests.cli.conftest import Usher
 from tests.cli.preflight.objects import FAILOVER, NOW, PROXY, annotated, budget, owner, pod
 
 ROWS: Final = 24
-GOING: Final = tuple(
+EVICTING: Final = tuple(
     pod(eviction.pod.name, uid=eviction.uid, namespace="db")
     for eviction in scene.overview().evictions
 )
@@ -26,7 +26,7 @@ BARE: Final = RemainingPod(Key("shop", "bare"), "u", "node-1", "has no controlle
 
 
 def progress(*left: RemainingPod, gone: int = 30) -> DrainProgress:
-    return drain_progress(scene.overview(), DrainState((pod("due"),), GOING, left, gone))
+    return drain_progress(scene.overview(), DrainState((pod("due"),), EVICTING, left, gone))
 
 
 def lines(progress: DrainProgress, columns: int, rows: int = ROWS) -> list[str]:
@@ -44,7 +44,7 @@ def test_each_pod_gets_one_line_within_the_terminal_width(columns: int) -> None:
     pods = [line.split()[0] for line in shown[header + 1 :] if not line.startswith(" ")]
     assert pods[0] == "shop/bare"
     assert pods[-1] == "shop/due"
-    assert len(pods) == len(GOING) + 2
+    assert len(pods) == len(EVICTING) + 2
     spans = [eviction.waiting_since for eviction in progress().overview.evictions[:-1]]
     assert spans == sorted(spans), "the slow ones come first"
 
@@ -76,15 +76,15 @@ def test_missing_leader_or_paused_controller_gives_a_warning() -> None:
     )
 
 
-def test_a_pipe_gets_a_line_for_each_change(capsys: pytest.CaptureFixture[str]) -> None:
+def test_piped_output_has_a_line_for_each_change(capsys: pytest.CaptureFixture[str]) -> None:
     first = progress()
     last = drain_progress(scene.overview(evictions=[]), DrainState((), (), (), 37))
     with DrainPrinter(as_json=False).progress() as show:
         for each in (first, first, last):
             show(each)
-    told = capsys.readouterr().out.splitlines()
-    assert sum(line.endswith(": gone") for line in told) == len(GOING) + 1
-    assert sum("waiting for" in line for line in told) == 3
+    printed = capsys.readouterr().out.splitlines()
+    assert sum(line.endswith(": gone") for line in printed) == len(EVICTING) + 1
+    assert sum("waiting for" in line for line in printed) == 3
 
 
 def test_json_output_has_one_object_per_change_and_a_summary(
@@ -103,7 +103,7 @@ def test_json_output_has_one_object_per_change_and_a_summary(
         "node": "node-1",
         "reason": "has no controller",
     }
-    assert len(last["left"]) == len(GOING) + 2
+    assert len(last["left"]) == len(EVICTING) + 2
 
 
 def test_preflight_shows_a_pods_responders_pdb_timeout_and_remarks() -> None:

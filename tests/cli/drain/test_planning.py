@@ -206,8 +206,8 @@ def test_request_names_and_labels_differ_between_drain_and_evict() -> None:
     }
 
 
-def at_work(*states: str, **report: str) -> dict[str, Any]:
-    """Two responders and the evictor in these states, and what the first Active one reports."""
+def status_with_responders(*states: str, **report: str) -> dict[str, Any]:
+    """Give two responders and the evictor these states. The first Active one has ``report``."""
     names = (PROXY, FAILOVER, EVICTOR)
     active = names[states.index("Active")]
     targets = [
@@ -225,24 +225,26 @@ SOON: Final = format_time(NOW + timedelta(minutes=2))
     ("status", "expected"),
     [
         (
-            at_work("Active", "Inactive", "Inactive", startTime=START),
+            status_with_responders("Active", "Inactive", "Inactive", startTime=START),
             TimeEstimate(timedelta(minutes=35), is_expected=False),
         ),
         (
-            at_work("Completed", "Active", "Inactive", startTime=START),
+            status_with_responders("Completed", "Active", "Inactive", startTime=START),
             TimeEstimate(timedelta(minutes=15), is_expected=False),
         ),
         (
-            at_work(
+            status_with_responders(
                 "Completed", "Active", "Inactive", startTime=START, expectedCompletionTime=SOON
             ),
             TimeEstimate(timedelta(minutes=2), is_expected=True),
         ),
         (
-            at_work("Active", "Inactive", "Inactive", startTime=START, expectedCompletionTime=SOON),
+            status_with_responders(
+                "Active", "Inactive", "Inactive", startTime=START, expectedCompletionTime=SOON
+            ),
             TimeEstimate(timedelta(minutes=35), is_expected=False),
         ),
-        (at_work("Completed", "Completed", "Active", startTime=START), None),
+        (status_with_responders("Completed", "Completed", "Active", startTime=START), None),
     ],
 )
 def test_remaining_time_is_estimated_from_the_responders_reports(
@@ -254,7 +256,7 @@ def test_remaining_time_is_estimated_from_the_responders_reports(
 def test_summary_gives_a_reason_for_each_remaining_pod() -> None:
     asked, going, due = pod("asked"), pod("going", deletionTimestamp=DELETED), pod("due")
     evictions = eviction_of(
-        asked, at_work("Active", "Inactive", "Inactive", startTime=START)
+        asked, status_with_responders("Active", "Inactive", "Inactive", startTime=START)
     ).values()
     standing = DrainState((due,), (asked, going), (), 0)
     left = remaining_pods(drain_progress(Overview(NOW, None, tuple(evictions)), standing))
@@ -305,7 +307,9 @@ def test_queued_pod_is_requested_after_the_deadline_only_with_then_evict(then_ev
 
 def test_estimate_does_not_overflow_in_the_year_9999():
     last = "9999-12-31T23:59:59Z"
-    status = at_work("Active", "Inactive", "Inactive", startTime=START, expectedCompletionTime=last)
+    status = status_with_responders(
+        "Active", "Inactive", "Inactive", startTime=START, expectedCompletionTime=last
+    )
     estimate = estimate_time_left(eviction_of(WEB, status).values(), NOW)
     assert (NOW + estimate.left).year == 9999
 

@@ -80,7 +80,7 @@ async def test_command_counts_slots_itself_only_if_a_leader_does_not_answer(lead
     assert drain.active() == active
 
 
-async def test_blocked_requests_are_renewed_and_offers_claimed():
+async def test_drain_renews_its_queued_requests_and_claims_offered_slots():
     drain = Drain()
     await drain.step()
     for each in PODS:

@@ -42,7 +42,7 @@ class Server:
     ("failure", "awaited"),
     [(None, "volumes to detach: disk"), (Unreachable("no answer"), "the state of its volumes")],
 )
-async def test_wait_ends_with_a_warning_after_two_minutes(failure, awaited):
+async def test_wait_for_volumes_ends_with_a_warning_after_two_minutes(failure, awaited):
     server = Server({"persistentVolumeName": "disk"})
     server.failure = failure
     assert not await server.is_drained_after(STEP)
@@ -54,7 +54,7 @@ async def test_wait_ends_with_a_warning_after_two_minutes(failure, awaited):
     assert not server.wait.is_waiting
 
 
-async def test_wait_starts_only_when_the_node_is_empty():
+async def test_wait_for_volumes_starts_only_when_the_node_is_empty():
     server = Server({"persistentVolumeName": "disk"})
     occupied = EMPTY._replace(left=(RemainingPod(Key("db", "db-0"), "uid", "old", "refused"),))
     for _ in range(2):

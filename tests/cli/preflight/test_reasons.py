@@ -1,4 +1,4 @@
-"""Each reason by itself, in the order of the catalogue, and all of them together."""
+"""The preflight checks, one by one and in combination."""
 
 import pkgutil
 import re
@@ -40,8 +40,8 @@ DELETED: Final = {"deletionTimestamp": "2026-07-01T12:00:00Z"}
 OF_DAEMON_SET: Final = {"ownerReferences": [owner("DaemonSet")]}
 
 
-def remarks(outlook: PreflightResult) -> list[tuple[str, str]]:
-    return [(remark.reason, remark.effect) for remark in outlook.remarks]
+def remarks(result: PreflightResult) -> list[tuple[str, str]]:
+    return [(remark.reason, remark.effect) for remark in result.remarks]
 
 
 @pytest.mark.parametrize(
@@ -130,22 +130,25 @@ def test_responders_in_a_place_that_the_api_mode_ignores_block_the_drain(
 
 
 def test_exhausted_or_overlapping_pdbs_are_reported() -> None:
-    def looked(*budgets: Any) -> PreflightResult:
+    def check_with(*budgets: Any) -> PreflightResult:
         return check_pod(pod(), replace(STRICT, budgets=budgets))
 
-    assert remarks(looked(budget(allowed=1))) == []
-    (spent,) = looked(budget()).remarks
+    assert remarks(check_with(budget(allowed=1))) == []
+    (spent,) = check_with(budget()).remarks
     assert (spent.reason, spent.effect) == ("spent-budget", DrainEffect.BLOCK)
     assert spent.text == (
         "is held by the PodDisruptionBudget web: it needs 1 healthy pod and has none to spare; "
         "fix its unready pods, or wait for them"
     )
-    (for_good,) = looked(budget(expectedPods=1)).remarks
-    assert for_good.text.endswith("change the PDB to maxUnavailable: 1")
-    (several,) = looked(budget("b", allowed=1), budget("a", allowed=1)).remarks
+    (always_closed,) = check_with(budget(expectedPods=1)).remarks
+    assert always_closed.text.endswith("change the PDB to maxUnavailable: 1")
+    (several,) = check_with(budget("b", allowed=1), budget("a", allowed=1)).remarks
     assert several.reason == "several-budgets"
     assert "has the PodDisruptionBudgets a and b:" in several.text
-    assert [each.metadata.name for each in looked(budget("b"), budget("a")).budgets] == ["a", "b"]
+    assert [each.metadata.name for each in check_with(budget("b"), budget("a")).budgets] == [
+        "a",
+        "b",
+    ]
 
 
 def test_responders_that_never_reported_get_a_warning() -> None:
@@ -183,8 +186,8 @@ def test_surge_unblocks_a_pdb(kind: str, desired: int, effect: str) -> None:
     reference = owner("ReplicaSet" if label else kind) | {"name": "web-5f7c"}
     labels = {"app": "web", label or "other": "5f7c"}
     one = pod(annotations=annotated(SURGE_RESPONDER), ownerReferences=[reference], labels=labels)
-    surroundings = replace(STRICT, budgets=(budget(expectedPods=1, desiredHealthy=desired),))
-    assert remarks(check_pod(one, surroundings)) == [("spent-budget", effect)]
+    context = replace(STRICT, budgets=(budget(expectedPods=1, desiredHealthy=desired),))
+    assert remarks(check_pod(one, context)) == [("spent-budget", effect)]
 
 
 def test_start_time_alone_does_not_count_as_a_report() -> None:
@@ -199,9 +202,9 @@ def test_start_time_alone_does_not_count_as_a_report() -> None:
 
 
 def test_preflight_lists_a_pods_responders_and_their_total_timeout() -> None:
-    outlook = check_pod(pod(annotations=annotated(FAILOVER, PROXY)), STRICT)
-    assert outlook.responders == (PROXY, FAILOVER)
-    assert outlook.total_timeout == timedelta(minutes=40)
+    result = check_pod(pod(annotations=annotated(FAILOVER, PROXY)), STRICT)
+    assert result.responders == (PROXY, FAILOVER)
+    assert result.total_timeout == timedelta(minutes=40)
     deleted = check_pod(pod(annotations=annotated(FAILOVER), **DELETED), STRICT)
     assert (deleted.responders, deleted.total_timeout) == ((), timedelta())
 
@@ -225,15 +228,15 @@ def test_adding_a_flag_never_refuses_more_pods(
     one: DrainedPod, permits: AcceptedRisks, budgets: list[Any]
 ) -> None:
     """Also, a pod that stays gets no other remark, no responders and no PDB."""
-    surroundings = PreflightContext(NOW, permits, tuple(budgets), ApiMode.NATIVE, frozenset())
-    outlook = check_pod(one, surroundings)
-    lenient = check_pod(one, replace(surroundings, permits=LENIENT.permits))
+    context = PreflightContext(NOW, permits, tuple(budgets), ApiMode.NATIVE, frozenset())
+    result = check_pod(one, context)
+    lenient = check_pod(one, replace(context, permits=LENIENT.permits))
     assert {r.reason for r in lenient.remarks if r.effect is DrainEffect.REFUSE} <= {
-        r.reason for r in outlook.remarks if r.effect is DrainEffect.REFUSE
+        r.reason for r in result.remarks if r.effect is DrainEffect.REFUSE
     }
-    if outlook.is_skipped:
-        assert len(outlook.remarks) == 1
-        assert not outlook.responders
-        assert not outlook.budgets
+    if result.is_skipped:
+        assert len(result.remarks) == 1
+        assert not result.responders
+        assert not result.budgets
     named = {reason.name: reason.effects for reason in REASONS}
-    assert all(remark.effect in named[remark.reason] for remark in outlook.remarks)
+    assert all(remark.effect in named[remark.reason] for remark in result.remarks)
