@@ -4,7 +4,6 @@ import hashlib
 import os
 import re
 import subprocess
-import tarfile
 from pathlib import Path
 from typing import Any, Final
 
@@ -26,8 +25,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture
 def unpacked(folder: Path, tmp_path: Path) -> Path:
     (archive,) = folder.glob("*.tar.gz")
-    with tarfile.open(archive) as tar:
-        tar.extractall(tmp_path, filter="data")
+    subprocess.run(["tar", "-xzf", archive], cwd=tmp_path, check=True)
     return tmp_path
 
 

@@ -1,12 +1,10 @@
 """Run commands with the last two releases and with today's code, and compare their exit codes."""
 
-import io
 import json
 import os
 import re
 import subprocess
 import sys
-import tarfile
 from pathlib import Path
 from typing import NamedTuple
 
@@ -53,8 +51,8 @@ def _extract(release, folder):
     archive = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
         pytest.skip("needs the repository's history")
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(folder, filter="data")
+    folder.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-xf", "-"], input=archive.stdout, cwd=folder, check=True)
     return folder
 
 

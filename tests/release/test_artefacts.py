@@ -2,7 +2,7 @@
 
 import hashlib
 import os
-import tarfile
+import subprocess
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -64,10 +64,9 @@ def test_release_check_detects_a_broken_wheel(folder: Path, tmp_path: Path) -> N
         check(tmp_path)
 
 
-def test_packaged_chart_lists_its_image_crds_and_changes(folder: Path) -> None:
-    with tarfile.open(folder / f"usher-{VERSION}.tgz") as package:
-        package.extractall(folder.parent / "chart", filter="data")
-    chart = folder.parent / "chart" / "usher"
+def test_packaged_chart_lists_its_image_crds_and_changes(folder: Path, tmp_path: Path) -> None:
+    subprocess.run(["tar", "-xzf", folder / f"usher-{VERSION}.tgz"], cwd=tmp_path, check=True)
+    chart = tmp_path / "usher"
     assert yaml.safe_load((chart / "values.yaml").read_bytes())["image"]["registry"] == REGISTRY
     assert "](../" not in (chart / "README.md").read_text(encoding="utf-8")
     annotations = yaml.safe_load((chart / "Chart.yaml").read_bytes())["annotations"]
