@@ -1,7 +1,7 @@
 """The ways in which an API request can fail. Messages are the API server's, if it sent one."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum, auto
 from typing import Final
 
@@ -51,6 +51,8 @@ class Forbidden(ClusterFailure):
     """The verb, resource and API group of the request."""
     is_terminating: bool = False
     """The cause is a terminating namespace, not a missing permission."""
+    resource: str = field(default="", compare=False)
+    """The resource in ``permission``, as in ``pods/eviction``."""
 
     @property
     def explanation(self) -> str:

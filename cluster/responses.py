@@ -105,7 +105,7 @@ def failure_from_status(
         return Unauthenticated(message, str(call))
     if is_terminating or (code == HTTPStatus.FORBIDDEN and _is_authorizer_denial(message)):
         refused = call._replace(verb="create") if _lacks_create(message) else call
-        return Forbidden(message, str(refused), is_terminating)
+        return Forbidden(message, str(refused), is_terminating, call.name)
     if code == HTTPStatus.TOO_MANY_REQUESTS:
         reasons = [str(cause.get("message", "")) for cause in causes]
         return TooManyRequests(message, retry_after, reasons, _classify_429(message, causes))

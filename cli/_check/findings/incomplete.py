@@ -1,6 +1,6 @@
 """What the report could not check."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from cli._check.forecast import Forecast
@@ -34,11 +34,10 @@ _TOPICS: Final = {
 FINDINGS: Final = Findings()
 
 
-def _without(permissions: Iterable[str]) -> Iterator[Occurrence]:
-    for permission in permissions:
+def _without(permissions: Mapping[str, str]) -> Iterator[Occurrence]:
+    for permission, resource in permissions.items():
         message = f"is incomplete without the permission to {permission}"
-        topics = (topic for word, topic in _TOPICS.items() if word in permission.split())
-        if topic := next(topics, ""):
+        if topic := _TOPICS.get(resource):
             message += f", so it cannot judge {topic}"
         yield Occurrence(_REPORT, message, _ASK)
 

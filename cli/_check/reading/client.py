@@ -134,7 +134,7 @@ class CheckClient(RegistrationClient):
         is_older = leadership and leadership.leader and not leadership.settings.is_recorded
         if is_older and answer and answer.probe is Probe.FAILED_OPEN:
             answer = GateAnswer(Probe.NOT_UNDERSTOOD)
-        missing = [denied.permission for denied in denials]
+        missing = {denied.permission: denied.resource for denied in denials}
         state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
         return await self._with_details(state, evictions or (), configurations, minor)
 
@@ -160,9 +160,8 @@ class CheckClient(RegistrationClient):
             read = self._list(EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
         state = await self._with_hold_storage(state)
-        lacking = dict.fromkeys(denied.permission for denied in denials)
-        reported = state.missing_permissions
-        state = replace(state, unchecked=[each for each in lacking if each not in reported])
+        unreported = (each for each in denials if each.permission not in state.missing_permissions)
+        state = replace(state, unchecked={each.permission: each.resource for each in unreported})
         return await self._with_hold_schema(state)
 
     async def _with_replacements(
@@ -192,7 +191,7 @@ class CheckClient(RegistrationClient):
         try:
             is_outdated = is_schema_outdated(decode(dict, await self._request(request)))
         except Forbidden:
-            return replace(state, unchecked=[*state.unchecked, f"get {SCHEMA_PATH}"])
+            return replace(state, unchecked={**state.unchecked, f"get {SCHEMA_PATH}": ""})
         except (NotFound, ServerFailure):  # the schema is not published yet
             return state
         return replace(state, hold_storage=state.hold_storage._replace(is_outdated=is_outdated))

@@ -37,8 +37,9 @@ class ClusterState:
     leadership: Leadership | None = None
     """Without a holder if there is no Lease."""
     is_api_served: bool = True
-    missing_permissions: Sequence[str] = ()
-    unchecked: Sequence[str] = ()
+    missing_permissions: Mapping[str, str] = field(default_factory=dict)
+    """Each with its resource."""
+    unchecked: Mapping[str, str] = field(default_factory=dict)
     """The missing permissions that only refine the report."""
     namespace: str = ""
     """The one to report, or "" for all. The pods of others can take a replacement's place."""

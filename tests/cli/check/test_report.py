@@ -63,7 +63,12 @@ def leader(**arguments):
         ({"leadership": leader(silent=600)}, ["no-leader"], "held", "blocked"),
         ({"leadership": leader(**{PAUSED: ""})}, ["paused"], "blocked", "blocked"),
         ({"is_api_served": False}, ["api-not-served"], "held", "evicted"),
-        ({"webhooks": None, "missing_permissions": ["x"]}, ["missing-permission"], "held", "held"),
+        (
+            {"webhooks": None, "missing_permissions": {"x": ""}},
+            ["missing-permission"],
+            "held",
+            "held",
+        ),
     ],
 )
 def test_predicted_outcomes_follow_the_installations_settings(change, problems, job, db):
@@ -211,8 +216,15 @@ def test_report_fits_80_columns_and_breaks_no_name(length):
     assert text.count("spent-budget") == 1
 
 
+def test_missing_permission_is_explained_by_its_resource_and_not_by_its_namespace():
+    missing = {'get leases of API group "coordination.k8s.io" in namespace pods': "leases"}
+    (problem,) = build_report(cluster(missing_permissions=missing)).problems
+    assert problem.message.endswith("so it cannot judge whether responders start")
+
+
 def test_missing_permissions_share_one_remedy():
-    text = printed(build_report(cluster(missing_permissions=["list pods", "list namespaces"])))
+    missing = {"list pods": "pods", "list namespaces": "namespaces"}
+    text = printed(build_report(cluster(missing_permissions=missing)))
     assert (text.count("is incomplete"), text.count("Remedy:")) == (2, 1)
 
 
