@@ -20,12 +20,14 @@ FAULT_MINUTE = 15
 STALE = "stale"
 """The value with which Prometheus ends a series that a target no longer has."""
 
+JOB = "usher-metrics"
+"""Stands for the name of the release's metrics Service."""
 API_SERVER = {"job": "apiserver", "instance": "api-0"}
 
 
 def target(pod, endpoint):
     """Return the labels that the chart's monitors give to one container's series."""
-    labels = {"namespace": NAMESPACE, "job": "usher-metrics", "pod": pod, "endpoint": endpoint}
+    labels = {"namespace": NAMESPACE, "job": JOB, "pod": pod, "endpoint": endpoint}
     return labels | {"instance": f"{pod}:{endpoint}"}
 
 
@@ -50,15 +52,19 @@ def ends(value, minute=FAULT_MINUTE):
 
 
 @cache
-def _rules(values):
+def _rendered(values):
     rule = {"prometheusRule": {"enabled": True}}
     values = json.loads(values)
-    found = render(values | {"metrics": rule | values.get("metrics", {})})
-    return found.one("PrometheusRule")["spec"]
+    return render(values | {"metrics": rule | values.get("metrics", {})})
 
 
 def rules(values):
-    return _rules(json.dumps(values, sort_keys=True))
+    return _rendered(json.dumps(values, sort_keys=True)).one("PrometheusRule")["spec"]
+
+
+def _job(values):
+    rule = _rendered(json.dumps(values, sort_keys=True)).one("PrometheusRule")
+    return f"{rule['metadata']['name']}-metrics"
 
 
 class Metrics:
@@ -126,14 +132,15 @@ class Metrics:
     def scrape_twice(self):
         """Add the series of a ServiceMonitor, which differ from a PodMonitor's by one label."""
         for key, value in list(self._series.items()):
-            if ("job", "usher-metrics") in key:
-                self._series[*key, ("service", "usher-metrics")] = value
+            if ("job", JOB) in key:
+                self._series[*key, ("service", JOB)] = value
 
     def fired(self, values=None):
         """Return the names of the alerts that fire at any time, for a chart with these values."""
         query = f'present_over_time(ALERTS{{alertstate="firing"}}[{self.minutes}m])'
         question = {"expr": f"group by (alertname) ({query})", "eval_time": f"{self.minutes}m"}
-        test = {"interval": "1m", "input_series": self._input(), "promql_expr_test": [question]}
+        series = self._input(_job(values or {}))
+        test = {"interval": "1m", "input_series": series, "promql_expr_test": [question]}
         with TemporaryDirectory() as folder:
             Path(folder, "rules.yaml").write_text(json.dumps(rules(values or {})))
             tests = {"rule_files": ["rules.yaml"], "tests": [test]}
@@ -152,13 +159,14 @@ class Metrics:
         assert bool(names) == bool(run.returncode), output
         return names
 
-    def _input(self):
+    def _input(self, job):
         found = []
         for (metric, *labels), value in self._series.items():
             samples = (
                 None if now % self.scrape_minutes else value(now) for now in range(self.minutes + 1)
             )
             selector = ",".join(f'{name}="{text}"' for name, text in labels)
+            selector = selector.replace(f'"{JOB}"', f'"{job}"')
             text = " ".join("_" if each is None else str(each) for each in samples)
             found.append({"series": f"{metric}{{{selector}}}", "values": text})
         return found
