@@ -130,7 +130,18 @@ _PREFACE: Final = """# Rules
 
 Denials, warnings, logs and metrics name their rule. Rules without a source are Usher's own.
 `usher explain RULE` also prints, for most denying guards, a manifest that avoids the denial."""
-_is_own_source = re.compile(r"Usher's own( \w+)?\.").fullmatch
+_MARKDOWN_INTRODUCTIONS: Final = {
+    "check": f"{_INTRODUCTIONS['check']} In objects that do not concern Usher, `json-values` "
+    "[can be a warning](file-formats.md#yaml-and-json).",
+    "reason": "What the [preflight](draining.md#preflight) can find for a pod.",
+}
+_EFFECTS: Final = {
+    "leave": "skips the pod",
+    "block": "fails a dry run",
+    "refuse": "stops the drain",
+    "warn": "warns",
+}
+_is_own_source = re.compile(r"Usher's own( \w+)?(; .*\.md)?\.|docs/.* \(Usher's own\)\.").fullmatch
 
 
 def _render_markdown(chosen: list[RuleDoc]) -> Iterator[str]:
@@ -138,7 +149,8 @@ def _render_markdown(chosen: list[RuleDoc]) -> Iterator[str]:
     for tier, heading in _HEADINGS.items():
         members = [entry for entry in chosen if entry.tier == tier]
         if members:
-            yield f"\n## {heading}\n\n{_escape_markdown(_INTRODUCTIONS.get(tier, ''))}"
+            introduction = _escape_markdown(_INTRODUCTIONS.get(tier, ""))
+            yield f"\n## {heading}\n\n{_MARKDOWN_INTRODUCTIONS.get(tier, introduction)}"
         for entry in members:
             yield f"\n### {entry.name}\n\n{_escape_markdown(entry.requirement)}"
             if entry.details:
@@ -160,6 +172,9 @@ def _markdown_sections(entry: RuleDoc) -> Iterator[str]:
         "Enforcement": "" if entry.tier == "built-in" else entry.enforcement,
         "Applies to": "; ".join(scopes) if is_scoped else "",
     }
+    if entry.tier == "reason":  # The preflight admits and refuses nothing.
+        effect = " or ".join(_EFFECTS[each] for each in entry.enforcement.split(" or "))
+        sections = {"Why": entry.why, "Source": sections["Source"], "Effect": effect}
     for label, text in sections.items():
         if label in ("Admitted", "Refused", "Before", "After"):
             yield f"- **{label}:** `{text}`"

@@ -167,6 +167,12 @@ def test_committed_rules_page_is_up_to_date(usher: Usher) -> None:
     assert usher("explain", "-o", "markdown").stdout == stored, "run 'make docs'"
 
 
+def test_markdown_describes_the_effect_of_a_drain_reason(usher: Usher) -> None:
+    markdown = usher("explain", "daemon-set-pod", "-o", "markdown").stdout
+    assert "- **Effect:** skips the pod or stops the drain\n" in markdown
+    assert "Enforcement" not in markdown
+
+
 @pytest.mark.parametrize("family", FAMILIES)
 def test_family_name_finds_its_rules_and_their_files(usher, family):
     found = json.loads(usher("explain", family, "-o", "json").stdout)["rules"]
