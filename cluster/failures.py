@@ -26,6 +26,10 @@ class ClusterFailure(Exception):  # noqa: N818 - each kind below says what faile
         return self.message
 
     @property
+    def explanation(self) -> str:
+        return str(self)
+
+    @property
     def metric_label(self) -> str:
         """The kind of failure as a metric label. Users' alerts depend on these values."""
         return _METRIC_LABELS.get(type(self).__name__, type(self).__name__)

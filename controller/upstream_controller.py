@@ -132,7 +132,7 @@ class UpstreamDetector:
     def _log_once(self, failure: ClusterFailure) -> None:
         if (kind := type(failure).__name__) not in self._logged_problems:
             self._logged_problems.add(kind)
-            error = failure.explanation if isinstance(failure, Forbidden) else str(failure)
+            error = failure.explanation
             _log.warning("cannot test whether the upstream controller works", error=error)
 
     async def wait_until_detected(self) -> None:

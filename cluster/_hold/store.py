@@ -164,7 +164,7 @@ class HoldStore:
 
 def write_problem(failure: ClusterFailure) -> str:
     """Say why a record was not stored."""
-    cause = failure.explanation if isinstance(failure, Forbidden) else str(failure)
+    cause = failure.explanation
     if isinstance(failure, NotFound):
         cause = "its CRD is not installed (usher crds | kubectl apply -f -)"
     return f"cannot write the pod's EvictionHold: {cause}"

@@ -14,7 +14,6 @@ from controller.surge._interference import Interference
 from controller.surge._keda import SetMinReplicaCount, minimum_not_restored_event
 from controller.surge._observer import Basis, DeploymentObserver, Observation
 from controller.surge._rejected_minimum import RETRY_TIME, RaisedMinimum, minimum_restored_by
-from controller.surge._turn import describe_failure
 from controller.surge.events import (
     replicas_ownership_event,
 )
@@ -91,10 +90,10 @@ class Scaler:
             await self._writer.write(item.key, write, observed, surge)
         except (Forbidden, Rejected) as failure:
             if isinstance(write, SetMinReplicaCount) and write.replicas < 1:
-                await self._keep_one_replica(item, write, observed, describe_failure(failure))
+                await self._keep_one_replica(item, write, observed, failure.explanation)
                 return
             is_replacing = surge and surge.pod_uids(ReplacementPhase.ADDING)
-            if is_replacing and interference.record_rejection(write, describe_failure(failure)):
+            if is_replacing and interference.record_rejection(write, failure.explanation):
                 return
             raise
         interference.record_write(write)

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, TypeAlias
 
-from cluster.failures import ClusterFailure, Forbidden
 from controller.eviction.routing import WorkItem
 from controller.surge.model import (
     ReplacementProblem,
@@ -57,7 +56,3 @@ class WaitingTurn:
     def finish(self, problem: ReplacementProblem | None = None) -> None:
         if not self.result.done():
             self.result.set_result(problem)
-
-
-def describe_failure(failure: ClusterFailure) -> str:
-    return failure.explanation if isinstance(failure, Forbidden) else str(failure)

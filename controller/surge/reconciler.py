@@ -34,7 +34,7 @@ from controller.surge._observer import Basis, DeploymentObserver, Observation, h
 from controller.surge._pod_states import PodStates
 from controller.surge._protection import ProtectionReader
 from controller.surge._scaler import Scaler, WorkloadWrite, deployment_reference
-from controller.surge._turn import ReportProgress, WaitingTurn, describe_failure
+from controller.surge._turn import ReportProgress, WaitingTurn
 from controller.surge.deployments import MetadataOnlyObject
 from controller.surge.events import (
     no_replacement_event,
@@ -257,7 +257,7 @@ class SurgeReconciler:
             except NotFound:
                 return None  # the pod or its Deployment was deleted
             except ClusterFailure as failure:
-                await waiter.report_progress(describe_failure(failure))
+                await waiter.report_progress(failure.explanation)
                 await asyncio.sleep(retry_delay(failure, wait))
             else:
                 break
@@ -282,7 +282,7 @@ class SurgeReconciler:
         except ClusterFailure as failure:
             if not isinstance(failure, Conflict):
                 for waiter in self._waiting_turns(item):
-                    await waiter.report_progress(describe_failure(failure))
+                    await waiter.report_progress(failure.explanation)
             raise
         if self._store.get(item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL

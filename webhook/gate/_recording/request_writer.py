@@ -13,7 +13,7 @@ import structlog
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.facts import ClusterStateFinder
-from cluster.failures import ClusterFailure, Conflict, Forbidden
+from cluster.failures import ClusterFailure, Conflict
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from rules.decode import Encoded
@@ -121,6 +121,6 @@ async def write(
             if isinstance(failure, TRANSIENT) and monotonic() + seconds < deadline:
                 await asyncio.sleep(seconds)
                 continue
-            reason = failure.explanation if isinstance(failure, Forbidden) else str(failure)
+            reason = failure.explanation
             raise WriteError(f"cannot write EvictionRequest {key.name}: {reason}") from failure
         return
