@@ -10,7 +10,7 @@ from rules.api import Condition, ConditionStatus
 from rules.field import Path
 from rules.field_validation import validate_fields
 from rules.policies import AnyPolicy, PolicyStatus
-from rules.policy.selectors import validate_selector
+from rules.policy.selectors import _selectors_of, validate_selector
 from rules.policy.wait import validate_wait
 from rules.states import condition_of
 from rules.texts import pluralize, printable, truncate
@@ -83,13 +83,8 @@ def validation_errors(policy: AnyPolicy) -> Iterator[str]:
     """The errors of a policy that was stored while the webhook was unavailable."""
     spec = policy.spec
     yield from (str(each.error) for each in validate_fields(_SPEC, spec, None, updating=False))
-    selectors = {
-        "podSelector": spec.pod_selector,
-        "namespaceSelector": getattr(spec, "namespace_selector", None),
-    }
-    for name, selector in selectors.items():
-        if selector is not None:
-            yield from map(str, validate_selector(_SPEC.child(name), selector))
+    for path, selector in _selectors_of(spec).items():
+        yield from map(str, validate_selector(path, selector))
     if spec.wait is not None:
         yield from map(str, validate_wait(spec.wait))
 

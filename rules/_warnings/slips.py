@@ -12,6 +12,7 @@ from rules.api import ApiType
 from rules.field import Path
 from rules.field_validation import fields_of
 from rules.policies import LabelSelector, ResponderPolicySpec, WaitSpec
+from rules.policy.selectors import _selectors_of
 from rules.policy.wait import WAIT_FIELD
 
 _Slip: TypeAlias = tuple[str, Path, str, str]
@@ -28,11 +29,7 @@ _WHEN_EMPTY: Final = {name: text for each in CONDITIONS for name, text in each.w
 
 def find_slips(spec: ResponderPolicySpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
     """Yield the reason, field, consequence and remedy of each empty field and missing unit."""
-    selectors = {
-        Path("spec.podSelector"): spec.pod_selector,
-        Path("spec.namespaceSelector"): getattr(spec, "namespace_selector", None),
-    }
-    for path, selector in selectors.items():
+    for path, selector in _selectors_of(spec).items():
         yield from _empty_selector(path, selector, empty_fields)
     if spec.wait is not None:
         yield from _empty_conditions(spec.wait, empty_fields)

@@ -12,7 +12,7 @@ from rules.decode import DecodeError, decode_model
 from rules.field import Path
 from rules.field_validation import validate_fields
 from rules.policies import AnyPolicy
-from rules.policy.selectors import validate_selector
+from rules.policy.selectors import _selectors_of, validate_selector
 
 
 def read_policies(model: type[AnyPolicy], documents: Iterable[Any]) -> tuple[AnyPolicy, ...]:
@@ -26,8 +26,6 @@ def read_policies(model: type[AnyPolicy], documents: Iterable[Any]) -> tuple[Any
 
 
 def _is_invalid_policy(policy: AnyPolicy) -> bool:
-    spec, path = policy.spec, Path("spec")
-    selectors = (spec.pod_selector, getattr(spec, "namespace_selector", None))
-    return any(validate_fields(path, spec, None, updating=False)) or any(
-        any(validate_selector(path, selector)) for selector in selectors if selector is not None
-    )
+    if any(validate_fields(Path("spec"), policy.spec, None, updating=False)):
+        return True
+    return any(any(validate_selector(*each)) for each in _selectors_of(policy.spec).items())

@@ -9,25 +9,33 @@ Refused: {matchExpressions: [{key: tier, operator: In}]}
 """
 
 from collections.abc import Iterator
-from typing import Final
 
 from rules import formats
 from rules.field import FieldError, Path, forbidden, invalid, required
-from rules.policies import COMPARING, AnyPolicy, LabelRequirement, LabelSelector, Operator
-from rules.rule import Context, Rule
-
-_FIELDS: Final = (
-    ("pod_selector", Path("spec.podSelector")),
-    ("namespace_selector", Path("spec.namespaceSelector")),
+from rules.policies import (
+    COMPARING,
+    AnyPolicy,
+    LabelRequirement,
+    LabelSelector,
+    Operator,
+    ResponderPolicySpec,
 )
+from rules.rule import Context, Rule
 
 
 def _check(new: AnyPolicy, *, old: AnyPolicy | None, context: Context) -> Iterator[FieldError]:
-    for attribute, path in _FIELDS:
-        selector: LabelSelector | None = getattr(new.spec, attribute, None)
-        stored = getattr(old.spec, attribute, None) if old is not None else None
-        if selector is not None and selector != stored:
+    stored = _selectors_of(old.spec) if old is not None else {}
+    for path, selector in _selectors_of(new.spec).items():
+        if selector != stored.get(path):
             yield from validate_selector(path, selector)
+
+
+def _selectors_of(spec: ResponderPolicySpec) -> dict[Path, LabelSelector]:
+    selectors = {
+        Path("spec.podSelector"): spec.pod_selector,
+        Path("spec.namespaceSelector"): getattr(spec, "namespace_selector", None),
+    }
+    return {path: selector for path, selector in selectors.items() if selector is not None}
 
 
 def validate_selector(path: Path, selector: LabelSelector) -> Iterator[FieldError]:
