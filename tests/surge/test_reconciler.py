@@ -13,8 +13,10 @@ from cluster.key import Key
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
 from controller.surge.model import FailureReason, ReplacementProblem
 from controller.surge.store import SurgeStore
+from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules.states import HEARTBEAT_DEADLINE
 from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
+from tools.generate.chart_values import DEFAULTS
 
 PROBLEM = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")
 
@@ -114,3 +116,7 @@ def test_failure_reasons_are_all_known_to_earlier_releases():
 def test_surge_does_not_load_the_sdks_client():
     code = "import sys, controller.surge.responder; sys.exit('kubernetes_asyncio' in sys.modules)"
     subprocess.run([sys.executable, "-c", code], check=True)
+
+
+def test_charts_default_timeout_is_that_of_surge():
+    assert timedelta(seconds=DEFAULTS["surge"]["timeout"]) == DEFAULT_SURGE_TIMEOUT
