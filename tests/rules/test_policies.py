@@ -2,6 +2,7 @@
 
 import pytest
 
+from rules.evaluate import evaluate
 from rules.policies import (
     ClusterResponderPolicy,
     LabelRequirement,
@@ -10,7 +11,7 @@ from rules.policies import (
     selector_matches,
 )
 from rules.policy.reading import read_policies
-from tests.rules.revising import policy
+from tests.rules.revising import policy, request
 
 LABELS = {"app": "db", "tier": "", "zone": "a"}
 
@@ -82,3 +83,13 @@ def test_invalid_policy_is_ignored(broken: object) -> None:
     whole = policy("whole", ("acme.io/x", 1000), namespaceSelector={})
     (kept,) = read_policies(ClusterResponderPolicy, [broken, whole])
     assert kept.metadata.name == "whole"
+
+
+def test_update_validates_only_the_selector_that_it_changes():
+    invalid = {"matchLabels": {"not a key": "db"}}
+    stored = policy(podSelector=invalid, namespaceSelector={})
+    changed = policy(podSelector=invalid, namespaceSelector=invalid)
+    verdict = evaluate(request("ClusterResponderPolicy", changed, stored))
+    assert [each.error.field for each in verdict.violations] == [
+        "spec.namespaceSelector.matchLabels"
+    ]
